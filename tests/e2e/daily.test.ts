@@ -244,6 +244,34 @@ describe.concurrent('an operator', () => {
     await expect.poll(async () => (await site.command('status')).code, { timeout: 90_000, interval: 1000 }).toBe(0);
   });
 
+  test('does not run the old version of a job after the new one has failed, unless it is forced', async ({ site, expect }) => {
+    const job = (script: string): object => ({ driver: 'process', oneShot: true, command: ['sh', '-c', script] });
+    const web = site.web('v1');
+    site.declare({ job: job('echo old >> ran'), web });
+    await site.begin();
+    expect(await site.apply({ job: job('exit 1'), web })).toMatchObject({ code: 1 });
+    for (const words of [
+      ['restart', 'job-1'],
+      ['restart', 'job'],
+      ['start', 'job'],
+    ]) {
+      const { code, output, errors } = await site.command(...words);
+      expect([code, output + errors]).toEqual([1, expect.stringMatching(/earlier version.*reknit restart job-1 --force/)]);
+    }
+    expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\n');
+    expect(await site.command('restart', 'job-1', '--force')).toMatchObject({ code: 0 });
+    expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\nold\n');
+  });
+
+  test('is not told of a restart while the pause before it lasts', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1', { rollout: { pause: '10m' } }) });
+    await site.begin();
+    await site.apply({ web: site.web('v1', { instances: 3, rollout: { pause: '10m' } }) });
+    const restarting = site.start('restart', 'web');
+    await restarting.said(/web-1 +waiting for the pause/);
+    expect(restarting.output).not.toContain('restarting');
+  });
+
   test('is warned of a rollout that protects little, and rolls back without an older job', async ({ site, expect }) => {
     const components = (version: string): object => ({
       job: { driver: 'process', oneShot: true, command: ['sh', '-c', `echo ${version} >> ran`] },

@@ -126,6 +126,19 @@ test('an instance stays down where the surviving host declares it otherwise, unt
   expect(await survivor.ended()).toMatchObject({ code: 0, errors: '' });
 });
 
+test('why calls a member down that status calls down, although its host has never reported', async () => {
+  const hosts = HOSTS.map((host, at) => `${host}: "127.0.0.${at + 1}:${port + 40}"`).join(', ');
+  const file = `fleet: { hosts: { ${hosts} }, secret: secret }\ncluster: { nodes: per-host, clientPort: ${port} }`;
+  writeFileSync(bench.path('reknit.yaml'), file);
+  for (const each of ['a', 'b'].map(startHost)) await each.said(/Ctrl-C stops/);
+  const stateIn = (command: string) => () =>
+    bench
+      .json<{ conditions: { id: string; state: string }[] }>(command, '--data', 'a')
+      .conditions.find(({ id }) => id === 'member/c')?.state;
+  await expect.poll(stateIn('status'), { interval: 1000 }).toBe('down');
+  expect(stateIn('why')()).toBe('down');
+});
+
 test('a node of the store whose host is lost is replaced on a spare host, under a checked load; the old one stays out', async () => {
   const hosts = ['a', 'b', 'c', 'd'].map((host, at) => `${host}: "127.0.0.${at + 1}:${port + 40}"`).join(', ');
   const file = [

@@ -144,6 +144,7 @@ export {
   type HostEvidence,
   type HostReport,
   type KeyspaceReport,
+  type MemberAnswers,
   type MemberEvidence,
   type Problem,
   type ShardsReport,

@@ -2,7 +2,7 @@
 import {
   type Change,
   currentStep,
-  drainedSteps,
+  drainedSubjects,
   isUnderWay,
   type Rollout,
   type RolloutReport,
@@ -47,7 +47,7 @@ const WORDS: Readonly<Record<Step['action'], { readonly begun: string; readonly 
   remove: { begun: 'stopping', done: 'removed' },
 };
 
-type Progress = Pick<RolloutReport, 'restraint' | 'waitingFor'>;
+type Progress = Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>;
 
 /** A shorter wait is not worth a line. */
 const WAIT_SHOWN_AFTER_MS = 1500;
@@ -74,20 +74,24 @@ export function progressPrinter(
   return (rollout, progress) => {
     clearTimeout(timer);
     const ended = (rollout.steps ?? []).filter(({ outcome }) => outcome !== undefined);
+    if (ended.length > told.ended) told.wait = undefined;
     for (const step of ended.slice(told.ended)) say(step, step.outcome === 'failed' ? paint.red : paint.green, outcomeOf(step));
     told.ended = ended.length;
     const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
     if (step === undefined) return;
-    if (told.begun <= ended.length) {
-      say(step, paint.blue, WORDS[step.action].begun);
-      told.wait = undefined;
-    }
-    told.begun = ended.length + 1;
     const wait = waitOf(progress);
+    if (told.begun <= ended.length && hasBegun(step, progress)) {
+      say(step, paint.blue, WORDS[step.action].begun);
+      told.begun = ended.length + 1;
+    }
     if (wait === undefined || wait === told.wait) return;
     timer = setTimeout(() => sayWait(step, wait), progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0).unref();
   };
 }
+
+/** A step that stops an instance may have to pause first, which is known once it reports what it waits for. */
+const hasBegun = ({ action }: Step, progress: Progress): boolean =>
+  (action !== 'restart' && action !== 'remove') || (waitOf(progress) !== undefined && progress.isPausing !== true);
 
 const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
   restraint === undefined ? waitingFor && `waiting for ${waitingFor}` : `waiting: ${restraint}`;
@@ -144,6 +148,6 @@ export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport>
 }
 
 export const drainedSentences = (rollout: Rollout | undefined): readonly string[] =>
-  (rollout === undefined || isUnderWay(rollout) ? [] : drainedSteps(rollout)).map(
-    ({ subject }) => `${subject} is still drained; the agent tries its undrain command whenever it is healthy`,
+  (rollout === undefined || isUnderWay(rollout) ? [] : drainedSubjects(rollout)).map(
+    (subject) => `${subject} is still drained; the agent tries its undrain command whenever it is healthy`,
   );

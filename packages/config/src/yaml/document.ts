@@ -1,7 +1,7 @@
 // Parses a YAML document in linear time. The library composes nested collections by recursion, compares each key of a map
 // with all others, and searches the whole document for every alias. So deep nesting is refused beforehand, and keys and
 // aliases are handled here.
-import { isMap, isScalar, Lexer, type LineCounter, type Node, Parser, parseDocument, visit } from 'yaml';
+import { isMap, isScalar, Lexer, type LineCounter, type Node, Parser, parseDocument, visit, type YAMLError } from 'yaml';
 
 export interface YamlMistake {
   readonly offset: number;
@@ -29,7 +29,7 @@ export function parseYaml(source: string, lineCounter: LineCounter): YamlDocumen
     return { mistakes, contents: undefined, aliased: new Map() };
   }
   const document = parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
-  const mistakes = document.errors.map(({ message, pos }): YamlMistake => ({ offset: pos[0], text: `is not YAML: ${message}` }));
+  const mistakes = syntaxMistakes(document.errors, text);
   const anchors = new Map<string, Node>();
   const aliased = new Map<Node, Node>();
   visit(document, {
@@ -43,6 +43,37 @@ export function parseYaml(source: string, lineCounter: LineCounter): YamlDocumen
     },
   });
   return { mistakes, contents: document.contents ?? undefined, aliased };
+}
+
+/** One wrong indentation makes the parser misread the lines after it, so the errors after the first such one are left out. */
+function syntaxMistakes(errors: readonly YAMLError[], text: string): YamlMistake[] {
+  const mistakes: YamlMistake[] = [];
+  for (const error of errors.toSorted((left, right) => left.pos[0] - right.pos[0])) {
+    const explained = explainLayout(error, text);
+    const [at] = error.pos;
+    // The parser places a wrong indentation at the end of the line before.
+    const offset = error.code === 'BAD_INDENT' && explained !== undefined ? at + Math.max(0, text.slice(at).search(/\S/)) : at;
+    mistakes.push({ offset, text: `is not YAML: ${explained ?? error.message}` });
+    if (explained !== undefined) break;
+  }
+  return mistakes;
+}
+
+/** Returns undefined unless the error is about indentation or a colon. */
+function explainLayout({ code, message, pos: [offset] }: YAMLError, text: string): string | undefined {
+  if (code === 'TAB_AS_INDENT') return 'this line is indented with a tab; use spaces';
+  if (message.includes('Flow ')) return undefined;
+  if (code === 'BAD_INDENT' || (code === 'UNEXPECTED_TOKEN' && /Unexpected (scalar|seq-item-ind|map-value-ind)/.test(message)))
+    return 'this line is not indented like the others of its map or list; align it with them';
+  if (code === 'BLOCK_AS_IMPLICIT_KEY') {
+    const end = text.indexOf('\n', offset);
+    return /:(\s|$)/.test(text.slice(offset, end < 0 ? undefined : end))
+      ? 'this value contains a colon and a space; put it in quotes, or begin its map on the next line'
+      : 'the next line is indented more than this one, which already has a value; align the two';
+  }
+  if (code === 'MULTILINE_IMPLICIT_KEY' || message.startsWith('Implicit map keys'))
+    return 'this line is not  key: value ; add the colon and a space after it, or correct its indentation';
+  return undefined;
 }
 
 function* repeatedKeys(keys: readonly unknown[]): Generator<YamlMistake> {

@@ -4,7 +4,7 @@
 import { unreachable } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
-import type { EngineEvent, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
+import type { EngineEvent, Incident, MemberAnswers, Pause, StopOutcome, Why } from '@reknit/recovery';
 import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
 import { createNodeNetwork } from '@reknit/runtime/node';
 import { AgentError } from './agent-error.js';
@@ -33,7 +33,7 @@ export interface AgentConnection {
   incidents(): Promise<readonly Incident[]>;
   /** @param id an incident's id, or a prefix that matches exactly one */
   incident(id: string): Promise<Incident>;
-  why(subject?: string): Promise<Why>;
+  why(subject?: string, answers?: MemberAnswers): Promise<Why>;
   /** Stops the node gracefully and keeps it down for `forMs`. Then the agent starts it again. */
   plannedStop(subject: string, forMs: number, by?: string): Promise<StopOutcome>;
   /**
@@ -152,8 +152,8 @@ class Connection implements AgentConnection, SessionHandlers {
     return this.#call({ kind: 'incident', id });
   }
 
-  why(subject?: string): Promise<Why> {
-    return this.#call(subject === undefined ? { kind: 'why' } : { kind: 'why', subject });
+  why(subject?: string, answers?: MemberAnswers): Promise<Why> {
+    return this.#call({ kind: 'why', ...(subject !== undefined && { subject }), ...(answers && { answers }) });
   }
 
   async plannedStop(subject: string, forMs: number, by = 'operator'): Promise<StopOutcome> {

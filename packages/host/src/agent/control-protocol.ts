@@ -8,11 +8,21 @@ import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { Standing } from '@reknit/failure-detector';
-import type { EngineEvent, EngineStatus, HealthEvidence, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
+import type {
+  EngineEvent,
+  EngineStatus,
+  HealthEvidence,
+  Incident,
+  MemberAnswers,
+  Pause,
+  StopOutcome,
+  Why,
+} from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
 import type { PagesTest } from './channels/test-pages.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/rollout.js';
+import { areMemberAnswers } from './gossip/health-message.js';
 import type { RolloutReport } from './desired/specification.js';
 
 export type Command =
@@ -21,7 +31,8 @@ export type Command =
   | { readonly kind: 'incidents' }
   /** The id, or the beginning of exactly one. */
   | { readonly kind: 'incident'; readonly id: string }
-  | { readonly kind: 'why'; readonly subject?: string }
+  /** With the members' answers its conditions are those of `reknit status`. */
+  | { readonly kind: 'why'; readonly subject?: string; readonly answers?: MemberAnswers }
   | { readonly kind: 'planned-stop'; readonly subject: string; readonly forMs: number; readonly by: string }
   /** Stops gracefully, starts and verifies. `force` does so even if that costs the majority. */
   | { readonly kind: 'restart'; readonly subject: string; readonly by: string; readonly force: boolean }
@@ -194,7 +205,7 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
   status: { withEvidence: (value) => value === undefined || isFlag(value) },
   incidents: {},
   incident: { id: isText },
-  why: { subject: isOptionalText },
+  why: { subject: isOptionalText, answers: (value) => value === undefined || areMemberAnswers(value) },
   'planned-stop': { subject: isText, forMs: isDuration, by: isText },
   restart: { subject: isText, by: isText, force: isFlag },
   mend: { action: isOneOf('repair', 'replace'), subject: isText, by: isText, force: isFlag },

@@ -39,9 +39,12 @@ export async function executeCommand(
       return findIncident(engine.incidents(), command.id);
     case 'why':
       await engine.freshEvidence();
-      if (command.subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(), command.subject ?? '').length === 0)
+      if (
+        command.subject !== BACKUP_SUBJECT &&
+        conditionsNamed(engine.conditions(command.answers), command.subject ?? '').length === 0
+      )
         requireSubject(engine, command.subject);
-      return engine.why(command.subject);
+      return engine.why(command.subject, command.answers);
     case 'planned-stop': {
       requireSubject(engine, command.subject);
       return { outcome: (await engine.plannedStop(command.subject, command.forMs, command.by))! };

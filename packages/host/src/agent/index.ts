@@ -1,6 +1,14 @@
 export type { PageSpec } from '@reknit/config';
 export { type BackupSettings, isInS3 } from '@reknit/config';
-export { type Change, currentStep, drainedSteps, isUnderWay, type Rollout, type Step } from '@reknit/recovery/rollout';
+export {
+  type Change,
+  currentStep,
+  drainedSubjects,
+  inheritedFrom,
+  isUnderWay,
+  type Rollout,
+  type Step,
+} from '@reknit/recovery/rollout';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';

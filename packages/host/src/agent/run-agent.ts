@@ -210,7 +210,8 @@ export async function runAgent(
         dashboard,
         stop: () => agent.stop(),
       });
-      if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
+      if (command.kind === 'why' && gossip !== undefined)
+        return withVotes(engine.why(command.subject, command.answers), gossip, driver.subjects);
       return command.kind === 'status'
         ? { ...result, ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report(), dashboardUrl: dashboard?.url }
         : result;

@@ -206,7 +206,19 @@ describe('a file that is wrong', () => {
     ['a range', 'cluster: { nodes: 16 }', /2?\d*1:\d+ cluster\.nodes is 16: expected a whole number from 1 to 15/],
     ['something else', '- a\n- b', /is a list: expected a map with cluster: and components:/],
     ['two of a name', web('command: ./a', 'command: ./b'), /is not YAML: .*unique/],
-    ['an indentation', 'components:\n  web:\n driver: process', /is not YAML/],
+    [
+      'an indentation',
+      'components:\n  web:\n driver: process',
+      /^3:\d+ +is not YAML: this line is not indented like the others[^\n]*$/,
+    ],
+    [
+      'too much indentation',
+      'components:\n  web:\n    driver: process\n      command: a',
+      /^3:\d+ .*the next line is indented more[^\n]*$/,
+    ],
+    ['a tab', 'components:\n\tweb: {}', /^2:\d+ .*indented with a tab/],
+    ['a colon in a value', web('command: echo a: b'), /put it in quotes/],
+    ['a missing colon', 'components:\n  web:\n    driver: process\n    command a\n    instances: 2', /^4:\d+ .*add the colon/],
   ])('refuses %s', (_, text, expected) => {
     expect(mistakes(text).join('\n')).toMatch(expected);
   });

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import { type AgentConfig, agentConfigPath, writeConfigFile } from '@reknit/host/agent';
+import { type AgentConfig, agentConfigPath, inheritedFrom, writeConfigFile } from '@reknit/host/agent';
 import { orElse } from '../common/files.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
@@ -71,12 +71,15 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
 function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<AgentConfig, 'revision' | 'previous' | 'rollout'> {
   if (last === undefined) return { revision: 1 };
   const { revision = 1, components = [], pages = [], backup, previous, rollout } = last;
+  const inherited = inheritedFrom(rollout, next.components ?? [], { subjectsOf });
+  // A failure is forgotten at a new start, unless the agent still has to undrain an instance.
+  const isKept = rollout !== undefined && (rollout.phase !== 'failed' || inherited.drained !== undefined);
   if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]))
-    return { revision, ...(previous && { previous }), ...(rollout && rollout.phase !== 'failed' && { rollout }) };
+    return { revision, ...(previous && { previous }), ...(isKept && { rollout }) };
   return {
     revision: revision + 1,
     previous: { revision, components, pages, ...(backup && { backup }) },
-    rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [] },
+    rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [], ...inherited },
   };
 }
 

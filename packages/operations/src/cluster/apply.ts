@@ -31,6 +31,7 @@ import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration }
 import { rolloutWarnings } from './rollout-warnings.js';
 import { areSameComponents } from './same-components.js';
 import { readSettingsFile } from './settings.js';
+import { refuseUndoneJob } from './undone-job.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
 export interface ChangeOptions extends RolloutCallbacks {
@@ -203,6 +204,7 @@ export async function restartComponent(
   options: ChangeOptions & { readonly wait?: boolean },
 ): Promise<ChangeResult> {
   instancesNamed(dataDir, name);
+  refuseUndoneJob(dataDir, name);
   const { revision, changes, rollout } = await requestRollout(dataDir, (agent) => agent.restartComponent(name, options.by));
   options.onPlanned({ dataDir, revision, changes }, []);
   const isFollowed = rollout !== undefined && options.wait !== false;

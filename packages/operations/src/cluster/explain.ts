@@ -5,6 +5,7 @@ import { requireComponent, subjectsNamed } from './agent-request.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readIncidents, type Source } from './incident-source.js';
 import { queryAgent } from './query-agent.js';
+import { readStatus } from './status.js';
 
 export interface Explanation extends Why {
   readonly source: Source;
@@ -13,9 +14,14 @@ export interface Explanation extends Why {
 export const explain = async (cluster: FoundCluster, component: string | undefined): Promise<Explanation> =>
   (await fromAgent(cluster, component)) ?? (await fromRecords(cluster, component));
 
-async function fromAgent({ dataDir }: FoundCluster, component: string | undefined): Promise<Explanation | undefined> {
+async function fromAgent(cluster: FoundCluster, component: string | undefined): Promise<Explanation | undefined> {
+  const { dataDir, endpoints } = cluster;
+  // The agent cannot tell a member that is down from one whose host does not report. `reknit status` can, because it asks the members.
+  const status =
+    dataDir === undefined || endpoints.length === 0 ? undefined : await readStatus(cluster, 'fleet').catch(() => undefined);
+  if (status !== undefined && status.agent === undefined) return undefined;
   // Only the agent knows the names on other hosts.
-  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component)).catch((error: unknown) => {
+  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component, status?.answers)).catch((error: unknown) => {
     requireComponent(dataDir, component);
     throw error;
   });

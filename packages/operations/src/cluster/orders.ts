@@ -8,6 +8,7 @@ import { type ClusterChoice, findCluster } from './find-cluster.js';
 import { IncidentFollower } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
 import { outdatedAgent } from './rollout-client.js';
+import { refuseUndoneJob } from './undone-job.js';
 
 export interface OrderOptions {
   readonly endpoints?: ClusterChoice;
@@ -39,6 +40,7 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
 export function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
   const { wait = true, force = false, endpoints, by } = options;
   return askAgent(endpoints, target, async (agent) => {
+    if (kind === 'restart' && !force) refuseUndoneJob(findCluster(endpoints).dataDir, target);
     if (kind !== 'reload' && !force) await keepWorkingCertificate(agent, target, endpoints);
     const follower = wait ? await IncidentFollower.on(agent, options.onEvent) : undefined;
     const begun = await send(agent, kind, target, { by, force });

@@ -16,7 +16,7 @@ import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 
 export interface RolloutCallbacks {
-  readonly onProgress: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor'>) => void;
+  readonly onProgress: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
   readonly onAgentLost: () => void;
 }
 
@@ -81,10 +81,10 @@ async function followWith(
 ): Promise<Rollout | undefined> {
   try {
     for (let after = 0; ; ) {
-      const { sequence, rollout, restraint, waitingFor }: RolloutReport = await agent.rollout(after);
+      const { sequence, rollout, restraint, waitingFor, isPausing }: RolloutReport = await agent.rollout(after);
       if (rollout?.revision !== begun.revision)
         throw new OperationError(`revision ${begun.revision} was replaced by another one`, 'see what runs with  reknit status');
-      onProgress(rollout, { restraint, waitingFor });
+      onProgress(rollout, { restraint, waitingFor, isPausing });
       if (!isUnderWay(rollout)) return rollout;
       after = sequence;
     }

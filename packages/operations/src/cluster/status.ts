@@ -7,6 +7,7 @@ import {
   type HealthCondition,
   healthOf,
   localEvidence,
+  type MemberAnswers,
   type ShardsReport,
 } from '@reknit/recovery';
 import { connectTo } from './connections.js';
@@ -24,6 +25,8 @@ export interface ClusterStatus {
   readonly cluster: FoundCluster;
   readonly members: readonly MemberView[];
   readonly agent: AgentStatus | undefined;
+  /** What the members have added to the agent's evidence. */
+  readonly answers?: MemberAnswers;
   /** The pid of an agent that runs but does not answer. */
   readonly silentPid?: number | undefined;
   /** The change of members or protocol that is under way. */
@@ -51,7 +54,17 @@ export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'
   const conditions = deriveConditions(scope === 'local' ? localEvidence(evidence) : evidence);
   const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
   const health = isAnswered ? healthOf(conditions) : 'unreachable';
-  return { health, conditions, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
+  return {
+    health,
+    conditions,
+    silentPid,
+    cluster,
+    members,
+    agent,
+    answers: { members: evidence.members, shards },
+    plan: configuration?.plan,
+    upgrade,
+  };
 }
 
 /** A deployment of components alone has no members to ask. */

@@ -8,7 +8,7 @@ import { ControllerElection } from '../controller/election.js';
 import type { StopOutcome } from '../driver.js';
 import type { HealthCondition } from '../health/condition.js';
 import { deriveConditions } from '../health/derive.js';
-import type { HealthEvidence, HostReport } from '../health/evidence.js';
+import type { HealthEvidence, HostReport, MemberAnswers } from '../health/evidence.js';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal, SHARDS_SUBJECT } from '../incidents/incident.js';
 import { onWallClock } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
@@ -135,8 +135,8 @@ export class Engine {
   }
 
   /** The conditions of the whole fleet. Without `options.health` there are none. */
-  conditions(): readonly HealthCondition[] {
-    return this.#health === undefined ? [] : deriveConditions(this.#health.evidence());
+  conditions(answers: MemberAnswers = {}): readonly HealthCondition[] {
+    return this.#health === undefined ? [] : deriveConditions({ ...this.#health.evidence(), ...answers });
   }
 
   /** All that the conditions are derived from, as it is known now. */
@@ -188,7 +188,7 @@ export class Engine {
     if (!this.#host.hasEnded) this.#problems.report(BACKUP_SUBJECT, problems, isUndecided);
   }
 
-  why(subject?: string): Why {
+  why(subject?: string, answers?: MemberAnswers): Why {
     return whyOf(
       {
         memory: this.#host.journal.memory,
@@ -197,7 +197,7 @@ export class Engine {
         skewMs: this.#host.skewMs(),
         since: this.#since,
         hasStore: this.#host.store !== NO_STORE,
-        conditions: this.conditions(),
+        conditions: this.conditions(answers),
         conditionId: subject === undefined ? undefined : conditionIdOf(this.#host, subject),
       },
       subject,

@@ -174,6 +174,9 @@ export interface HealthEvidence {
   readonly shards?: ShardsReport | undefined;
 }
 
+/** The evidence that a command gets from the members themselves. */
+export type MemberAnswers = Pick<HealthEvidence, 'members' | 'shards'>;
+
 export const isFresh = ({ ageMs, hasLeft }: HostEvidence): boolean =>
   ageMs !== undefined && ageMs <= FRESH_MS && hasLeft !== true;
 

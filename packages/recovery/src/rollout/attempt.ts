@@ -36,6 +36,7 @@ const wait = (forMs: Millis): Next => ({ command: { kind: 'wait', for: 'instance
 export class Attempt {
   /** What the step waits for, in words. */
   waitingFor: string | undefined;
+  isPausing: true | undefined;
   readonly #step: Step;
   readonly #context: AttemptContext;
   readonly #traffic: Traffic;
@@ -72,6 +73,7 @@ export class Attempt {
     const facts = this.#stepView(view, this.#seen);
     const decision = reconcile(this.#step, facts);
     this.waitingFor = describeWait(this.#step, facts);
+    this.isPausing = undefined;
     switch (decision.kind) {
       case 'wait': {
         const { restraint } = decision;
@@ -156,6 +158,7 @@ export class Attempt {
     const sibling = state === 'living' && incident === undefined ? this.#traffic.awaitedSibling(view.now) : undefined;
     if (sibling !== undefined) {
       this.waitingFor = `the pause after ${sibling}, so that the proxy uses it again`;
+      this.isPausing = true;
       return wait(LOOK_EVERY_MS.instance);
     }
     const baseline = this.#traffic.baseline();

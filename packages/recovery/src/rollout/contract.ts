@@ -104,6 +104,8 @@ export interface Progress {
   readonly restraint?: string | undefined;
   /** What the step waits for otherwise. It completes the words "waiting for". */
   readonly waitingFor?: string | undefined;
+  /** It waits for the pause after another instance, and has not touched its own yet. */
+  readonly isPausing?: true | undefined;
 }
 
 /** A command with its result. */

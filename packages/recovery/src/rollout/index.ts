@@ -8,7 +8,8 @@ export { findPortConflict, planSteps } from './plan-steps.js';
 export {
   type Change,
   currentStep,
-  drainedSteps,
+  drainedSubjects,
+  inheritedFrom,
   isUnderWay,
   leavingSubjects,
   type Rollout,

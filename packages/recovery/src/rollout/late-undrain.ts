@@ -2,7 +2,7 @@
 // serves again, whoever has repaired it.
 import type { Millis } from '@reknit/base';
 import type { Command, RolloutView } from './contract.js';
-import { drainedSteps, type RolloutRecord } from './record.js';
+import { drainedSubjects, type RolloutRecord } from './record.js';
 import { restraintOn } from './restraint.js';
 
 const LOOK_EVERY_MS: Millis = 1000;
@@ -14,7 +14,7 @@ export const undrainPause = (failures: number): Millis => Math.min(10_000 * 2 **
 export function nextLateUndrain(view: RolloutView, { declaration, previous, rollout }: RolloutRecord): Command | undefined {
   const status = view.status();
   const components = [...declaration.components, ...(previous?.components ?? [])];
-  const drained = (rollout === undefined ? [] : drainedSteps(rollout)).flatMap(({ subject }) => {
+  const drained = (rollout === undefined ? [] : drainedSubjects(rollout)).flatMap((subject) => {
     const owner = components.find((each) => each.rollout?.undrain !== undefined && view.rules.subjectsOf(each).includes(subject));
     const own = status.subjects.find((each) => each.subject === subject);
     if (owner?.rollout === undefined || own === undefined) return [];

@@ -19,7 +19,7 @@ import { nextLateUndrain, undrainPause } from './late-undrain.js';
 import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
 import {
   currentStep,
-  drainedSteps,
+  drainedSubjects,
   isRemoval,
   isUnderWay,
   type Rollout,
@@ -92,7 +92,7 @@ export class RolloutMachine {
   #resume(view: RolloutView, rollout: Rollout): readonly Effect[] {
     if (rollout.steps !== undefined) return this.#startStep(view);
     const { declaration } = this.#record;
-    const { changes, steps } = plan(view, declaration, declaration, 'declaration');
+    const { changes, steps } = plan(view, declaration, declaration, 'declaration', { drained: rollout.drained });
     return [...this.#journal({ ...rollout, changes, steps }), ...this.#startStep(view)];
   }
 
@@ -191,7 +191,7 @@ export class RolloutMachine {
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
     if ('finished' in next) return this.#finishStep(view, next.finished);
-    const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor };
+    const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor, isPausing: this.#attempt?.isPausing };
     const isNews = progress.restraint !== this.#progress.restraint || progress.waitingFor !== this.#progress.waitingFor;
     this.#progress = progress;
     return [...(isNews ? [this.#publish()] : []), this.#send(next.command)];
@@ -214,10 +214,10 @@ export class RolloutMachine {
     return [log, ...this.#journal(restoring), ...this.#startStep(view)];
   }
 
-  /** Tells whether the last rollout has ended and left this instance out of its proxy. */
+  /** Tells whether a step has ended and left this instance out of its proxy. */
   leftDrained(subject: string): boolean {
     const { rollout } = this.#record;
-    return rollout !== undefined && !isUnderWay(rollout) && drainedSteps(rollout).some((step) => step.subject === subject);
+    return rollout !== undefined && drainedSubjects(rollout).includes(subject);
   }
 
   #undrainLate(view: RolloutView): readonly Effect[] {
@@ -236,8 +236,14 @@ export class RolloutMachine {
     this.#failedUndrains = 0;
     const cleared = ({ isDrained: _, ...step }: Step): Step => step;
     const steps = (this.#rollout.steps ?? []).map((step) => (step.subject === subject ? cleared(step) : step));
+    const { drained = [], ...rollout } = this.#rollout;
+    const others = drained.filter((each) => each !== subject);
     const log: Effect = { kind: 'log', level: 'info', subject, text: `${subject} serves again, and is undrained` };
-    return [log, ...this.#journal({ ...this.#rollout, steps }), ...this.#undrainLate(view)];
+    return [
+      log,
+      ...this.#journal({ ...rollout, steps, ...(others.length > 0 && { drained: others }) }),
+      ...this.#undrainLate(view),
+    ];
   }
 
   #giveUp(rollout: Rollout, message: string): readonly Effect[] {

@@ -4,7 +4,16 @@ import type { Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { difference, isSame } from './difference.js';
 import { findPortConflict, planSteps } from './plan-steps.js';
-import { type Change, currentStep, isUnderWay, processName, type Rollout, type RolloutRecord, type Step } from './record.js';
+import {
+  type Change,
+  currentStep,
+  inheritedFrom,
+  isUnderWay,
+  processName,
+  type Rollout,
+  type RolloutRecord,
+  type Step,
+} from './record.js';
 import { restraintOn } from './restraint.js';
 
 interface Plan {
@@ -13,16 +22,21 @@ interface Plan {
   readonly drift: readonly InstanceDrift[];
 }
 
-/**
- * @param scope `declaration` leaves out what `config` files and env files contain
- * @param leftOver the open steps of a rollout that this plan replaces
- */
+/** What earlier rollouts have left. */
+interface Remains {
+  /** The open steps of a rollout that this plan replaces. */
+  readonly leftOver?: readonly Step[] | undefined;
+  /** They get no requests, so they count as instances that do not serve. */
+  readonly drained?: readonly string[] | undefined;
+}
+
+/** @param scope `declaration` leaves out what `config` files and env files contain */
 export function plan(
   view: RolloutView,
   before: Declaration,
   after: Declaration,
   scope: ApplyRequest['scope'] | 'declaration',
-  leftOver: readonly Step[] = [],
+  { leftOver = [], drained = [] }: Remains = {},
 ): Plan {
   const { subjects } = view.status();
   const isUnchanged = isSame(view.rules, before, after);
@@ -35,7 +49,9 @@ export function plan(
     .map((each) => (isLeftAlone(each) ? { ...each, outdatedFields: [] } : each))
     .map((each) => (isLeftAlone(each) || scope === 'declaration' ? { ...each, outdatedFiles: [], outdatedEnvFiles: [] } : each));
   const changes = difference(view.rules, before, after, drift);
-  const unwell = subjects.filter(({ state, incident }) => state !== 'living' || incident !== undefined);
+  const unwell = subjects.filter(
+    ({ subject, state, incident }) => state !== 'living' || incident !== undefined || drained.includes(subject),
+  );
   const unverified = new Set([
     ...leftOver.filter(({ action }, at) => at === 0 || action === 'start' || action === 'probe').map(({ subject }) => subject),
     ...(scope === 'everything' ? [...unfinishedJobs(view, after, changes), ...failingSiblings(unwell, changes, drift)] : []),
@@ -80,7 +96,7 @@ function unfinishedJobs(view: RolloutView, { components }: Declaration, changes:
 /** Returns the steps that lead back to `previous` after `failed`. */
 export function planRestore(view: RolloutView, declaration: Declaration, previous: Declaration, failed: Step): readonly Step[] {
   // The instance may be down or drained without ever having taken up the new declaration, so it gets a step in any case.
-  const { steps } = plan(view, declaration, previous, 'declaration', [failed]);
+  const { steps } = plan(view, declaration, previous, 'declaration', { leftOver: [failed] });
   // A new instance that has failed is removed first, because the engine keeps starting it until then.
   const isUrgent = ({ action, subject }: Step): boolean => action === 'remove' && subject === failed.subject;
   const roomMade = steps.filter(({ action }) => action === 'make-room');
@@ -110,7 +126,8 @@ export function admit(
   const { revision, rollout: latest } = record;
   const active = isUnderWay(latest) ? latest : undefined;
   const leftOver = active?.steps?.filter(({ outcome }) => outcome === undefined);
-  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, leftOver);
+  const inherited = inheritedFrom(latest, declaration.components, view.rules);
+  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, { leftOver, ...inherited });
   if (active !== undefined && !dryRun) {
     const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
     // A caller that asks for the change that is already under way may follow it.
@@ -130,7 +147,7 @@ export function admit(
   if (restraint !== undefined) return { refusal: restraint };
   const obstacle = steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined;
   if (obstacle !== undefined) return { refusal: obstacle };
-  const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', changes, steps };
+  const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', changes, steps, ...inherited };
   return { ...answer, revision: rollout.revision, rollout };
 }
 
@@ -143,7 +160,9 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
   const subjects = view.rules.subjectsOf(component);
   const restraint = restraintOn(view.status(), subjects);
   if (restraint !== undefined) return { refusal: restraint };
-  const serves = ({ state, incident }: SubjectStatus): number => Number(state === 'living' && incident === undefined);
+  const inherited = inheritedFrom(record.rollout, record.declaration.components, view.rules);
+  const serves = ({ subject, state, incident }: SubjectStatus): number =>
+    Number(state === 'living' && incident === undefined && inherited.drained?.includes(subject) !== true);
   const steps = view
     .status()
     .subjects.filter(({ subject }) => subjects.includes(subject))
@@ -151,7 +170,12 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     .map(({ subject, process }): Step => ({ action: 'restart', subject, replaces: process ? processName(process) : '' }));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
   const revision = record.revision + 1;
-  return { changes, newPorts: [], revision, rollout: { revision, by, phase: 'applying', onFailure: 'stop', changes, steps } };
+  return {
+    changes,
+    newPorts: [],
+    revision,
+    rollout: { revision, by, phase: 'applying', onFailure: 'stop', changes, steps, ...inherited },
+  };
 }
 
 /** Whether files have changed again since this rollout has started an instance with them. */

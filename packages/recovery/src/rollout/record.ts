@@ -1,7 +1,7 @@
 // The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Declaration } from './components.js';
+import type { Component, ComponentRules, Declaration } from './components.js';
 
 /** All that is durable. It is written as a whole, so its parts change together or not at all. */
 export interface RolloutRecord<Declared extends Declaration = Declaration> {
@@ -62,6 +62,8 @@ export interface Rollout {
   readonly onFailure: 'restore' | 'stop';
   readonly changes: readonly Change[];
   readonly cancelledBy?: string;
+  /** The instances that earlier rollouts have left drained. */
+  readonly drained?: readonly string[];
   /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
   readonly steps?: readonly Step[];
 }
@@ -73,12 +75,16 @@ export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.
 
 export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
 
-/** Returns the last steps of the instances that it has left out of their proxy. */
-export const drainedSteps = ({ steps = [] }: Rollout): readonly Step[] =>
-  steps.filter(
-    (step) =>
-      step.isDrained === true && steps.findLast((each) => each.subject === step.subject && each.outcome !== 'skipped') === step,
-  );
+/** Returns the instances that this rollout, or an earlier one, has left out of their proxy. */
+export function drainedSubjects({ drained = [], steps = [] }: Rollout): readonly string[] {
+  const subjects = new Set(drained);
+  for (const { action, subject, outcome, isDrained } of steps) {
+    if (isDrained === true) subjects.add(subject);
+    // A finished start has run the undrain command, and a removed instance needs none.
+    else if (outcome === 'done' && action !== 'probe' && action !== 'reload') subjects.delete(subject);
+  }
+  return [...subjects];
+}
 
 export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
 
@@ -91,6 +97,19 @@ export function withOutcome(rollout: Rollout, finished: Step): Rollout {
   const { steps = [] } = rollout;
   const at = steps.findIndex(({ outcome }) => outcome === undefined);
   return { ...rollout, steps: at < 0 ? [...steps, finished] : steps.with(at, finished) };
+}
+
+/** Returns what a new rollout takes over from the latest one. Without an undrain command an instance is the operator's concern. */
+export function inheritedFrom(
+  latest: Rollout | undefined,
+  components: readonly Component[],
+  rules: Pick<ComponentRules, 'subjectsOf'>,
+): Pick<Rollout, 'drained'> {
+  const undrainable = components
+    .filter(({ rollout }) => rollout?.undrain !== undefined)
+    .flatMap((each) => rules.subjectsOf(each));
+  const drained = (latest === undefined ? [] : drainedSubjects(latest)).filter((subject) => undrainable.includes(subject));
+  return drained.length === 0 ? {} : { drained };
 }
 
 /** Returns the record of the next revision. */

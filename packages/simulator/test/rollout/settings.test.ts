@@ -1,5 +1,6 @@
 // The settings under `rollout:`, in virtual time.
 import type { ProcessComponent } from '@reknit/drivers';
+import { drainedSubjects } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
 import { program } from '../../src/rollout/programs.js';
 import { type RolloutRun, runRollout } from '../../src/rollout/run-rollout.js';
@@ -41,7 +42,15 @@ async function run(
   });
   const { record, ...result } = await runRollout({ before: web('v1'), after, adapt, ...more });
   const { phase, steps = [] } = record.rollout!;
-  return { ...result, events, times, phase, steps, failure: steps.find(({ outcome }) => outcome === 'failed')?.detail };
+  return {
+    ...result,
+    events,
+    times,
+    phase,
+    steps,
+    rollout: record.rollout!,
+    failure: steps.find(({ outcome }) => outcome === 'failed')?.detail,
+  };
 }
 
 it('a change of the settings alone touches no instance', async () => {
@@ -97,6 +106,18 @@ describe('an instance is drained', () => {
       // The last one is the retry after the rollout has ended.
       events: ['drain web-1', 'undrain web-1', 'undrain web-1', 'undrain web-1'],
     });
+  });
+
+  it('and a later rollout takes one that is still drained first, or has it undrained', async () => {
+    const request = [...web('v1', DRAINED), program('cache', 'v1', 1)];
+    // Both undrains of the first rollout fail, and so does the retry after it.
+    const fails = (event: string, earlier: readonly string[]) =>
+      event === 'undrain web-2' && earlier.filter((each) => each === event).length < 3;
+    const unrelated = await run(web('v2', DRAINED), fails, { meanwhile: { afterMs: 5000, request } });
+    expect(unrelated.events.filter((event) => event === 'undrain web-2')).toHaveLength(4);
+    expect(drainedSubjects(unrelated.rollout)).toEqual([]);
+    const next = await run(web('v2', DRAINED), fails, { meanwhile: { afterMs: 5000, request: web('v3', DRAINED) } });
+    expect(next.events.slice(-6)).toEqual([...cycle('web-2'), ...cycle('web-1')]);
   });
 
   it('and never left so, whenever the agent is killed', async () => {

@@ -6,6 +6,7 @@ import {
   type BackupEvidence,
   type HostReport,
   type KeyspaceReport,
+  type MemberEvidence,
   type ShardsReport,
   type StoreReport,
   type SubjectReport,
@@ -100,6 +101,18 @@ const HEALTH = v.object({
   wants: texts,
   relayed: list(v.object({ agent: text, ageMs: time, report: v.object(REPORT) }), ITEMS_MAX),
 });
+
+const MEMBER: Fields<MemberEvidence> = {
+  name: v.string(),
+  votes: v.boolean(),
+  status: v.picklist(['follows-leader', 'no-leader', 'unreachable']),
+  leader: v.optional(v.string()),
+  reason: v.optional(v.string()),
+};
+const ANSWERS = v.strictObject({ members: v.optional(list(v.object(MEMBER), ITEMS_MAX)), shards: v.optional(v.object(SHARDS)) });
+
+/** Checks the evidence that a command adds to these reports. */
+export const areMemberAnswers = (value: unknown): boolean => v.is(ANSWERS, value);
 
 /** Returns undefined unless every field has passed its check. */
 export const healthIn = (value: unknown): HealthViews | undefined => (v.is(HEALTH, value) ? (value as HealthViews) : undefined);
