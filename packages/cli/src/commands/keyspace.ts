@@ -55,7 +55,8 @@ export async function describe(name: string, options: QueryOptions): Promise<num
     terminal.paint.yellow(noteOn(shard, keyspace)),
   ]);
   printTable(terminal, ['shard', 'members', 'leader', 'keys', 'size', ''], rows);
-  const members = keyspace.members.map((member) => {
+  const byName = keyspace.members.toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }));
+  const members = byName.map((member) => {
     const held = keyspace.shards.filter((shard) => shard.members.includes(member.name));
     const bytes = held.reduce((sum, shard) => sum + (shard.bytes ?? 0), 0);
     return [member.name, member.domain ?? '–', `${member.weight}`, `${member.replicas}`, formatBytes(bytes)];

@@ -15,7 +15,7 @@ const RETURN_AFTER: Millis = 15_000;
 /** A copy that makes no progress for this long goes on, but no longer keeps the member from sending another. */
 const STALLED_AFTER: Millis = 10_000;
 
-/** The copy that this leader sends for a move. */
+/** The copy that this replica has begun as the leader. A snapshot that is on its way outlasts the leadership. */
 interface Copy {
   readonly move: number;
   readonly target: NodeId;
@@ -31,23 +31,25 @@ interface Copy {
 export class ShardDriver {
   readonly #self: NodeId;
   readonly #group: Group;
+  readonly #rate: SendRate;
   #proving = false;
   /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
   #proven: ConfigurationEpoch | undefined;
   #leadsSince: Millis | undefined;
   #copy: Copy | undefined;
 
-  constructor(self: NodeId, group: Group) {
+  constructor(self: NodeId, group: Group, rate: SendRate) {
+    this.#rate = rate;
     this.#self = self;
     this.#group = group;
   }
 
-  /** How much of the shard the target of its move has, from 0 to 1. Only the leader knows, once it has begun the copy. */
+  /** How much of the shard the target of its move has, from 0 to 1. Only a replica that has begun a copy knows. */
   get copiedShare(): number | undefined {
     return this.#copy?.reached;
   }
 
-  /** Tells whether this leader is sending the bulk of a copy. */
+  /** Tells whether this replica is sending the bulk of a copy. */
   isCopying(now: Millis): boolean {
     const copy = this.#copy;
     return copy !== undefined && !copy.isDone && now - copy.progressAt < STALLED_AFTER;
@@ -61,11 +63,10 @@ export class ShardDriver {
   }
 
   /** @param move of a shard for which `awaitsCopy` holds */
-  beginCopy({ id, to }: Move, rate: SendRate, now: Millis): void {
+  beginCopy({ id, to }: Move, now: Millis): void {
     const target = to!.member;
     const through = Math.max(1, this.#group.status.commit);
     this.#copy = { move: id, target, through, share: 0, reached: 0, progressAt: now, isDone: false };
-    this.#group.snapshots.limit = { peer: target, rate };
   }
 
   /** @param successors returns the peers that may be given the leadership */
@@ -91,10 +92,12 @@ export class ShardDriver {
   #followCopy({ epoch, move }: ShardRecord, now: Millis): void {
     const { status, snapshots } = this.#group;
     const copy = this.#copy;
+    const target = status.epoch === epoch ? move?.to?.member : undefined;
+    snapshots.limit = target && { peer: target, rate: this.#rate };
     if (copy === undefined) return;
-    if (move?.id !== copy.move || move.cancelled === true || status.role !== 'leader' || status.epoch !== epoch) {
+    const isSender = status.role === 'leader' || snapshots.sentShare(copy.target) > 0;
+    if (target === undefined || move?.id !== copy.move || move.cancelled === true || !isSender) {
       this.#copy = undefined;
-      snapshots.limit = undefined;
       return;
     }
     const matched = status.progress.find(({ id }) => id === copy.target)?.match ?? 0;

@@ -10,8 +10,10 @@ import type { GroupHost, ShardOptions, SharedByGroups } from '../group/group-hos
 import type { GroupSet } from '../group/group-set.js';
 import { openGroup } from '../group/open-group.js';
 import type { DamageReports } from '../group/state-damage.js';
+import { DEFAULT_COPY_BYTES_PER_SECOND } from '../options.js';
 import { StartError } from '../start-error.js';
 import { ShardBudget, type Spender } from './budget.js';
+import { CopyRate } from './copy-rate.js';
 import { ShardDriver } from './moves.js';
 import { removeReplicaFiles, storedReplicas } from './replica-files.js';
 import {
@@ -63,6 +65,7 @@ export const isServing = ({ group: { status } }: Replica): boolean =>
 export class Replicas {
   readonly #host: ReplicasHost;
   readonly #budget = new ShardBudget();
+  readonly #copyRate: CopyRate;
   /** By the id of the shard. */
   readonly #open = new Map<number, OpenReplica>();
   /** The reason for each damaged replica, by its id. It stays open if it can still apply entries, and so goes on voting. */
@@ -71,7 +74,9 @@ export class Replicas {
   #closed = false;
 
   constructor(host: ReplicasHost) {
+    const { options, ownTime } = host.shared;
     this.#host = host;
+    this.#copyRate = new CopyRate(options.copyBytesPerSecond ?? DEFAULT_COPY_BYTES_PER_SECOND, ownTime);
   }
 
   of(shardId: number): Replica | undefined {
@@ -179,7 +184,7 @@ export class Replicas {
     } finally {
       if (group === undefined) this.#budget.leave(spender);
     }
-    const driver = new ShardDriver(self, group);
+    const driver = new ShardDriver(self, group, this.#copyRate);
     this.#open.set(placed.shard.id, { group, driver, spender, calls: new Set(), lastApplied: -1 });
     groups.shards.add(group);
     // A replica's time begins with its first tick. Input before that could not set its timers.

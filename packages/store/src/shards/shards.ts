@@ -8,10 +8,8 @@ import type { Configuration } from '../configuration/record.js';
 import type { Group } from '../group/group.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
-import { DEFAULT_COPY_BYTES_PER_SECOND } from '../options.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import { awaitsRestoredTable, restoredTable } from '../restore/restored-shards.js';
-import { CopyRate } from './copy-rate.js';
 import { logMoves } from './move-log.js';
 import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
@@ -49,7 +47,6 @@ export class Shards implements MonitoredGroup {
   readonly replicas: Replicas;
   readonly relay: Relay;
   readonly #host: ShardsHost;
-  readonly #copyRate: CopyRate;
   readonly #suspected = new Set<NodeId>();
   /** The own time since which each unreachable member has been so. */
   readonly #silentSince = new Map<NodeId, Millis>();
@@ -65,7 +62,6 @@ export class Shards implements MonitoredGroup {
     const { shared, links } = host;
     this.#host = host;
     this.replicas = new Replicas({ ...host, introducePeers: (group) => this.#introducePeers(group) });
-    this.#copyRate = new CopyRate(shared.options.copyBytesPerSecond ?? DEFAULT_COPY_BYTES_PER_SECOND, shared.ownTime);
     const silentMax = 5000 + 2 * shared.options.electionTimeout;
     this.relay = new Relay({ runtime: shared.runtime, links, silentMax, ownTime: shared.ownTime, wake: host.scheduleTurn });
   }
@@ -172,7 +168,7 @@ export class Shards implements MonitoredGroup {
     if (moving.some(({ driver }) => driver.isCopying(own))) return;
     const waiting = moving.filter(({ shard, driver }) => driver.awaitsCopy(shard));
     const next = waiting.find(({ move: { from } }) => from === undefined || !this.answers(from)) ?? waiting[0];
-    next?.driver.beginCopy(next.move, this.#copyRate, own);
+    next?.driver.beginCopy(next.move, own);
   }
 
   #introducePeers(group: Group): void {

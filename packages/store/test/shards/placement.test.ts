@@ -127,6 +127,23 @@ describe('a copy', () => {
     expect(cluster.describe().shards[0]!.keys).toBe(32);
   });
 
+  it('keeps its rate and shows its progress when its sender hands the leadership over', () => {
+    const { cluster, from } = copying();
+    const sender = cluster.replica(cluster.named(cluster.describe().shards[0]!.leader!))!;
+    sender.transfer(from.member.self.nodeId);
+    cluster.until(() => cluster.replica(from)?.status.role === 'leader', 'another replica leads');
+    const copied = new Set<number | undefined>();
+    const hasMoved = (): boolean => {
+      cluster.run(100);
+      const { move } = cluster.describe().shards[0]!;
+      copied.add(move?.copiedBytes);
+      return move === undefined;
+    };
+    cluster.until(hasMoved, 'the move has ended');
+    expect([...copied].filter((bytes = 0) => bytes > 0).length).toBeGreaterThan(3);
+    expect(cluster.placement()[0]).not.toContain(from.name);
+  });
+
   it('is sent by the next leader when its sender is lost', () => {
     const { cluster, target } = copying();
     cluster.named(cluster.describe().shards[0]!.leader!).machine.kill();

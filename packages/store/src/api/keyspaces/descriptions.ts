@@ -46,7 +46,7 @@ export interface ShardReport {
   readonly keys?: number | undefined;
   readonly bytes?: number;
   readonly revision?: number;
-  /** About this many of the bytes are on the target of the shard's move. It is absent until the leader has begun the copy. */
+  /** About this many of the bytes are on the target of the shard's move. Only the replica that sends them says so. */
   readonly copiedBytes?: number | undefined;
   /** Says why the shard does not answer, or refuses writes. */
   readonly error?: string | undefined;
@@ -93,6 +93,13 @@ export function describeMembers(now: Configuration, { shards }: KeyspaceRecord):
       return { name: name || id, weight, domain, replicas: holders.filter((holder) => holder === id).length };
     });
   return described.sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** Returns the first sound report, with the furthest progress of any. */
+export function mergeReports(reports: readonly ShardReport[]): ShardReport {
+  const copied = reports.flatMap(({ copiedBytes }) => copiedBytes ?? []);
+  const report = reports.find(({ error }) => error === undefined) ?? reports[0];
+  return copied.length === 0 ? { ...report } : { ...report, copiedBytes: Math.min(Math.max(...copied), report?.bytes ?? 0) };
 }
 
 export function describeShard(member: ApiMember, shard: ShardRecord, index: number, report: ShardReport): ShardDescription {

@@ -15,7 +15,7 @@ import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { wantedRepairs } from '../../shards/placement.js';
 import { candidatesOf } from '../../shards/rebalancer.js';
-import { type KeyspaceRecord, keyspaceNamed, SHARDS_MAX, type ShardRecord, shardsOf } from '../../shards/table.js';
+import { type KeyspaceRecord, keyspaceNamed, membersOf, SHARDS_MAX, type ShardRecord, shardsOf } from '../../shards/table.js';
 import { changeTable, noKeyspace, type TableChange, tableOf } from '../../shards/table-changes.js';
 import { systemFor } from '../cluster.js';
 import type { ApiMember } from '../context.js';
@@ -24,6 +24,7 @@ import {
   describeMembers,
   describeShard,
   type KeyspaceList,
+  mergeReports,
   nameOf,
   type PlannedMove,
   REPORT,
@@ -136,22 +137,24 @@ function gatherReports(
     const shards = keyspace.shards.map((shard, index) => describeShard(member, shard, index, reports.get(shard.id)!));
     ok({ ...summaryOf(keyspace), shards, members: describeMembers(now, keyspace) });
   };
-  const ask = (shard: ShardRecord, first: NodeId | undefined): void => {
-    const request = { shard: shard.id, path: REPORT, requiresLeader: true, peer: context.peer, request: EMPTY_BYTES, first };
+  const ask = ({ id }: ShardRecord, first: NodeId | undefined, then: (report: ShardReport) => void): void => {
+    const request = { shard: id, path: REPORT, requiresLeader: true, peer: context.peer, request: EMPTY_BYTES, first };
     const send = (response: Uint8Array): boolean => {
-      const report: ShardReport = JSON.parse(utf8Decode(response));
-      // Only the leader knows how far a copy is.
-      const leader = shard.replicas.find((replica) => nameOf(member, replica.member) === report.leader)?.member;
-      const asksLeader =
-        first === undefined && leader !== undefined && shard.move?.opened === true && report.copiedBytes === undefined;
-      if (asksLeader) ask(shard, leader);
-      else onReport(shard.id, report);
+      then(JSON.parse(utf8Decode(response)));
       return true;
     };
-    const end = (failure: Failure | undefined): void => onReport(shard.id, { error: failure?.message.replace(/^\w+: /, '') });
+    const end = (failure: Failure | undefined): void => then({ error: failure?.message.replace(/^\w+: /, '') });
     router.callOf(request, { send, end }).begin();
   };
-  for (const shard of keyspace.shards) ask(shard, undefined);
+  for (const shard of keyspace.shards) {
+    // Any replica may be the one that sends a copy.
+    const asked = shard.move?.opened === true ? membersOf(shard.replicas) : [undefined];
+    const answers: ShardReport[] = [];
+    const onAnswer = (report: ShardReport): void => {
+      if (answers.push(report) === asked.length) onReport(shard.id, mergeReports(answers));
+    };
+    for (const first of asked) ask(shard, first, onAnswer);
+  }
 }
 
 function remove(call: Call): void {
