@@ -29,9 +29,9 @@ export class FigureEight {
     this.#members = members;
   }
 
-  begin(electionTimeout: Millis): void {
+  begin(electionTimeout: Millis): 'missed' | undefined {
     const a = this.#members.find((member) => member.leads);
-    if (a === undefined || this.#members.length !== 3 || this.#scene !== NONE) return;
+    if (a === undefined || this.#members.length !== 3 || this.#scene !== NONE) return 'missed';
     const play = ++this.#plays;
     this.#scene = { kind: 'without-a', a };
     for (const other of this.#othersThan(a)) this.#world.cut(a.name, other.name);
@@ -42,6 +42,7 @@ export class FigureEight {
     this.#world.after(electionTimeout * 10, () => {
       if (this.#plays === play) this.#end();
     });
+    return undefined;
   }
 
   stop(): void {
