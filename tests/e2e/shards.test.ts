@@ -1,4 +1,4 @@
-// Sharded keyspaces with real processes. PROTOCOLS=raft,paxos,zab runs the demo under each of them.
+// Sharded keyspaces with real processes. `npm run soak:shards` runs the demo under each protocol.
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createClient } from '../../packages/client/src/index.js';
 import { requireShape } from '../support/json-shapes.js';
@@ -12,25 +12,27 @@ beforeEach(() => {
 });
 afterEach(() => bench.close());
 
-test.each((process.env.PROTOCOLS ?? 'raft').split(','))(
-  'a loss, a join and a drain under load cost no write, and move only the necessary replicas (%s)',
-  async (protocol) => {
-    const ended = await bench.start('demo', '--shards', '--seconds', '1', '--protocol', protocol, '--json').ended();
-    expect(ended, ended.output + ended.errors).toMatchObject({ code: 0 });
-    const lines = ended.output
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line));
-    for (const line of lines) requireShape('demo', line);
-    // 48 replicas lie on five members.
-    const moved = expect.toBeOneOf([9, 10]);
-    expect(lines.at(-1)).toMatchObject({
-      objections: [],
-      changes: ['lost', 'added', 'drained'].map((what) => ({ what, moved })),
-    });
-    expect(bench.processes()).toEqual([]);
-  },
-);
+test('a loss, two joins and a drain under load cost no write, and move only the necessary replicas', async () => {
+  const ended = await bench.start('demo', '--shards', '--seconds', '1', '--json').ended();
+  expect(ended, ended.output + ended.errors).toMatchObject({ code: 0 });
+  const lines = ended.output
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  for (const line of lines) requireShape('demo', line);
+  // 48 replicas lie on five members, and on six after the second join.
+  const [fifth, sixth] = [expect.toBeOneOf([9, 10]), expect.toBeOneOf([7, 8, 9])];
+  expect(lines.at(-1)).toMatchObject({
+    objections: [],
+    changes: [
+      { what: 'lost', moved: fifth },
+      { what: 'added', moved: fifth },
+      { what: 'added', moved: 8 },
+      { what: 'drained', moved: sixth },
+    ],
+  });
+  expect(bench.processes()).toEqual([]);
+});
 
 test('a keyspace is in the gateway and the metrics after a restart', async () => {
   const port = await freePortBlock();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { compareReplicas } from '../src/demo/replica-changes.js';
 
-const placed = (text: string) => text.split(' ').map((members, index) => ({ index, members: [...members] }));
+const placed = (text: string) => text.split(' ').map((members, index) => ({ index, epoch: 1, members: [...members] }));
 
 test.each([
   ['ab bc ca', 'ab ba ba', 'c', 'leaves', 2, []],
@@ -17,4 +17,9 @@ test.each([
     moved,
     objections: objections.map((pattern) => expect.stringMatching(pattern)),
   });
+});
+
+test('a replica that moved away and back is found by the epoch of its shard', () => {
+  const after = placed('db bc ca').map((shard) => ({ ...shard, epoch: [2, 3, 1][shard.index]! }));
+  expect(compareReplicas(placed('ab bc ca'), after, 'd', 'joins').objections).toEqual(['shard 1 took 2 moves instead of 0']);
 });

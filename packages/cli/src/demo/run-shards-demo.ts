@@ -16,7 +16,7 @@ export async function runShardsDemo({
 }: DemoOptions): Promise<number> {
   if (data !== undefined) throw invalidError('--shards uses a temporary directory', 'leave --data out, or set TMPDIR');
   const terminal = terminalFor({ json });
-  terminal.line(`${terminal.paint.bold('reknit demo --shards')}  five members under load: one is lost, one added, one drained`);
+  terminal.line(`${terminal.paint.bold('reknit demo --shards')}  five members under load: one is lost, two added, one drained`);
   terminal.line();
   const demo = await ShardsDemo.plan(
     protocol,

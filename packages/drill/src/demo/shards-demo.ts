@@ -1,4 +1,4 @@
-// Five members hold a sharded keyspace under checked load. One is lost for good, one is added, and one is drained. No agent runs,
+// Five members hold a sharded keyspace under checked load. One is lost for good, two are added, and one is drained. No agent runs,
 // because it would bring the lost member back.
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -33,6 +33,7 @@ type Node = Layout['nodes'][number];
 type Placement = readonly ShardDescription[];
 
 const FOUNDERS = 5;
+const NEWCOMERS = 2;
 const KEYSPACE = { name: 'orders', shards: 16, replicas: 3 } as const;
 /** This ends a step that hangs. */
 const STEP_MS_MAX = 120_000;
@@ -54,7 +55,7 @@ export class ShardsDemo {
   }
 
   static async plan(protocol: Protocol, onStep: OnStep): Promise<ShardsDemo> {
-    const nodes = FOUNDERS + 1;
+    const nodes = FOUNDERS + NEWCOMERS;
     const clientPort = await freeScratchPorts(nodes);
     return new ShardsDemo(planLayout({ ...LAYOUT_DEFAULTS, nodes, clientPort, protocol }, 'demo'), onStep);
   }
@@ -77,7 +78,9 @@ export class ShardsDemo {
     this.#onStep('begun', 'clients read, write and watch through all members; every answer is recorded');
     try {
       await sleep(loadMs);
-      await this.#drain(await this.#add(await this.#lose(first)));
+      let placement = await this.#lose(first);
+      for (const node of this.#layout.nodes.slice(FOUNDERS)) placement = await this.#add(node, placement);
+      await this.#drain(placement);
     } finally {
       await Promise.all([this.#isClosed ? load.abandon() : load.finish(), writes.stop()]);
     }
@@ -104,31 +107,39 @@ export class ShardsDemo {
     return after;
   }
 
-  async #add(before: Placement): Promise<Placement> {
-    const node = this.#layout.nodes[FOUNDERS]!;
-    const all = this.#layout.nodes.filter((each) => each === node || this.#running.has(each.name));
+  async #add(node: Node, before: Placement): Promise<Placement> {
     this.#onStep('begun', `${node.name} is added`);
     const began = performance.now();
     await this.#change({ kind: 'add', peerUrls: [peerUrl(node)] });
-    this.#start(node, all, 'existing');
-    await this.#until('the first move', async () => heldBy(node.name, await this.#placement()) > 0 || undefined);
-    const { name } = await this.#rebalancer();
-    this.#onStep('begun', `${name}, which directs the moves, is killed and started again`);
-    await killMember(this.#running.get(name)!);
-    await serves(this.#start(all.find((each) => each.name === name)!, all, 'existing'));
-    const share = Math.floor((KEYSPACE.shards * KEYSPACE.replicas) / all.length);
+    this.#start(node, [...this.#members, node], 'existing');
+    await this.#restartRebalancerDuringMoves(before);
+    const share = Math.floor((KEYSPACE.shards * KEYSPACE.replicas) / this.#running.size);
     const after = await this.#settled((shards) => heldBy(node.name, shards) >= share);
     this.#record({ what: 'added', member: node.name, ...compareReplicas(before, after, node.name, 'joins') }, began);
     return after;
   }
 
   async #drain(before: Placement): Promise<void> {
-    const name = this.#layout.nodes.find((node) => this.#running.has(node.name))!.name;
+    const { name } = this.#members[0]!;
     this.#onStep('begun', `${name} is drained`);
     const began = performance.now();
     await this.#until('the drain', () => this.#client.keyspaces.drain(name));
     const after = await this.#settled((shards) => heldBy(name, shards) === 0);
     this.#record({ what: 'drained', member: name, ...compareReplicas(before, after, name, 'leaves') }, began);
+  }
+
+  /** A new member receives its replicas one after the other, so more moves follow the first. */
+  async #restartRebalancerDuringMoves(before: Placement): Promise<void> {
+    const hasMoved = ({ index, epoch }: ShardDescription): boolean => epoch > before[index]!.epoch;
+    await this.#until('the first move', async () => (await this.#placement()).some(hasMoved) || undefined);
+    const { name } = await this.#rebalancer();
+    this.#onStep('begun', `${name}, which directs the moves, is killed and started again`);
+    await killMember(this.#running.get(name)!);
+    await serves(this.#start(this.#members.find((each) => each.name === name)!, this.#members, 'existing'));
+  }
+
+  get #members(): readonly Node[] {
+    return this.#layout.nodes.filter(({ name }) => this.#running.has(name));
   }
 
   #start(node: Node, nodes: readonly Node[], state: 'new' | 'existing' = 'new'): BareMember {
