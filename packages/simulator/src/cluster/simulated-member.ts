@@ -21,6 +21,7 @@ import {
 } from '@reknit/store';
 import { type Coverage, countingLogger } from './coverage.js';
 import type { ClusterPlan } from './plan.js';
+import type { ShardSettings } from './sharded/placement.js';
 import { SimulatedServer } from './simulated-server.js';
 import type { SimulatedStream } from './simulated-stream.js';
 import type { Violation } from './violation.js';
@@ -54,7 +55,7 @@ export interface SimulatedMemberOptions {
   readonly plan: ClusterPlan;
   readonly protocol: ProtocolName;
   readonly prng: Prng;
-  readonly observer: MemberObserver;
+  readonly observer?: MemberObserver;
   readonly coverage: Coverage;
   readonly onLife?: (state: 'up' | 'down') => void;
   /** It is called when the process ends by itself, which is legitimate only after an injected disk fault. */
@@ -65,7 +66,7 @@ export interface SimulatedMemberOptions {
   /** The interval of the scrubber. It is hours in production, and short here so that damage is found within a run. */
   readonly scrubEvery: Millis;
   /** It is given in a run with sharded keyspaces. */
-  readonly rebuildReplicasAfter?: Millis | undefined;
+  readonly shards?: ShardSettings | undefined;
 }
 
 /** All hooks are called while the process is still alive. */
@@ -284,6 +285,15 @@ export class SimulatedMember {
     return this.#id;
   }
 
+  /** The same id, as consensus and the shard table write it. */
+  get nodeId(): string | undefined {
+    return this.#id?.toString(16).padStart(16, '0');
+  }
+
+  get failureDomain(): string {
+    return this.#options.shards?.placement?.domain ?? this.name;
+  }
+
   /** Ends the effects of all faults on this member. */
   restore(): void {
     this.machine.disk.mend();
@@ -362,9 +372,9 @@ export class SimulatedMember {
       secret: CLUSTER_SECRET,
       listenPeers: [`${this.name}:2380`],
       advertiseClientUrls: [`http://${this.name}:2379`],
-      observer: this.#options.observer,
+      ...(this.#options.observer && { observer: this.#options.observer }),
       scrubEvery: this.#options.scrubEvery,
-      rebuildReplicasAfter: this.#options.rebuildReplicasAfter,
+      ...this.#options.shards,
       pagesHome: (name, directory) => {
         if (name.startsWith('replica-')) this.#runtime?.disk.makeDirectory(directory);
         return this.#home(name);

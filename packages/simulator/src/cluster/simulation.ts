@@ -21,6 +21,7 @@ import { countRemovedSegments } from './log-files.js';
 import type { SimulationOptions, SimulationReport } from './options.js';
 import { drawPlan, type FaultPlan } from './plan.js';
 import { ServiceWorkloads } from './service-workloads.js';
+import { drawShardSettings } from './sharded/placement.js';
 import { isRecreated, ShardedRun, SINGLE } from './sharded/sharded-run.js';
 import { SimulatedClient } from './simulated-client.js';
 import { SimulatedMember } from './simulated-member.js';
@@ -48,8 +49,6 @@ const PAUSE_FACTOR_MAX = 10;
 const SCRUB_EVERY: Millis = 4000;
 /** Creating the keyspaces and electing their leaders takes less than this. */
 const SHARDS_WARM_UP: Millis = 1000;
-/** It is so short that many faults make replicas move. */
-const REBUILD_AFTER: Millis = 1500;
 
 export function runSimulation(options: SimulationOptions): SimulationReport {
   return new Simulation(options.shards === undefined ? options : { members: 5, clients: CLIENTS / 2, ...options }).run();
@@ -161,7 +160,8 @@ class Simulation {
   }
 
   #createMember(node: string, state: 'new' | 'existing', count: number): SimulatedMember {
-    const { log, protocol = 'raft', observer } = this.#options;
+    const { log, protocol = 'raft', observer, shards } = this.#options;
+    const role = state === 'new' ? 'founder' : 'newcomer';
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const cluster: InitialMember[] = names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
     const [invariants, coverage] = [this.#invariants, this.#coverage];
@@ -189,7 +189,7 @@ class Simulation {
       log: log?.(node),
       // Each scrub reads all stored data, and a long run has more of it.
       scrubEvery: this.#pauseFactor * SCRUB_EVERY,
-      rebuildReplicasAfter: this.#options.shards === undefined ? undefined : REBUILD_AFTER,
+      shards: shards === undefined ? undefined : drawShardSettings(this.#world.prng('placement'), names.indexOf(node), role),
     });
   }
 

@@ -25,6 +25,8 @@ export type ViolationRule =
   /** A cancelled change took effect. */
   | 'cancelled change'
   | 'misplaced key'
+  /** A move put two replicas of a shard into one failure domain. */
+  | 'failure domains'
   /** A keyspace shows what was written to a deleted one of its name. */
   | 'deleted data'
   /** A queue grew beyond what the load explains. */

@@ -109,7 +109,7 @@ export const oneStepReplace: Fault = (context) => {
   const newcomer = environment.recruit();
   if (newcomer === undefined) return 'missed';
   for (const member of [victim, newcomer]) member.excuseRemoval();
-  const change = { kind: 'replace', member: nodeIdOf(victim.id), peerUrls: [`http://${newcomer.name}:2380`] };
+  const change = { kind: 'replace', member: victim.nodeId, peerUrls: [`http://${newcomer.name}:2380`] };
   ask(asked, { id: `replace at ${world.now}`, change }, ignore);
   context.after(LOOK_EVERY_MS, () => {
     newcomer.start();
@@ -154,7 +154,5 @@ function ask(asked: SimulatedMember, request: object, answered: (outcome: 'done'
   const bytes = utf8Encode(JSON.stringify(request));
   asked.call('/reknit.v1.Configuration/Change', bytes, 'default', answer, () => answered('failed'));
 }
-
-const nodeIdOf = (id: bigint): string => id.toString(16).padStart(16, '0');
 
 const ignore = (): void => undefined;

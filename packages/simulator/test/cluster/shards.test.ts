@@ -1,5 +1,5 @@
 // A few seeds with sharded keyspaces. `npm run soak:sim -- --shards 2` runs many.
-import { describeReport, runSimulation } from '@reknit/simulator';
+import { describeReport, runSimulation, simulateMovement } from '@reknit/simulator';
 import { expect, it } from 'vitest';
 
 const LIMIT_MS = 600_000;
@@ -25,6 +25,20 @@ it(
   () => {
     const run = () => runSimulation({ seed: 1, shards: 1, duration: 3000, faults: ['power-loss'], workloads: [] });
     expect(run()).toEqual(run());
+  },
+  LIMIT_MS,
+);
+
+it(
+  'among 15 members a join, a loss and a drain move only the replicas of that member, and keep the balance',
+  () => {
+    const movements = simulateMovement({ members: 15, shards: 64 });
+    expect(movements.map(({ members }) => members)).toEqual([15, 14, 13]);
+    for (const { event, moves, necessary, minimum, fullest, emptiest } of movements) {
+      expect(moves, event).toBe(necessary);
+      expect(Math.abs(moves - minimum), event).toBeLessThan(1);
+      expect(fullest - emptiest, event).toBeLessThanOrEqual(2);
+    }
   },
   LIMIT_MS,
 );

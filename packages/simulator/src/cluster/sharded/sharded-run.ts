@@ -1,7 +1,7 @@
 // The part of a run that concerns sharded keyspaces. The usual clients then use a keyspace of one shard, so that all checkers cover
 // relays and moves. Further register clients use a keyspace of several shards, whose history is judged shard by shard.
 import { fromBinaryString, type Millis } from '@reknit/base';
-import { decodeStage } from '@reknit/consensus';
+import { type ConfigurationEpoch, decodeStage } from '@reknit/consensus';
 import { shardOf } from '@reknit/hashring';
 import { Envelope, type GroupName } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
@@ -104,17 +104,24 @@ export class ShardedRun {
   }
 
   onDecided(group: GroupName, entry: LogEntry): void {
-    const { coverage, world, violate } = this.#options;
+    const { world, violate } = this.#options;
     if (!group.includes('/') || entry.index !== (this.#taken.get(group) ?? 0) + 1) return;
     this.#taken.set(group, entry.index);
     this.#decided.get(group)?.take(entry, world.now);
-    if (entry.kind === 'stop-sign') coverage[decodeStage(entry.payload).plan.endsWith('done') ? 'moves' : 'movesCancelled']++;
+    if (entry.kind === 'stop-sign') this.#onStopSign(group, decodeStage(entry.payload));
     if (entry.kind !== 'normal') return;
     const { origin, sequence } = this.#envelope.open(entry.payload);
     const mark = `${group} ${origin} ${sequence}`;
     // Nobody waits for an entry with sequence 0.
     if (sequence !== 0 && this.#marks.has(mark)) violate('applied twice', `two entries could answer one write: ${mark}`);
     this.#marks.add(mark);
+  }
+
+  #onStopSign(group: GroupName, { plan, voters }: ConfigurationEpoch): void {
+    const { coverage, members, violate } = this.#options;
+    coverage[plan.endsWith('done') ? 'moves' : 'movesCancelled']++;
+    const domains = voters.map((id) => members.find(({ nodeId }) => nodeId === id)?.failureDomain ?? id);
+    if (new Set(domains).size < voters.length) violate('failure domains', `${plan} leaves ${group} in ${domains.join(', ')}`);
   }
 
   /** Returns why the shards have not settled, if they have not. @param members those that are not out for good */
