@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { ReknitName, SystemName } from './cluster/systems.js';
-import { KINDS, type KillLoad, type Kind, SCALE_PARTS, type ScalePart } from './report/results.js';
+import { KINDS, type KillLoad, type Kind, SCALE_PARTS, type ScalePart, SHARDS_PARTS, type ShardsPart } from './report/results.js';
 
 export interface Options {
   readonly suites: readonly Kind[];
@@ -17,11 +17,13 @@ export interface Options {
   readonly rates: readonly number[] | undefined;
   readonly loads: readonly KillLoad[];
   readonly perSecond: number | undefined;
-  /** The number of keys for the suites `loop` and `scale`. */
+  /** The number of keys for the suites `loop`, `scale` and `shards`. */
   readonly keys: number | undefined;
-  readonly parts: readonly ScalePart[];
-  /** The size of the data for the suite `snapshot`. */
+  readonly parts: readonly (ScalePart | ShardsPart)[];
+  /** The size of the data for the suites `snapshot` and `shards`. */
   readonly megabytes: number | undefined;
+  /** A built checkout of another version, with which the suite `shards` compares `default`. */
+  readonly baseline: string | undefined;
   readonly leases: number;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
@@ -57,7 +59,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
-  shards   sharded keyspaces on 3 to 9 members, with --requests keys and ten times as many
+  shards   sharded keyspaces on 3 to 9 members, beside their targets
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none
@@ -69,9 +71,11 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --rates A,B         puts due a second in the open loop (default 2000,5000,8000)
   --load idle,half    what else goes on when a leader is killed or hangs (default both)
   --rate N            puts per second that make half load (default: measured for each system)
-  --keys N            of loop and scale, which also takes N/100 values of 100 KiB and N/20 leases (default 1000000)
-  --parts A,B         of scale: ${SCALE_PARTS.join(', ')} (default all)
-  --megabytes N       of keys and values that are saved and restored (default 2000)
+  --keys N            of loop and scale, which also takes N/100 values of 100 KiB and N/20 leases (default 1000000);
+                      of shards, which also measures with ten times as many (default 100000)
+  --parts A,B         of scale: ${SCALE_PARTS.join(', ')}; of shards: ${SHARDS_PARTS.join(', ')} (default all)
+  --megabytes N       of keys and values that are saved and restored (default 2000), or that shards lose with a member (1000)
+  --baseline DIR      a built checkout of another version; shards compares the cost of a put in default with it
   --leases N          that are kept alive (default 10000)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
@@ -102,6 +106,7 @@ export function readCommand(words: readonly string[]): Command {
       keys: { type: 'string' },
       parts: { type: 'string' },
       megabytes: { type: 'string' },
+      baseline: { type: 'string' },
       leases: { type: 'string', default: '10000' },
       data: { type: 'string', default: tmpdir() },
       'cpu-prof': { type: 'string' },
@@ -131,7 +136,8 @@ export function readCommand(words: readonly string[]): Command {
       loads: (values.load ?? (values.quick ? 'idle' : 'idle,half')).split(',').map((load) => oneOf(LOADS, load)),
       perSecond: values.rate === undefined ? undefined : count(values.rate),
       keys: values.keys === undefined ? undefined : count(values.keys),
-      parts: values.parts?.split(',').map((part) => oneOf(SCALE_PARTS, part)) ?? SCALE_PARTS,
+      parts: values.parts?.split(',').map((part) => oneOf(PARTS, part)) ?? PARTS,
+      baseline: values.baseline,
       megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),
       directory: values.data,
@@ -143,6 +149,7 @@ export function readCommand(words: readonly string[]): Command {
   };
 }
 
+const PARTS = [...SCALE_PARTS, ...SHARDS_PARTS];
 const LOADS = ['idle', 'half'] as const;
 const PEERS = ['etcd', 'etcd-tuned', 'zookeeper', 'h2load'] as const satisfies readonly (SystemName | 'h2load')[];
 

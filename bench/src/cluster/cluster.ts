@@ -43,23 +43,17 @@ process.on('exit', () => {
 
 export class Cluster {
   readonly system: System;
-  readonly members: readonly MemberProcess[];
+  readonly #members: MemberProcess[] = [];
   readonly #directory: string;
 
   private constructor(system: System, directory: string, ports: readonly number[]) {
-    const count = ports.length / PORTS_OF_MEMBER;
     this.system = system;
     this.#directory = directory;
-    this.members = Array.from({ length: count }, (_, at) => ({
-      place: {
-        name: `n${at + 1}`,
-        directory: join(directory, `n${at + 1}`),
-        clientPort: ports[PORTS_OF_MEMBER * at]!,
-        peerPort: ports[PORTS_OF_MEMBER * at + 1]!,
-        electionPort: ports[PORTS_OF_MEMBER * at + 2]!,
-      },
-      child: undefined,
-    }));
+    for (let at = 0; at < ports.length; at += PORTS_OF_MEMBER) this.#place(ports.slice(at, at + PORTS_OF_MEMBER));
+  }
+
+  get members(): readonly MemberProcess[] {
+    return this.#members;
   }
 
   /** Starts in an empty directory, and resolves when all members agree on a leader and a write was accepted. */
@@ -82,6 +76,22 @@ export class Cluster {
     const cluster = new Cluster(system, directory, await freePorts(PORTS_OF_MEMBER * members));
     for (const { place } of cluster.members) system.prepare(place, cluster.#places);
     return cluster;
+  }
+
+  /** Returns a further member, which the caller must add to the running cluster and start. */
+  async planMember(): Promise<MemberProcess> {
+    return this.#place(await freePorts(PORTS_OF_MEMBER));
+  }
+
+  #place(ports: readonly number[]): MemberProcess {
+    const name = `n${this.#members.length + 1}`;
+    const [clientPort, peerPort, electionPort] = ports as [number, number, number];
+    const member = {
+      place: { name, directory: join(this.#directory, name), clientPort, peerPort, electionPort },
+      child: undefined,
+    };
+    this.#members.push(member);
+    return member;
   }
 
   /** @param more flags beyond the system's own */

@@ -1,6 +1,7 @@
 // This file describes the measured systems: Reknit and its peers. For a missing peer it names the command that installs it.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Dialect } from '../load/calls-of.js';
 import { zooKeeper } from '../zookeeper/system.js';
@@ -45,7 +46,8 @@ export interface Tool {
 
 export const H2LOAD: Tool = { file: 'h2load', install: 'apt-get install nghttp2-client' };
 const ETCD: Tool = { file: 'etcd', install: 'apt-get install etcd-server' };
-const REKNIT = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url));
+const MAIN = 'packages/cli/dist/main.js';
+const REKNIT = fileURLToPath(new URL(`../../../${MAIN}`, import.meta.url));
 
 export interface SystemOptions {
   /** The Node.js flags for Reknit's members. */
@@ -84,6 +86,13 @@ export const withTls = (system: System): System => ({
     '--peer-auto-tls',
   ],
 });
+
+/** Returns Reknit as it is built in another checkout. */
+export function builtIn(checkout: string, system: System): System {
+  const main = resolve(checkout, MAIN);
+  if (!existsSync(main)) throw new Error(`${main} is missing; run  npm ci  in ${checkout}`);
+  return { ...system, words: (self, all) => system.words(self, all).map((word) => (word === REKNIT ? main : word)) };
+}
 
 export const describeMissing = ({ file, install }: Tool): string => `${file} is missing, and left out. To install it: ${install}`;
 

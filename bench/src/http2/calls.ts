@@ -29,6 +29,12 @@ const STREAM_ID_MAX = 0x7fff_fff0;
 /** @param bytes The size of the reply's messages with their prefixes, or 0 for a refusal. */
 export type OnReply = (sentAt: number, bytes: number) => void;
 
+const readable = (block: Uint8Array): string =>
+  Buffer.from(block)
+    .toString('latin1')
+    .replaceAll(/[^ -~]+/g, ' ')
+    .trim();
+
 export class Calls {
   readonly #headers: HeaderBlocks;
   readonly #onReply: OnReply;
@@ -43,6 +49,7 @@ export class Calls {
   #streamsMax: number = Number.POSITIVE_INFINITY;
   #ready = false;
   #inFlight = 0;
+  #firstRefusal: string | undefined;
 
   constructor(headers: HeaderBlocks, onReply: OnReply) {
     this.#headers = headers;
@@ -62,6 +69,11 @@ export class Calls {
   /** The number of calls that the server allows in flight. */
   get streamsMax(): number {
     return this.#streamsMax;
+  }
+
+  /** The readable part of the first refusal's trailers. Reknit does not compress them. */
+  get firstRefusal(): string | undefined {
+    return this.#firstRefusal;
   }
 
   mayCall(messageBytes: number): boolean {
@@ -106,8 +118,9 @@ export class Calls {
         if ((flags & Flag.endStream) !== 0) this.#end(stream);
         return;
       case FrameType.headers:
-        if ((flags & Flag.endStream) !== 0) this.#end(stream);
-        return;
+        if ((flags & Flag.endStream) === 0) return;
+        if (this.#replyBytes[(stream >>> 1) & (SLOTS - 1)] === 0) this.#firstRefusal ??= readable(bytes.subarray(start, end));
+        return this.#end(stream);
       case FrameType.reset:
         this.#replyBytes[(stream >>> 1) & (SLOTS - 1)] = 0;
         return this.#end(stream);

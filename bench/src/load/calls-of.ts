@@ -18,6 +18,7 @@ export interface RequestCalls extends Protocol {
   readonly inFlight: number;
   /** The number of calls that the server allows in flight. */
   readonly streamsMax: number;
+  readonly firstRefusal?: string | undefined;
   readonly mayCall: (messageBytes: number) => boolean;
   /** Call it only after `mayCall`. The message is copied. */
   readonly call: (message: Uint8Array, now: number) => void;

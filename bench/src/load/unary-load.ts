@@ -3,6 +3,7 @@
 // stalled server, or for us, is charged with its wait.
 import { connectRequests, type Dialect, type RequestCalls, type RequestLink, requestsOf, type Transport } from './calls-of.js';
 import { Histogram, type Percentiles } from './histogram.js';
+import type { Listen } from './jobs.js';
 import { type RequestKind, type RequestSource, VALUE_BYTES } from './requests.js';
 import { Schedule } from './schedule.js';
 
@@ -27,6 +28,7 @@ export interface UnaryJob {
 export interface UnaryResult {
   readonly requests: number;
   readonly refused: number;
+  readonly firstRefusal?: string | undefined;
   /** The time from the first request to the last reply. */
   readonly seconds: number;
   /** The latency of accepted requests, in microseconds. */
@@ -39,12 +41,16 @@ export interface UnaryResult {
 const RANGE_STRIDE = 7919;
 const TICK_MS = 1;
 
-export function runUnaryLoad(job: UnaryJob): Promise<UnaryResult> {
-  return new Promise((resolve, reject) => new UnaryLoad(job, resolve, reject));
+/** If it is told to stop, it makes one more request, and waits for all replies. */
+export function runUnaryLoad(job: UnaryJob, listen?: Listen): Promise<UnaryResult> {
+  return new Promise((resolve, reject) => {
+    const load = new UnaryLoad(job, resolve, reject);
+    listen?.(() => load.stop());
+  });
 }
 
 class UnaryLoad {
-  readonly #job: UnaryJob;
+  #job: UnaryJob;
   readonly #messages: RequestSource;
   readonly #links: readonly RequestLink[];
   /** The limit per connection in a closed loop. */
@@ -70,6 +76,10 @@ class UnaryLoad {
     this.#inFlightMax = 'inFlight' in job.pace ? job.pace.inFlight / job.connections : Number.POSITIVE_INFINITY;
     this.#waiting = job.connections;
     this.#links = Array.from({ length: job.connections }, (_, at) => this.#connect(job.ports[at % job.ports.length]!));
+  }
+
+  stop(): void {
+    this.#job = { ...this.#job, requests: Math.min(this.#job.requests, this.#sent + 1) };
   }
 
   #connect(port: number): RequestLink {
@@ -148,6 +158,7 @@ class UnaryLoad {
     this.#resolve({
       requests: this.#job.requests,
       refused: this.#refused,
+      firstRefusal: this.#links.map(({ protocol }) => protocol.firstRefusal).find((text) => text !== undefined),
       seconds: (now - this.#startedAt) / 1000,
       latency: this.#latency.summary(),
       generatorCpuSeconds: (user + system) / 1e6,

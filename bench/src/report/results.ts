@@ -233,6 +233,9 @@ export interface SnapshotResult extends Run {
   readonly samples: readonly SnapshotSample[];
 }
 
+export type ShardsPart = 'puts' | 'gets' | 'growth' | 'idle' | 'hangs' | 'rebuild' | 'movement';
+export const SHARDS_PARTS: readonly ShardsPart[] = ['puts', 'gets', 'growth', 'idle', 'hangs', 'rebuild', 'movement'];
+
 export interface ShardsSample {
   readonly system: SystemName;
   readonly round: number;

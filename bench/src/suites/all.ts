@@ -1,14 +1,14 @@
 // This table lists the suites, each with its peers, its rounds and its function.
 import { describeMissing, H2LOAD, isInstalled, type System } from '../cluster/systems.js';
 import type { Options } from '../options.js';
-import type { Body, Kind, ThroughputKind } from '../report/results.js';
+import { type Body, type Kind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { measureComponents } from './component.js';
 import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
 import { measureLoops } from './loop.js';
 import { measureScale } from './scale.js';
-import { measureShards } from './shards.js';
+import { measureShards } from './shards/shards.js';
 import { measureSnapshots } from './snapshot.js';
 import { measureStarts } from './start.js';
 import { measureThroughput } from './throughput.js';
@@ -125,7 +125,11 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     quickRounds: 1,
     dialects: 'etcd',
     measure: async (common, { keys, parts, quick }) => ({
-      samples: await measureScale({ ...common, parts, keys: keys ?? (quick ? QUICK_KEYS : KEYS) }),
+      samples: await measureScale({
+        ...common,
+        parts: SCALE_PARTS.filter((part) => parts.includes(part)),
+        keys: keys ?? (quick ? QUICK_KEYS : KEYS),
+      }),
     }),
   },
   snapshot: {
@@ -143,7 +147,15 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 3,
     quickRounds: 1,
     dialects: 'etcd',
-    measure: async (common, { requests }) => ({ samples: await measureShards(common, requests) }),
+    measure: async (common, { keys, parts, baseline, quick, megabytes = 1000 }) => ({
+      samples: await measureShards({
+        ...common,
+        parts: SHARDS_PARTS.filter((part) => parts.includes(part)),
+        keys: keys ?? (quick ? 30_000 : 100_000),
+        megabytes,
+        baseline,
+      }),
+    }),
   },
 };
 

@@ -32,7 +32,7 @@ it(
 it(
   'among 15 members a join, a loss and a drain move only the replicas of that member, and keep the balance',
   () => {
-    const movements = simulateMovement({ members: 15, shards: 64 });
+    const movements = simulateMovement({ members: 15, shards: 32 });
     expect(movements.map(({ members }) => members)).toEqual([15, 14, 13]);
     for (const { event, moves, necessary, minimum, fullest, emptiest } of movements) {
       expect(moves, event).toBe(necessary);

@@ -1,0 +1,54 @@
+// Three members grow to six and to nine. Members that share cores cannot show a growing rate, so this measures the busiest one.
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster } from '../../cluster/cluster.js';
+import { whole } from '../../report/table.js';
+import { ask, cpuMeter, heldBy, Keyspace, megabytesOf } from './keyspaces.js';
+import { type Trial, warmUpFor } from './trial.js';
+
+const SHARDS = 16;
+const REPLICAS = 3;
+const STEPS = [
+  { members: 3, dataTarget: '' },
+  { members: 6, dataTarget: ' (≤ 60)' },
+  { members: 9, dataTarget: '' },
+] as const;
+
+export async function measureGrowth({ sizes, start, note }: Trial): Promise<void> {
+  const [puts] = sizes;
+  for (const size of sizes) {
+    const cluster = await start(STEPS[0].members);
+    const keyspace = await Keyspace.create(cluster, SHARDS);
+    await keyspace.fillTo(size);
+    const busiest: number[] = [];
+    for (const { members, dataTarget } of STEPS) {
+      while (cluster.members.length < members) await addMember(cluster);
+      const share = Math.floor((SHARDS * REPLICAS) / members);
+      await keyspace.settled((shards) => cluster.members.every((member) => heldBy(member, shards).length >= share));
+      await keyspace.put(warmUpFor(puts));
+      const cpu = cpuMeter(cluster);
+      await keyspace.put(puts);
+      busiest.push((1e6 * Math.max(...cpu())) / puts);
+      const shards = await keyspace.verified();
+      const fullest = Math.max(...cluster.members.map((member) => megabytesOf(heldBy(member, shards))));
+      const row = `${whole(size)} keys, ${members} members`;
+      note(`${row}: busiest one, CPU µs a put`, busiest.at(-1)!);
+      note(`${row}: fullest one, MB`, fullest);
+      if (members > REPLICAS) note(`${row}: fullest one, % of the data${dataTarget}`, (100 * fullest) / megabytesOf(shards));
+    }
+    note(`${whole(size)} keys: busiest of 9 members, % of the CPU at 3 (≤ 50)`, (100 * busiest.at(-1)!) / busiest[0]!);
+    await cluster.stop();
+  }
+}
+
+async function addMember(cluster: Cluster): Promise<void> {
+  const member = await cluster.planMember();
+  const change = { kind: 'add', peerUrls: [`http://127.0.0.1:${member.place.peerPort}`] };
+  await ask(cluster.members[0]!, 'Configuration/Change', { id: randomUUID(), change });
+  cluster.start(member, ['--initial-cluster-state=existing']);
+  await cluster.whole();
+  while (((await ask(cluster.members[0]!, 'Configuration/Show', {})) as { plan?: object }).plan !== undefined) {
+    cluster.expectAllRunning();
+    await sleep(100);
+  }
+}
