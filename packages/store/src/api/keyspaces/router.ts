@@ -80,7 +80,8 @@ export class KeyspaceRouter {
           const kept = rule.unaddressed === 'default' ? new Uint8Array(request) : request;
           const toDefault = (): void => method.handle(kept, withKeyspace(context, 'default'), reply);
           const onBegun = (call: Begun): void => context.onCancel(() => call.cancel());
-          this.#route({ ...common, context, request, sink: unarySink(reply), toDefault, onBegun });
+          // Spreading `common` here would cost more than the routing itself.
+          this.#route({ path, rule, confirmed: common.confirmed, toDefault, context, request, sink: unarySink(reply), onBegun });
         },
       };
     }
