@@ -330,7 +330,7 @@ function addDemo(program: ReknitCommand): void {
     .description(
       'Starts three nodes under load and kills the leader with SIGKILL. Shows how the agent detects, diagnoses, repairs and verifies the failure, and then checks that no write was lost. The cluster keeps running until Ctrl-C.',
     )
-    .option('--shards', 'instead: five members with 16 shards; one is lost for good, one is added, one is drained; then it ends')
+    .option('--shards', 'instead: five members with 16 shards; one is lost for good, two are added, one is drained; then it ends')
     .option('--once', 'exit after the summary, with 0 only if the incident was resolved, no write was lost and no read was stale')
     .option('--seconds <n>', 'seconds of load before the kill (default: 5)', whole('--seconds', 1, 600))
     .protocol()
