@@ -88,4 +88,4 @@ export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonl
   ]);
 
 export const shardsFigures = ({ samples }: ShardsResult): readonly Figure[] =>
-  samples.flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));
+  valid(samples).flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));

@@ -1,7 +1,6 @@
 // Three members grow to six and to nine. Members that share cores cannot show a growing rate, so this measures the busiest one.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../cluster/cluster.js';
 import { whole } from '../../report/table.js';
 import { ask, cpuMeter, heldBy, Keyspace, megabytesOf } from './keyspaces.js';
 import { type Trial, warmUpFor } from './trial.js';
@@ -22,9 +21,7 @@ export async function measureGrowth({ sizes, start, note }: Trial): Promise<void
     await keyspace.fillTo(size);
     const busiest: number[] = [];
     for (const { members, dataTarget } of STEPS) {
-      while (cluster.members.length < members) await addMember(cluster);
-      const share = Math.floor((SHARDS * REPLICAS) / members);
-      await keyspace.settled((shards) => cluster.members.every((member) => heldBy(member, shards).length >= share));
+      while (cluster.members.length < members) await addMember(keyspace);
       await keyspace.put(warmUpFor(puts));
       const cpu = cpuMeter(cluster);
       await keyspace.put(puts);
@@ -41,7 +38,9 @@ export async function measureGrowth({ sizes, start, note }: Trial): Promise<void
   }
 }
 
-async function addMember(cluster: Cluster): Promise<void> {
+/** Resolves when the new member has its share. */
+async function addMember(keyspace: Keyspace): Promise<void> {
+  const { cluster } = keyspace;
   const member = await cluster.planMember();
   const change = { kind: 'add', peerUrls: [`http://127.0.0.1:${member.place.peerPort}`] };
   await ask(cluster.members[0]!, 'Configuration/Change', { id: randomUUID(), change });
@@ -51,4 +50,6 @@ async function addMember(cluster: Cluster): Promise<void> {
     cluster.expectAllRunning();
     await sleep(100);
   }
+  const share = Math.floor((SHARDS * REPLICAS) / cluster.members.length);
+  await keyspace.settled((shards) => heldBy(member, shards).length >= share);
 }
