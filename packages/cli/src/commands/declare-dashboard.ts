@@ -8,7 +8,7 @@ export function addDashboard(program: ReknitCommand): void {
     .description(
       "Prints a link that logs a browser in to the dashboard of this host's agent. The link holds a token, so treat it as a password. It is valid for 12 hours, or until the agent exits.",
     )
-    .option('--read-only', 'Print a link that cannot approve, restart, pause or roll back')
+    .option('--read-only', 'print a link that cannot approve, restart, pause or roll back')
     .locates()
     .json('dashboard')
     .examples('dashboard', 'dashboard --read-only')

@@ -17,8 +17,8 @@ export function addLab(program: ReknitCommand): void {
       `Listen on this port; 0 picks a free one (default: ${LAB_PORT} if it is free)`,
       whole('--port', 0, 65_535),
     )
-    .option('--no-open', 'Do not open a browser')
-    .addOption(new Option('--out <dir>', 'Write the page as static files instead of serving it').conflicts('port'))
+    .option('--no-open', 'do not open a browser')
+    .addOption(new Option('--out <dir>', 'write the page as static files instead of serving it').conflicts('port'))
     .json('lab')
     .examples('lab', 'lab --port 8080 --no-open', 'lab --out public/lab')
     .runs(async (options) => (await import('./lab.js')).lab({ usualPort: LAB_PORT, ...options }));
