@@ -72,8 +72,8 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
-  for (const text of firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir))) tell(text);
-  if (systemd !== undefined) restoreLimits(createNodeDisk(), componentsDirectory(dataDir)).forEach(tell);
+  const lostLimits = systemd === undefined ? [] : restoreLimits(createNodeDisk(), componentsDirectory(dataDir));
+  [...firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir)), ...lostLimits].forEach(tell);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
   const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
   const opening = { ...settings, onOtherComponents } as const;
