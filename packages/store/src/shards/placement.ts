@@ -41,7 +41,7 @@ export const placementIn = ({ placements }: ShardTable, id: NodeId): Placement =
   placements.find(({ member }) => member === id) ?? DEFAULT_PLACEMENT;
 
 /** No declared name has a space. */
-export const domainOf = (table: ShardTable, member: NodeId): string => placementIn(table, member).domain ?? `member ${member}`;
+const domainOf = (table: ShardTable, member: NodeId): string => placementIn(table, member).domain ?? `member ${member}`;
 
 export const countDomains = (table: ShardTable, members: readonly NodeId[]): number =>
   new Set(members.map((member) => domainOf(table, member))).size;
