@@ -12,13 +12,13 @@ import {
   COMPONENTS,
   type Command,
   type FaultStep,
-  type Versions,
   HOSTS,
   type Host,
   type Reality,
   type ReceivedPage,
   type Restored,
   type Status,
+  type Versions,
   type World,
 } from '../world.js';
 import { Machines } from './machines.js';

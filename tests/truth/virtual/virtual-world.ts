@@ -12,7 +12,6 @@ import {
   type Component,
   type FaultStep,
   FIRST_VERSIONS,
-  type Versions,
   HOSTS,
   type Host,
   type Reality,
@@ -20,6 +19,7 @@ import {
   type Restored,
   type Status,
   type StoreKind,
+  type Versions,
   type World,
 } from '../world.js';
 import { type Agent, startAgent } from './agent.js';

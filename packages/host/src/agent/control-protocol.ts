@@ -22,8 +22,8 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
 import type { PagesTest } from './channels/test-pages.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/rollout.js';
-import { areMemberAnswers } from './gossip/health-message.js';
 import type { RolloutReport } from './desired/specification.js';
+import { areMemberAnswers } from './gossip/health-message.js';
 
 export type Command =
   /** `withEvidence` asks for all that the conditions are derived from, and makes the agent read from the store once more. */
