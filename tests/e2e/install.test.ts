@@ -24,7 +24,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from '../../packages/cli/src/index.js';
 import { launchBrowser, openPage } from '../support/browser.js';
 import { testAuthority } from '../support/certificates.js';
-import { freePorts } from '../support/ports.js';
+import { freePortBlock, freePorts } from '../support/ports.js';
 import { followTutorial } from '../support/tutorial.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -255,6 +255,22 @@ describe('the tarball', () => {
     const { repository } = JSON.parse(readFileSync(join(project, 'node_modules/reknit/package.json'), 'utf8'));
     expect(repository).toEqual({ type: 'git', url: 'git+https://git.example/team/reknit.git' });
     expect(await run(clone, 'git', 'status', '--porcelain')).toBe('');
+  });
+
+  test('its agent serves the dashboard, and the licences of the page are included', async () => {
+    await reknit(project, 'up', '--detach', '--nodes', '1', '--data', 'page', '--client-port', String(await freePortBlock()));
+    try {
+      const { link } = JSON.parse(await reknit(project, 'dashboard', '--json'));
+      await using browser = await launchBrowser();
+      const { page, problems } = await openPage(browser, link);
+      await page.getByRole('heading', { name: 'All is well' }).waitFor();
+      expect(await page.evaluate('getComputedStyle(document.querySelector(".frame")).display')).toBe('grid');
+      expect(problems).toEqual([]);
+    } finally {
+      await reknit(project, 'down');
+    }
+    const licences = readFileSync(join(project, 'node_modules/reknit/dist/package/THIRD-PARTY-LICENSES.txt'), 'utf8');
+    for (const library of ['preact', 'uplot']) expect(licences).toMatch(new RegExp(`^${library} [\\d.]+ \\(MIT\\)`, 'm'));
   });
 
   test('it starts members, an agent and worker threads, and says how to install OpenTelemetry when traces are wanted', async () => {

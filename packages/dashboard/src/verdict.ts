@@ -28,7 +28,7 @@ const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {
 
 export const nameOf = ({ kind, name }: HealthCondition): string => t(NAMES[kind], { name });
 
-export const sentenceOf = (condition: HealthCondition): string =>
+const sentenceOf = (condition: HealthCondition): string =>
   condition.refusesWrites ? t('The store refuses writes') : t(SENTENCES[condition.state], { what: nameOf(condition) });
 
 export function verdictOf(overview: Overview): { readonly tone: Tone; readonly title: string } {

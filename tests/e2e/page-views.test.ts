@@ -1,0 +1,228 @@
+// Each view of the dashboard, in Chromium, on a healthy cluster with a component, a sharded keyspace and a backup.
+import { writeFileSync } from 'node:fs';
+import { type Client, createClient } from '@reknit/client';
+import * as api from '@reknit/etcd-api';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { launchBrowser } from '../support/browser.js';
+import { button, card, confirm, expectAccessible, go, heading, logInLink, visit } from '../support/dashboard-page.js';
+import { freePortBlock } from '../support/ports.js';
+import { Workbench } from '../support/reknit-command.js';
+
+const MARKUP = '<img src=x onerror=alert(1)><b>bold</b>';
+
+const bench = new Workbench();
+let browser: Browser;
+let client: Client;
+let clientPort: number;
+let link: string;
+
+/** The greeting is short, because a longer value of `env` is redacted as a secret. */
+function declare(greeting: string): void {
+  const program = `console.log(${JSON.stringify(MARKUP)}, process.env.GREETING); setInterval(() => {}, 60_000);`;
+  writeFileSync(bench.path('web.cjs'), program);
+  const web = {
+    driver: 'process',
+    command: [process.execPath, bench.path('web.cjs')],
+    env: { GREETING: greeting },
+    verify: [{ soak: '200ms' }],
+  };
+  const file = {
+    data: 'c',
+    cluster: { nodes: 4, clientPort, keyspaces: { orders: { shards: 4 } } },
+    backup: { to: bench.path('backup') },
+    components: { web },
+  };
+  writeFileSync(bench.path('reknit.yaml'), JSON.stringify(file));
+}
+
+beforeAll(async () => {
+  clientPort = await freePortBlock(40);
+  declare('one');
+  const running = bench.start('up', '-f', 'reknit.yaml');
+  browser = await launchBrowser();
+  await running.said(/Ctrl-C/);
+  client = createClient({ endpoints: `127.0.0.1:${clientPort}`, timeoutMs: 60_000 });
+  link = logInLink(bench);
+});
+
+afterAll(async () => {
+  await browser?.close();
+  await client?.close();
+  await bench.close();
+});
+
+const open = (options?: BrowserContextOptions): Promise<Page> => visit(browser, link, options);
+
+test('the overview says that all is well, and the token leaves the address', async () => {
+  const page = await open();
+  await heading(page, 'All is well').waitFor();
+  expect(page.url()).not.toContain('token');
+  expect(
+    await card(page, /^Host /)
+      .getByRole('link')
+      .allTextContents(),
+  ).toEqual(['n1', 'n2', 'n3', 'n4', 'web-1']);
+  await card(page, 'Backup').getByText('OK', { exact: true }).waitFor();
+  expect(await page.getByRole('button', { name: /Kill/ }).count()).toBe(0);
+  await expectAccessible(page);
+  await go(page, 'Approvals');
+  await page.getByText('No plan waits for approval').waitFor();
+  await expectAccessible(page);
+});
+
+test('without a valid token there is only the log-in, and a shared address opens after it', async () => {
+  const page = await visit(browser, new URL('#/shards', link).href);
+  const paste = async (text: string): Promise<void> => {
+    await page.getByLabel('paste the link').fill(text);
+    await page.keyboard.press('Enter');
+  };
+  await paste('not a link');
+  await page.getByText('This is not a log-in link').waitFor();
+  await paste(`${link}x`);
+  await page.getByText('The link is not valid').waitFor();
+  await expectAccessible(page);
+  await paste(link);
+  await heading(page, 'Shards').waitFor();
+  await button(page, 'Log out').click();
+  await page.reload();
+  await heading(page, 'Log in').waitFor();
+});
+
+test('the charts show each member, and the ring each replica as it moves', async () => {
+  const page = await open({ colorScheme: 'dark' });
+  await go(page, 'Charts');
+  await card(page, 'Database size on disk')
+    .getByText(/n3: [\d.]+ [kM]B/)
+    .waitFor();
+  expect(await page.locator('canvas').count()).toBe(4);
+  await expectAccessible(page);
+  await go(page, 'Shards');
+  await expect.poll(() => card(page, 'Keyspace orders').locator('.replica').count()).toBe(12);
+  await expect.poll(() => page.locator('.replica.leads').count()).toBe(4);
+  await expectAccessible(page);
+  const holder = (await page.locator('.legend li').allTextContents()).find((text) => !text.endsWith(': 0'))!.split(':')[0]!;
+  bench.start('member', 'drain', holder);
+  await page.getByText(`Draining: ${holder}`).waitFor();
+  await page.getByText(`${holder}: 0`).waitFor();
+  await expect.poll(() => page.locator('.replica').count()).toBe(12);
+});
+
+test('the key browser pages, follows changes and shows history, and markup stays text', async () => {
+  await Promise.all(Array.from({ length: 51 }, (_, index) => client.put(`many/${String(index).padStart(2, '0')}`, '')));
+  const page = await open();
+  await go(page, 'Keys');
+  await page.getByRole('link', { name: 'Next page' }).click();
+  await page.getByRole('link', { name: 'many/50' }).waitFor();
+  await page.getByLabel('Prefix').fill('<img');
+  await button(page, 'Search').click();
+  await page.getByText('No key has this prefix').waitFor();
+  await card(page, 'Live changes').getByText('Live', { exact: true }).waitFor();
+  await client.put(MARKUP, `old ${MARKUP}`);
+  await card(page, 'Live changes').getByText(MARKUP).waitFor();
+  await card(page, 'default').getByText(MARKUP).click();
+  await card(page, 'History').getByText(`old ${MARKUP}`).waitFor();
+  await client.put(MARKUP, 'new');
+  await expect.poll(() => card(page, 'History').locator('pre').allTextContents()).toEqual(['new', `old ${MARKUP}`]);
+  expect(await page.locator('main img, main b').count()).toBe(0);
+  await expectAccessible(page);
+});
+
+test('a component is paused, rolled back and restarted, its log follows as text, and each action is recorded', async () => {
+  const page = await open();
+  await go(page, 'web');
+  const started = (greeting: string): Promise<number> => card(page, 'Log').getByText(`${MARKUP} ${greeting}`).count();
+  const applied = (revision: number): Promise<void> =>
+    card(page, `Rollout of revision ${revision}`).getByText('Applied').waitFor();
+  await expect.poll(() => started('one')).toBe(1);
+  expect(await page.locator('main img, main b').count()).toBe(0);
+
+  await confirm(page, 'Pause');
+  await page.getByText(/Paused until/).waitFor();
+  await button(page, 'Resume').click();
+  await button(page, 'Pause').waitFor();
+
+  declare('two');
+  expect(await bench.start('apply', '-f', 'reknit.yaml').ended()).toMatchObject({ code: 0 });
+  await applied(2);
+  await expect.poll(() => started('two')).toBe(1);
+  await expectAccessible(page);
+  await confirm(page, 'Roll back');
+  await applied(3);
+  await expect.poll(() => started('one')).toBe(2);
+  await confirm(page, 'Restart');
+  await expect.poll(() => started('one')).toBe(3);
+
+  await go(page, 'Action log');
+  await expect
+    .poll(() => page.locator('main li strong').allTextContents())
+    .toEqual(['restart web', 'rollback 1', 'resume web', 'pause web']);
+  await expectAccessible(page);
+});
+
+test('a read-only link shows a component without any action', async () => {
+  const page = await visit(browser, logInLink(bench, '--read-only'));
+  await go(page, 'web');
+  await card(page, 'Revisions').waitFor();
+  await page.getByText('Read-only').waitFor();
+  expect(
+    await page
+      .getByRole('main')
+      .getByRole('button', { name: /Restart|Pause|Roll back|Stop/ })
+      .count(),
+  ).toBe(0);
+});
+
+test('a Chinese browser on a phone gets Chinese views that fit its width, and the choices are remembered', async () => {
+  await client.put(`a/${'long'.repeat(40)}`, '');
+  const page = await open({ locale: 'zh-CN', viewport: { width: 360, height: 720 } });
+  await heading(page, '一切正常').waitFor();
+  for (const [view, content] of Object.entries({
+    故障事件: '.card',
+    图表: 'canvas',
+    分片: '.ring',
+    键: '.keys',
+    web: '.log li',
+    概览: '.subjects',
+  })) {
+    await go(page, view);
+    await page.locator(content).first().waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth'), view).toBe(360);
+  }
+  await expectAccessible(page);
+  await button(page, 'English').click();
+  await button(page, 'Dark theme').click();
+  await page.reload();
+  await heading(page, 'All is well').waitFor();
+  expect(await page.evaluate('[document.documentElement.lang, getComputedStyle(document.body).colorScheme]')).toEqual([
+    'en',
+    'dark',
+  ]);
+});
+
+test('once the store has users, the key browser asks for one and shows only what that user may read', async () => {
+  const auth = (method: string, message: Uint8Array) =>
+    client.call({ path: `/etcdserverpb.Auth/${method}`, effect: 'write' }, message);
+  await client.put('ann/note', '');
+  for (const name of ['root', 'ann']) {
+    await auth('UserAdd', api.encodeAuthUserAddRequest(api.createAuthUserAddRequest({ name, password: 'pw' })));
+    await auth('RoleAdd', api.encodeAuthRoleAddRequest({ name }));
+    await auth('UserGrantRole', api.encodeAuthUserGrantRoleRequest({ user: name, role: name }));
+  }
+  const perm = { permType: 0, key: Buffer.from('ann/'), rangeEnd: Buffer.from('ann0') } as const;
+  await auth('RoleGrantPermission', api.encodeAuthRoleGrantPermissionRequest({ name: 'ann', perm }));
+  await auth('AuthEnable', new Uint8Array());
+
+  const page = await open();
+  await go(page, 'Keys');
+  await page.getByLabel('User').fill('ann');
+  await page.getByLabel('Password').fill('wrong');
+  await button(page, 'Log in').click();
+  await page.getByRole('alert').waitFor();
+  await page.getByLabel('Password').fill('pw');
+  await button(page, 'Log in').click();
+  await card(page, 'default').locator('.notice').waitFor();
+  await page.getByLabel('Prefix').fill('ann/');
+  await button(page, 'Search').click();
+  await page.getByRole('link', { name: 'ann/note' }).waitFor();
+});
