@@ -123,6 +123,7 @@ export class Group implements Timed {
       forward: (leader, payloads) => sender.forward(leader, payloads),
       refuse: (origin, sequences) => sender.refuse(origin, sequences),
       shared: host.budget?.writes,
+      graceUntil: options.shard && (() => host.ownTime() + electionTimeout / 2),
     });
     this.#reads = new Reads(
       (token) => replica.step({ kind: 'read', token }),
@@ -276,7 +277,7 @@ export class Group implements Timed {
     // The outcome of writes sent to an earlier leader is unknown, unless the epoch has ended and its stop-sign settles them.
     // Writes sent to the new leader left in this very turn, and stay pending.
     if (sameEpoch && before.leader !== undefined && now.handOver.kind !== 'ended')
-      this.#writes.failSentElsewhereThan(before.leader === now.leader ? undefined : now.leader, EtcdErrors.timeoutLeaderFailed);
+      this.#writes.onLeaderChanged(before.leader === now.leader ? undefined : now.leader);
     if (now.leader !== undefined) this.#host.wake();
     else if (before.leader !== undefined) this.#leaderLostAt = this.#host.ownTime();
     if (now.role === 'leader') options.observer?.leads(this.name, now.round, this.log, now.epoch);

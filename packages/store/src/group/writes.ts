@@ -61,6 +61,18 @@ export interface WriteCallbacks {
   refuse(origin: NodeId, sequences: readonly number[]): void;
   /** Groups that are given the same counter share the limit on waiting writes. */
   readonly shared?: { waitingBytes: number } | undefined;
+  /**
+   * Returns until when the writes sent to a former leader may still be answered. Without it they fail at once. Shards hand their
+   * leadership over by themselves, and then each such write is either in the new leader's log or refused.
+   */
+  readonly graceUntil?: (() => Millis) | undefined;
+}
+
+/** A write that was sent to a former leader. */
+interface DoubtedWrite {
+  readonly write: PendingWrite;
+  readonly sentTo: NodeId;
+  readonly until: Millis;
 }
 
 export class Writes implements Schedulable {
@@ -73,6 +85,7 @@ export class Writes implements Schedulable {
   #foreign: ForeignBatch[] = [];
   /** The presumed leader refused these. They wait for the next tick, so that they do not bounce back and forth. */
   #refused: PendingWrite[] = [];
+  #doubted: DoubtedWrite[] = [];
   #nextSequence = 1;
   #waitingBytes = 0;
   readonly #shared: { waitingBytes: number };
@@ -209,7 +222,18 @@ export class Writes implements Schedulable {
     }
   }
 
+  /** @param leader the writes sent to it are not concerned */
+  onLeaderChanged(leader: NodeId | undefined): void {
+    const until = this.#callbacks.graceUntil?.();
+    if (until === undefined) return this.failSentElsewhereThan(leader, EtcdErrors.timeoutLeaderFailed);
+    for (const write of this.#pending.values()) {
+      const { sentTo } = write;
+      if (sentTo !== undefined && sentTo !== leader) this.#doubted.push({ write, sentTo, until });
+    }
+  }
+
   expire(now: Millis): void {
+    if (this.#doubted.length > 0) this.#expireDoubted(now);
     let expiredQueued = false;
     for (const write of this.#pending.values()) {
       if (write.deadline > now) break;
@@ -232,6 +256,13 @@ export class Writes implements Schedulable {
   };
 
   readonly #isPending = (write: PendingWrite): boolean => this.#pending.get(write.sequence) !== undefined;
+
+  #expireDoubted(now: Millis): void {
+    const due = this.#doubted.filter(({ until }) => until <= now);
+    this.#doubted = this.#doubted.filter(({ until }) => until > now);
+    for (const { write, sentTo } of due)
+      if (this.#isPending(write) && write.sentTo === sentTo) this.#fail(write, EtcdErrors.timeoutLeaderFailed);
+  }
 
   #markSent(writes: readonly PendingWrite[], to: NodeId): void {
     const epoch = this.#callbacks.epoch();
