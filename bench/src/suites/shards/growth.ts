@@ -22,7 +22,8 @@ export async function measureGrowth({ sizes, start, note }: Trial): Promise<void
     const busiest: number[] = [];
     for (const { members, dataTarget } of STEPS) {
       while (cluster.members.length < members) await addMember(keyspace);
-      await keyspace.put(warmUpFor(puts));
+      // A new member sees only its share of the puts, and would still be compiling its code.
+      await keyspace.put((warmUpFor(puts) * members) / REPLICAS);
       const cpu = cpuMeter(cluster);
       await keyspace.put(puts);
       busiest.push((1e6 * Math.max(...cpu())) / puts);
