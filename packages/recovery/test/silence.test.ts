@@ -1,6 +1,7 @@
 // Subjects that live and are silent: what is made of it, and that nothing is ever started beside a life that has not ended.
 import { describe, expect, it } from 'vitest';
 import type { Incident } from '../src/index.js';
+import { skills } from './support/skills.js';
 import { type Agent, World, type WorldOptions } from './support/world.js';
 
 const only = (incidents: readonly Incident[]): Incident => {
@@ -194,6 +195,16 @@ describe('silence without a cause that can be named', () => {
       'peer n1 down',
       'peer n2 down',
     ]);
+  });
+
+  it('of a program gets no votes from the members beside it, which do not watch it', async () => {
+    const policy = (subject: string): object => (subject === 'n3' ? { group: 'web', voters: undefined } : {});
+    const { world, agent } = await mute('n3', 'idle', { skills: skills({ actions: [], policy }) });
+    world.heardByPeers.add('n3');
+    await world.clock.until(() => world.fenced.length > 0);
+    await agent.settled();
+    const { diagnosis, observers } = only(agent.engine.incidents());
+    expect([diagnosis?.verdict, observers.map(({ name }) => name)]).toEqual(['hang', ['agent of test']]);
   });
 
   it('that the observer has slept through is nobody else’s fault', async () => {

@@ -12,7 +12,7 @@ import { onWallClock } from '../incidents/wall-time.js';
 import { type ActOutcome, isLeftOutByDefault, type Order } from '../recover/actions.js';
 import type { Answer, Check } from '../verify/check.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
-import { contextFactsOf } from './context-facts.js';
+import { contextFactsOf, groupOf } from './context-facts.js';
 import type { HostContext } from './host-context.js';
 import { findMajorityRisk } from './majority-risk.js';
 import type { Command, Found, Results } from './supervisor/contract.js';
@@ -108,6 +108,9 @@ async function search(task: Task): Promise<Found | undefined> {
 function diagnose({ host, supervisor }: Task, { patient, silence }: Of<'investigate'>): Promise<Diagnosis> {
   const { subject, state } = supervisor;
   const { mark, exits } = host.recall(subject);
+  const { vitals, votes } = host.peerViews.of(subject);
+  // A member suspects only its peers, so its silence about any other subject is no vote.
+  const group = groupOf(host, subject);
   return investigate(host.driver, {
     subject,
     at: host.stamp(),
@@ -115,7 +118,8 @@ function diagnose({ host, supervisor }: Task, { patient, silence }: Of<'investig
     boot: patient.boot,
     exit: patient.exit,
     silence,
-    ...host.peerViews.of(subject),
+    vitals,
+    votes: votes.filter(({ name }) => group.includes(name)),
     observerLateMs: host.detector.ownLateness(host.runtime.clock.now()),
     exits,
     plannedStop: mark !== undefined && host.isPlannedDown(subject) ? { until: mark.until, by: mark.by } : undefined,
