@@ -131,7 +131,9 @@ function whileServing({ members, known }: StoreFacts, read: readonly ReportingHo
   const unwell = members.filter(({ state }) => state !== 'ok');
   const first = unwell.find(({ expected }) => expected !== true) ?? unwell[0];
   if (first !== undefined) {
-    const reason = `it serves, but ${unwell.map(({ name, state }) => `${name} is ${state}`).join(', ')}`;
+    // A read counts for some seconds, and the members may have ended since.
+    const serves = members.every(({ state }) => state === 'down') ? 'it served the last read' : 'it serves';
+    const reason = `${serves}, but ${unwell.map(({ name, state }) => `${name} is ${state}`).join(', ')}`;
     return { state: 'degraded', reason, expected: first.expected, causedBy: conditionId('member', first.name) };
   }
   const cutOff = read.find(({ report }) => report.store?.failure !== undefined);

@@ -141,6 +141,13 @@ describe('the store', () => {
     });
   });
 
+  it('is not said to serve once all its members are down', () => {
+    const reasonWith = (first: SubjectReport['activity']): string =>
+      derive([host('a', { store: SERVED, subjects: [member('n1', first), member('n2', 'stopped')] })]).store.reason;
+    expect(reasonWith('serving')).toBe('it serves, but n2 is down');
+    expect(reasonWith('stopped')).toBe('it served the last read, but n1 is down, n2 is down');
+  });
+
   it('is expected to be lost after two planned stops, but not after one stop and one failure', () => {
     const withThird = (third: SubjectReport) =>
       derive([host('a', { store: REFUSED, subjects: [leaderless('n1'), member('n2', 'stopped'), third] })]);
