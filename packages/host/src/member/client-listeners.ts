@@ -83,7 +83,8 @@ export function createClientServer(options: ClientServerOptions): BoundGrpcServe
     services,
     http,
     receiveBytesMax,
-    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA, passes: passesGateway },
+    // If the plain header were ignored, a write that names a keyspace would land in `default`.
+    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA, unprefixed: [KEYSPACE_METADATA], passes: passesGateway },
     streamsMax: settings.streamsMax,
     keepAlive: { ...keepAlive, interval: keepAlive.interval ?? PING_INTERVAL, timeout: keepAlive.timeout ?? PING_TIMEOUT },
     measureHandling: settings.measureHandling,

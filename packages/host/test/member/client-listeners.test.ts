@@ -106,6 +106,14 @@ test('the gateway passes on a token, and any keyspace but _system', async () => 
   expect((await ask(`http://${address}${JSON_PATH}`, { headers })).body).toBe('{"version":"a.1"}');
 });
 
+test('the gateway takes the keyspace from a plain header too, but not _system', async () => {
+  const [address] = await listen({});
+  const seenWith = async (keyspace: string): Promise<string> =>
+    (await ask(`http://${address}${JSON_PATH}`, { headers: { 'reknit-keyspace': keyspace } })).body;
+  expect(await seenWith('orders')).toBe('{"version":"orders"}');
+  expect(await seenWith('_system')).toBe((await ask(`http://${address}${JSON_PATH}`)).body);
+});
+
 test('the gateway can be turned off', async () => {
   const [address] = await listen({ gateway: false });
   expect((await ask(`http://${address}${JSON_PATH}`)).body).toBe(`handled ${JSON_PATH}`);
