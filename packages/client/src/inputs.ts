@@ -57,7 +57,19 @@ export interface TxnInput {
 export function toBytes(value: Bytes): Uint8Array {
   if (typeof value === 'string') return utf8Encode(value);
   if (ArrayBuffer.isView(value)) return value;
-  throw new TypeError(`keys and values are strings or Uint8Arrays, not ${typeof value} ${String(value)}`);
+  throw new TypeError(`keys and values are strings or Uint8Arrays, not ${describeValue(value)}`);
+}
+
+function describeValue(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
+  if (typeof value !== 'object') return `${typeof value} ${String(value)}`;
+  return Array.isArray(value) ? 'an array' : `an object { ${Object.keys(value).join(', ')} }`;
+}
+
+/** Locks and leases take a `ttl`, so callers in plain JavaScript try it on a write. If it were ignored, the key would stay for ever. */
+export function refuseTtl(options: object): void {
+  if ('ttl' in options && options.ttl !== undefined)
+    throw new TypeError('a write takes no ttl; get a lease with that ttl from lease(), and pass { lease: lease.id }');
 }
 
 export const toRange = (input: RangeInput): RangeRequest => createRangeRequest({ ...input, ...keyRange(input) });

@@ -52,6 +52,20 @@ describe('values', () => {
     await expect(client.putJson('k', undefined)).rejects.toThrow(TypeError);
   });
 
+  test('are not written with a ttl, which only a lease can give', async () => {
+    const options = { ttl: 3 } as never;
+    const cure = /takes no ttl; .*\{ lease: lease.id \}/;
+    await expect(client.put('brief', 'a', options)).rejects.toThrow(cure);
+    await expect(client.putJson('brief', 1, options)).rejects.toThrow(cure);
+    await expect(client.update('brief', () => 'a', options)).rejects.toThrow(cure);
+    expect(() => client.txn().put('brief', 'a', options)).toThrow(cure);
+    expect(await client.get('brief')).toBeUndefined();
+  });
+
+  test('name the object that was given in place of a key', async () => {
+    await expect(client.list({ key: 'k', prefix: true } as never)).rejects.toThrow('not an object { key, prefix }');
+  });
+
   test('go through the codec of their prefix', async () => {
     const ages = client.prefixed(
       'ages/',

@@ -1,6 +1,6 @@
 // Builds a transaction step by step. Each step returns a new builder, so a common beginning can be reused.
 import type { CallOptions } from '../caller.js';
-import type { Bytes, CompareInput, OperationInput, TxnInput } from '../inputs.js';
+import { type Bytes, type CompareInput, type OperationInput, refuseTtl, type TxnInput } from '../inputs.js';
 import type { KvClient } from '../kv.js';
 import { type Codec, decodeValue } from './codecs.js';
 
@@ -48,7 +48,10 @@ export function txnBuilder<Value, Input>(kv: KvClient, codec: Codec<Value, Input
         return builder({ ...txn, compare: [...txn.compare, ...conditions] }, branch);
       },
       get: (key) => add({ range: { key } }),
-      put: (key, value, { lease = 0n } = {}) => add({ put: { key, value: codec.encode(value), lease } }),
+      put(key, value, { lease = 0n, ...options } = {}) {
+        refuseTtl(options);
+        return add({ put: { key, value: codec.encode(value), lease } });
+      },
       delete: (key) => add({ deleteRange: { key } }),
       else() {
         beforeElse('else()');

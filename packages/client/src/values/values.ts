@@ -4,7 +4,7 @@ import type { CallOptions } from '../caller.js';
 import { compare } from '../compare.js';
 import type { ClientContext } from '../context.js';
 import { Code, EtcdError } from '../errors.js';
-import type { Bytes } from '../inputs.js';
+import { type Bytes, refuseTtl } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
 import { followRange } from '../watch/follow.js';
 import type { WatchOptions } from '../watch/watch.js';
@@ -90,8 +90,10 @@ export function valuesOf<Value, Input>(context: ClientContext, codec: Codec<Valu
     get: async (key, options) => decode((await kv.range({ key }, options)).kvs[0]),
     entry: async (key, options) => (await kv.range({ key }, options)).kvs.map(entryOf)[0],
     list: async (prefix = '', options = {}) => (await kv.range({ key: prefix, prefix: true }, options)).kvs.map(entryOf),
-    put: async (key, value, { lease = 0n, ...options } = {}) =>
-      (await kv.put({ key, value: codec.encode(value), lease }, options)).header?.revision ?? 0,
+    async put(key, value, { lease = 0n, ...options } = {}) {
+      refuseTtl(options);
+      return (await kv.put({ key, value: codec.encode(value), lease }, options)).header?.revision ?? 0;
+    },
     delete: async (key, options) => (await kv.deleteRange({ key }, options)).deleted > 0,
     update: (key, change, options = {}) => update(context, codec, key, change, options),
     async *follow(key, { signal, onDecodeError } = {}) {
@@ -143,6 +145,7 @@ async function update<Value, Input>(
   change: (current: Value | undefined) => Value & Input,
   { lease, timeoutMs = caller.timeoutMs, ...options }: PutOptions,
 ): Promise<Value> {
+  refuseTtl(options);
   const deadline = caller.now() + timeoutMs;
   const remaining = (): CallOptions => ({ ...options, timeoutMs: deadline - caller.now() });
   for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
