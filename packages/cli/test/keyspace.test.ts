@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { missingKeyspaces } from '@reknit/operations/keyspaces';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { CliError } from '../src/cli-error.js';
@@ -78,6 +79,13 @@ test.each([
   ['member drain n1 --dry-run --cancel', 2, /cannot be joined/],
 ])('%s is refused with cause and cure', expectRun);
 
+test('a declared keyspace that differs only in case is not among those that would be created', async () => {
+  const missing = (name: string): Promise<unknown> =>
+    missingKeyspaces({ endpoints: cluster.endpoints, dataDir: undefined }, [{ name, shards: 4, replicas: 3 }]);
+  expect(await missing('orders')).toEqual([]);
+  await expect(missing('Orders')).rejects.toThrow('Orders differs only in case from orders');
+});
+
 test('a snapshot says which keyspaces it lacks', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-keyspace-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -96,7 +104,7 @@ test('a drain shows its moves, does them, and can be taken back', async () => {
   await expectRun('member drain n4', 0, /moving 3 replicas.*n4 holds no shard/s);
   expect(await shardsOn('n4')).toEqual([]);
   expect(await json('member drain n4')).toMatchObject({ outcome: 'drained', moves: [] });
-  await expectRun('keyspace list', 0, /draining: n4/);
+  for (const line of ['keyspace list', 'keyspace describe orders']) await expectRun(line, 0, /draining: n4/);
   for (const flag of ['', ' --dry-run']) await expectRun(`member drain n3${flag}`, 1, /needs 3 members.*; add a member first/);
 
   await expectRun('member drain n4 --cancel', 0, /n4 may hold replicas again/);

@@ -17,7 +17,7 @@ import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { printTable } from '../output/table.js';
-import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+import { stepPrinter, succeed, type Terminal, terminalFor } from '../output/terminal.js';
 
 export async function create(name: string, options: QueryOptions & CreateKeyspaceOptions): Promise<number> {
   const keyspace = await createKeyspace(name, options);
@@ -37,13 +37,19 @@ export async function list(options: QueryOptions): Promise<number> {
   const rows = keyspaces.map(({ name, shards, replicas }) => [terminal.paint.bold(name), `${shards}`, `${replicas}`]);
   if (rows.length === 0) terminal.line('  no keyspaces besides default; create one with  reknit keyspace create NAME');
   else printTable(terminal, ['keyspace', 'shards', 'replicas'], rows);
-  if (draining.length > 0) terminal.line(`  drained or draining: ${draining.join(', ')}`);
-  if (held) terminal.line('  rebalancing is held back, so no move begins');
+  printRebalancing(terminal, draining, held);
   return EXIT.ok;
+}
+
+/** Says why replicas do not follow the weights. */
+function printRebalancing({ line }: Terminal, draining: readonly string[], isHeld: boolean): void {
+  if (draining.length > 0) line(`  drained or draining: ${draining.join(', ')}`);
+  if (isHeld) line('  rebalancing is held back, so no move begins');
 }
 
 export async function describe(name: string, options: QueryOptions): Promise<number> {
   const keyspace = await describeKeyspace(name, options);
+  const { draining, held: isHeld } = await listKeyspaces(options);
   const terminal = terminalFor(options);
   if (options.json === true) jsonDocument({ format: 1, command: 'describe', keyspace });
   const rows = keyspace.shards.map((shard) => [
@@ -63,6 +69,7 @@ export async function describe(name: string, options: QueryOptions): Promise<num
   });
   terminal.line();
   printTable(terminal, ['member', 'failure domain', 'weight', 'replicas', 'size'], members);
+  printRebalancing(terminal, draining, isHeld);
   return keyspace.shards.every(({ leader, error }) => leader !== undefined && error === undefined) ? EXIT.ok : EXIT.failed;
 }
 

@@ -13,7 +13,12 @@ export const missingKeyspaces = (cluster: FoundCluster, declared: Declared): Pro
 
 function missingAmong(declared: Declared, existing: readonly KeyspaceSummary[]): Declared {
   return declared.filter(({ name, shards, replicas }) => {
-    const found = existing.find((each) => each.name === name);
+    const found = existing.find((each) => each.name.toLowerCase() === name.toLowerCase());
+    if (found !== undefined && found.name !== name)
+      throw invalidError(
+        `the keyspace ${name} differs only in case from ${found.name}`,
+        'declare that one, or choose another name',
+      );
     if (found === undefined || (found.shards === shards && found.replicas === replicas)) return found === undefined;
     throw invalidError(
       `the keyspace ${name} exists with  shards: ${found.shards}  and  replicas: ${found.replicas} , which cannot be changed`,

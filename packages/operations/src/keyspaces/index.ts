@@ -1,4 +1,4 @@
-export { createDeclaredKeyspaces } from './declared.js';
+export { createDeclaredKeyspaces, missingKeyspaces } from './declared.js';
 export { type DrainOptions, describeMoves, describeProgress, drainMember } from './drain.js';
 export {
   type CreateKeyspaceOptions,
