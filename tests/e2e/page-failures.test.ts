@@ -65,7 +65,7 @@ test('a failover is seen live, its plan is approved by keyboard, and the inciden
 
   await reader.getByText('Resolved', { exact: true }).waitFor();
   expect(await card(reader, 'Time line').innerText()).toMatch(
-    /Detect.*Diagnose.*crash.*Recover.*Approved by.*restart.*Verify.*canary/s,
+    /Detect.*agent of \S+ saw it down.*Diagnose.*crash.*Recover.*Approved by.*restart.*Verify.*canary/s,
   );
   expect(await reader.locator('.figures dd').allTextContents()).toEqual(
     Array(4).fill(expect.stringMatching(/^[\d.]+ (m?s|min)$/)),

@@ -67,6 +67,12 @@ export function TimeLine({ incident }: { incident: Incident }): JSX.Element {
   );
 }
 
+const VOTES: Readonly<Record<Incident['observers'][number]['vote'], Text>> = {
+  up: '{name} saw it up',
+  down: '{name} saw it down',
+  stale: '{name} had no recent view of it',
+};
+
 function Detection({ cause, observers, request }: Incident): JSX.Element {
   return (
     <>
@@ -74,7 +80,7 @@ function Detection({ cause, observers, request }: Incident): JSX.Element {
         {cause.kind === 'root' ? cause.evidence : <a href={incidentLink(cause.id)}>{t('It follows from an earlier incident')}</a>}
       </p>
       {request && <p class="muted">{t('Requested by {user}', { user: request.by })}</p>}
-      {observers.length > 0 && <p class="muted">{observers.map(({ name, vote }) => `${name}: ${vote}`).join(' · ')}</p>}
+      {observers.length > 0 && <p class="muted">{observers.map(({ name, vote }) => t(VOTES[vote], { name })).join(' · ')}</p>}
     </>
   );
 }
