@@ -133,7 +133,7 @@ export class Reporter {
   }
 
   /** Tells a human at least once, unless one has acknowledged the incident. */
-  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident), scope?: PageScope): void {
+  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident, text), scope?: PageScope): void {
     const { id, subject, diagnosis, acknowledged } = incident;
     const key = `${id}/${turn}`;
     if (acknowledged !== undefined || this.#paged.has(key)) return;

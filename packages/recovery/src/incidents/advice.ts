@@ -7,18 +7,25 @@ export function nextCommand(incident: Incident): string | undefined {
   if (phase.kind === 'resolved' || phase.kind === 'expired') return undefined;
   if (subject === SHARDS_SUBJECT) return phase.kind === 'verifying' ? 'reknit check' : 'reknit status';
   if (phase.kind === 'awaiting-approval') return `reknit approve ${id} --plan ${phase.fingerprint}`;
-  return phase.kind === 'escalated' || phase.kind === 'rejected' ? commandByHand(incident) : `reknit why ${subject}`;
+  if (phase.kind === 'escalated') return commandByHand(incident, phase.reason);
+  return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
 }
 
+export const JOB_NOT_RETRIED = 'a changed job is not retried; correct it, and apply the file again';
+
+/** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
+export const commandAfter = (reason: string, subject: string): string =>
+  reason.includes(JOB_NOT_RETRIED) ? `reknit logs ${subject}` : `reknit restart ${subject}`;
+
 /** Where the runbook says to look before acting, the command only looks. */
-export function commandByHand(incident: Incident): string {
+export function commandByHand(incident: Incident, reason: string): string {
   const { subject, diagnosis } = incident;
   if (isAboutCondition(incident)) return 'reknit status';
   if (subject === BACKUP_SUBJECT) return 'reknit backup verify';
   if (diagnosis?.cause?.kind === 'incident') return `reknit incident ${diagnosis.cause.id}`;
   const verdict = diagnosis?.verdict;
   if (DAMAGED_DATA.has(verdict)) return 'reknit check';
-  return NOT_CURED_BY_RESTART.has(verdict) ? 'reknit status' : `reknit restart ${subject}`;
+  return NOT_CURED_BY_RESTART.has(verdict) ? 'reknit status' : commandAfter(reason, subject);
 }
 
 /** The most telling line that the subject logged before it was last diagnosed. */

@@ -7,6 +7,7 @@ import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { computes } from '../faults/shared/silence.js';
+import { commandAfter, JOB_NOT_RETRIED } from '../incidents/advice.js';
 import type { Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
 import type { Action, Policy } from './actions.js';
@@ -348,14 +349,7 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   if (action === 'restart' && policy.restart === 'never')
     return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
   if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
-    return [
-      ...repairs,
-      {
-        kind: 'repair-budget',
-        text: 'a changed job is not retried; correct it, and apply the file again',
-        next: `reknit logs ${subject}`,
-      },
-    ];
+    return [...repairs, { kind: 'repair-budget', text: JOB_NOT_RETRIED, next: `reknit logs ${subject}` }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a stable run is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];
@@ -364,7 +358,8 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
 function backOff(action: Intent, { subject, view: { halt, retryAt, at } }: WhyNotQuestion): readonly Reason[] {
   if (action !== 'start') return [];
   const next = `reknit restart ${subject}`;
-  if (halt !== undefined && halt.retries !== true) return reasonIf('given-up', 'it stays down until an operator starts it', next);
+  if (halt !== undefined && halt.retries !== true)
+    return reasonIf('given-up', 'it stays down until an operator starts it', commandAfter(halt.reason, subject));
   if (retryAt === undefined || retryAt <= at) return [];
   return [{ kind: 'back-off', text: `the next start comes in ${seconds(retryAt - at)} (back-off)`, until: retryAt, next }];
 }
