@@ -61,6 +61,11 @@ test('a command goes to the hosts that have its target', async () => {
     dataDir: site.path('b'),
     revisions: [{ by: 'reknit up' }, { by: expect.stringMatching(/@a$/) }],
   });
+  expect(await onA('scale', 'note', '0')).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/host a has no component "note", only web.*--host NAME/),
+  });
+  expect((await onA('status')).output).toMatch(/agent +on b +alive/);
   expect(await onA('status', '--host', 'c')).toMatchObject({ code: 2, errors: expect.stringMatching(/there are a, b/) });
 });
 
@@ -81,7 +86,7 @@ test('a host refuses a file that differs from that of the caller', async () => {
   site.write('hold-v3-web-1');
   declare('v3');
   const applying = site.start('apply', '-f', 'reknit.yaml', '--fleet', '--data', 'a');
-  await applying.said(/web-1 +restarting/);
+  await applying.said(/to cancel: +reknit apply --cancel --host a\n/);
   declare('v4');
   rmSync(site.path('hold-v3-web-1'));
   expect(await applying.ended()).toMatchObject({ code: 2, errors: expect.stringMatching(/this host has another .*reknit.yaml/) });

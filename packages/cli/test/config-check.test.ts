@@ -49,7 +49,7 @@ test.each([
   ['cluster: { clientPort: 65530 }', /would reach 65551/],
   [`${web('command: sh, ports: 5')}cluster: { nodes: 1, clientPort: 4 }`, /web and node n1 both have port 5/],
   [`${web('command: sh, ports: 5')}metrics: 5`, /web and metrics both have port 5/],
-  [FLEET + web('command: sh'), /--host left \| right/],
+  [FLEET + web('command: sh'), /--host NAME ; there are left, right/],
 ])('%j causes a warning, fails a strict check, and leaves nothing behind', async (content, warning) => {
   expect(await check(content)).toBe(0);
   expect(errors).toEqual([expect.stringMatching(warning)]);

@@ -11,6 +11,7 @@ import {
   rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
+import { readAgentConfig } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
 import { digestOfFile, pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
@@ -62,6 +63,13 @@ const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
   phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
 
+/** The reader of a remote command is on another host, where this host's directory means nothing. */
+function cancelCommandFor(dataDir: string): string {
+  const host = originIn(process.env) === undefined ? undefined : readAgentConfig(dataDir)?.gossip?.host;
+  if (host !== undefined) return `reknit apply --cancel --host ${shellWord(host)}`;
+  return `reknit apply --cancel${dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(dataDir)}`}`;
+}
+
 async function show(
   flags: ChangeFlags,
   change: (options: ChangeOptions) => Promise<ChangeResult>,
@@ -79,7 +87,7 @@ async function show(
       if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store) !== undefined) return;
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
-      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
+      cancelCommand = cancelCommandFor(plan.dataDir);
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');

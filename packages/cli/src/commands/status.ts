@@ -164,8 +164,13 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
   const thrown = killSwitchSentence(agent?.killSwitch);
   if (thrown !== undefined) terminal.line(`  ${paint.red('kill switch')}  ${thrown}`);
-  for (const { name, host, standing } of agent?.otherAgents ?? [])
-    terminal.line(`  ${standing === 'alive' ? paint.dim('agent') : paint.yellow('agent')}  ${name} on ${host}  ${standing}`);
+  for (const other of agent?.otherAgents ?? []) terminal.line(otherAgentLine(paint, other));
+}
+
+/** The default name only repeats the host. */
+function otherAgentLine(paint: Paint, { name, host, standing }: NonNullable<AgentStatus['otherAgents']>[number]): string {
+  const label = standing === 'alive' ? paint.dim('agent') : paint.yellow('agent');
+  return `  ${label}  ${name === `agent of ${host}` ? '' : `${name} `}on ${host}  ${standing}`;
 }
 
 function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus | undefined): readonly string[] {

@@ -135,6 +135,12 @@ export async function scaleComponent(name: string, instances: number, options: C
   const component = components.find((each) => each.name === name);
   if (component === undefined) {
     const names = components.map((each) => each.name).join(', ');
+    if (config.gossip !== undefined)
+      throw new OperationError(
+        `host ${config.gossip.host} has ${names === '' ? 'no components' : `no component "${name}", only ${names}`}`,
+        config.gossip.remoteCommands === true ? 'name a host that has it with  --host NAME' : 'type this on a host that has it',
+        'invalid',
+      );
     const cure = names === '' ? 'the nodes of the store are changed with  reknit member' : `there are ${names}`;
     throw new OperationError(`there is no component "${name}" in ${dataDir}`, cure, 'invalid');
   }
@@ -179,7 +185,17 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
       : new OperationError(`revision ${wanted} is not in the history`, 'see  reknit history', 'invalid');
   const declaration = { components: withCurrentJobs(target), pages, backup };
   const by = `${options.by} (rollback to ${target.revision})`;
-  return await change(dataDir, { declaration, scope: 'everything', basedOn: revision }, { ...options, by });
+  const onPlanned: ChangeOptions['onPlanned'] = (plan, warnings) =>
+    options.onPlanned(plan, [...warnings, ...warningOfUnfinished(target)]);
+  return await change(dataDir, { declaration, scope: 'everything', basedOn: revision }, { ...options, by, onPlanned });
+}
+
+function warningOfUnfinished({ revision, outcome, components }: Revision): readonly string[] {
+  if (outcome === 'applied') return [];
+  const jobs = components.some(({ policy }) => policy.oneShot === true)
+    ? ', and a rollback does not run its version of a job'
+    : '';
+  return [`warning: revision ${revision} was never applied completely${jobs}`];
 }
 
 /** Cancels the rollout that is under way, and follows the way back. @param file serves only to find the data directory */

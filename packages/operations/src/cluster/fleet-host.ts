@@ -31,7 +31,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
   if (host === undefined || listen === undefined)
     throw invalidError(
       given === undefined ? `this machine, ${own}, is not a host of the fleet` : `there is no host "${given}" in the fleet`,
-      `say which one it is with  --host ${names.join(' | ')}`,
+      `say which one it is with  --host NAME ; there are ${names.join(', ')}`,
     );
   const seeds = Object.values(hosts).filter((address) => address !== listen);
   return {

@@ -104,9 +104,8 @@ export function sourceNote(source: Source, cluster: FoundCluster): string | unde
     case 'store':
       return undefined;
     case 'agent':
-      return cluster.endpoints.length === 0 && existingEtcdOf(cluster) === undefined
-        ? undefined
-        : 'No quorum answers: showing the records of the local agent.';
+      if (existingEtcdOf(cluster) !== undefined) return 'The etcd cannot be read: showing the records of the local agent.';
+      return cluster.endpoints.length === 0 ? undefined : 'No quorum answers: showing the records of the local agent.';
     case 'journal':
       return 'No quorum and no agent answers: showing the journal of the last agent.';
   }

@@ -97,7 +97,9 @@ function describeQuiet(subjects: readonly SubjectStatus[]): string {
 
 /** Without a controller, actions that need a quorum wait. This is mentioned only if something else is wrong. */
 const alone = ({ controller }: EngineStatus): string[] =>
-  controller === undefined ? ['no controller is known, because no quorum of the store answers: only local restarts happen'] : [];
+  controller === undefined
+    ? ['no controller is known, because the store does not serve this agent: only local restarts happen']
+    : [];
 
 /** Describes the restraints that keep the engine from acting at all. */
 function restraintsOn({ status, memory, at }: Known, concerns: (subject: string) => boolean): string[] {
