@@ -152,6 +152,25 @@ describe.concurrent('an operator', () => {
     await site.command('down');
   });
 
+  test('learns from up -d that the etcd of the fleet cannot be used', async ({ site, expect }) => {
+    site.write('secret', 'an example of 32 bytes or more, for a test');
+    const hosts = { a: `127.0.0.1:${site.port + 4}` };
+    site.declare({}, { fleet: { hosts, secret: 'secret', insecure: true, store: `127.0.0.1:${site.port + 6}` } });
+    const { output } = await site.command('up', '-d', '-f', 'reknit.yaml', '--host', 'a', '--data', site.path('.reknit'));
+    await site.command('down');
+    expect(output).toMatch(/warning: fleet.store cannot be used yet: .*connection refused.*The agent \(pid \d+\) is running/s);
+  });
+
+  test('learns that the nodes of an earlier start run beside a file that declares none', async ({ site, expect }) => {
+    const detach = ['up', '-d', '--data', site.path('.reknit')];
+    site.declare({ web: site.web('v1') });
+    await site.command(...detach, '--nodes', '1', '--client-port', `${site.port + 6}`);
+    await site.command('down');
+    const { output } = await site.command(...detach, '-f', 'reknit.yaml');
+    await site.command('down');
+    expect(output).toMatch(/reknit.yaml declares no nodes, but .* has some from an earlier start/);
+  });
+
   test('gets a user unit that systemd accepts, and whose commands start and stop', async ({ site, expect }) => {
     site.declare({ web: site.web('v1') }, { data: 'my 100% $data' });
     const { output: unit } = await site.command('unit');
@@ -250,6 +269,11 @@ describe.concurrent('an operator', () => {
     site.declare({ job: job('echo old >> ran'), web });
     await site.begin();
     expect(await site.apply({ job: job('exit 1'), web })).toMatchObject({ code: 1 });
+    const advice = (await site.command('status')).output;
+    expect(advice).toMatch(/next: +reknit logs job-1/);
+    expect(advice).not.toContain('reknit restart');
+    const [id = ''] = /job-1-\w+-\w+/.exec(advice) ?? [];
+    expect((await site.command('incident', id)).output).toMatch(/Next +reknit logs job-1/);
     for (const words of [
       ['restart', 'job-1'],
       ['restart', 'job'],
@@ -261,6 +285,15 @@ describe.concurrent('an operator', () => {
     expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\n');
     expect(await site.command('restart', 'job-1', '--force')).toMatchObject({ code: 0 });
     expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\nold\n');
+  });
+
+  test('is warned of a rollback to a revision whose job has failed', async ({ site, expect }) => {
+    const job = (script: string): object => ({ driver: 'process', oneShot: true, command: ['sh', '-c', script] });
+    site.declare({ job: job('true'), web: site.web('v1') });
+    await site.begin();
+    await site.apply({ job: job('exit 1'), web: site.web('v2') });
+    const { output } = await site.command('rollback', '2', '--dry-run');
+    expect(output).toMatch(/revision 2 was never applied completely.*does not run its version of a job/);
   });
 
   test('is not told of a restart while the pause before it lasts', async ({ site, expect }) => {

@@ -17,6 +17,7 @@ import {
   readLastUp,
   SupervisedCluster,
   secretPath,
+  warningsOfEtcd,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
 import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
@@ -94,7 +95,8 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
     });
     if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
     const hasKeyspaces = isReady.then(() => createKeyspaces(dataDir, declaredKeyspaces, tell));
-    const first = await Promise.race([hasKeyspaces.then(() => undefined), stop.ended]);
+    const isStarted = hasKeyspaces.then(() => warnOfEtcd(dataDir, show, tell));
+    const first = await Promise.race([isStarted, stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
@@ -130,6 +132,11 @@ function firstNotes({ hint }: Foreground, secretFile: string): readonly string[]
   );
 }
 
+/** In the foreground an incident says so, but `up -d` has returned by then. */
+async function warnOfEtcd(dataDir: string, { isDetached }: Foreground, tell: (text: string) => void): Promise<undefined> {
+  if (isDetached === true) for (const text of await warningsOfEtcd(dataDir)) tell(text);
+}
+
 async function exitCodeOfStart(cluster: SupervisedCluster, hasKeyspaces: Promise<boolean>): Promise<number> {
   if (!(await hasKeyspaces)) return EXIT.failed;
   const status = await cluster.agentStatus().catch(() => undefined);
@@ -161,6 +168,11 @@ async function announceReady(
   if (outcome !== undefined) return;
   const cause = await systemd.notify('--ready', '--status=The agent runs; see  reknit status');
   if (cause !== undefined) tell(`cannot send READY=1 to systemd: ${cause}; put systemd-notify in PATH, or use Type=exec`);
+}
+
+function activityOf(agent: 'attached' | 'started', subjects: number): string {
+  if (agent === 'attached') return 'was running already';
+  return subjects === 0 ? 'is running' : 'is supervising them';
 }
 
 async function showReady(
@@ -198,7 +210,7 @@ async function showReady(
   const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
   if (status.dashboardUrl !== undefined)
     terminal.line(`  Dashboard:  ${terminal.paint.cyan(status.dashboardUrl)}    log in with  reknit dashboard${data}`);
-  const how = agent === 'attached' ? 'was running already' : 'is supervising them';
+  const how = activityOf(agent, nodes.length + instances.length);
   if (isDetached === true) {
     terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
     return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);

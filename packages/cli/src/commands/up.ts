@@ -51,7 +51,8 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const { dataDir, layout, components } = plan;
   const host = await withJoining(plan, tls);
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
-  const hint = unreadFileHint(file);
+  const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && layout.nodes.length > 0;
+  const hint = file !== undefined && hasUndeclaredNodes ? undeclaredNodesHint(file, dataDir) : unreadFileHint(file);
   if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
   const memberFlags = read.cluster && {
     storageFlags: storageFlagsOf(read.cluster),
@@ -99,6 +100,10 @@ function unreadFileHint(named: string | undefined): string | undefined {
   const found = named === undefined ? FILE_NAMES.find((name) => existsSync(name)) : undefined;
   return found === undefined ? undefined : `./${found} is not read; to run what it declares, use  reknit up -f ${found}`;
 }
+
+/** A plain `reknit up` creates nodes, and a later file does not remove them, because they may hold data. */
+const undeclaredNodesHint = (file: string, dataDir: string): string =>
+  `${file} declares no nodes, but ${dataDir} has some from an earlier start; to run without them, stop with  reknit down , and choose another directory with --data`;
 
 /** Without nodes and without a file, `up` can only attach to a running agent. */
 async function requireAgent(dataDir: string, hint: string | undefined): Promise<void> {

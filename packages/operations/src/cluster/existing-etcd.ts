@@ -54,6 +54,16 @@ const lookAt = (etcd: ExistingEtcd): Promise<Sighting> =>
     return { clusterId: header?.clusterId, agents: count };
   });
 
+/** Returns a warning if the deployment has an existing etcd that does not serve it. */
+export async function warningsOfEtcd(dataDir: string): Promise<readonly string[]> {
+  const etcd = existingEtcdOf({ dataDir });
+  if (etcd === undefined) return [];
+  return await lookAt(etcd).then(
+    () => [],
+    (error: unknown) => [`warning: fleet.store cannot be used yet: ${etcdFailure(etcd, error)}`],
+  );
+}
+
 /**
  * Hosts that use different records would each run every instance. So the records may only move once no agent uses the old ones, or
  * the old etcd no longer answers.

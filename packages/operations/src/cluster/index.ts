@@ -6,6 +6,7 @@ export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
 export { logInToDashboard } from './dashboard-login.js';
 export { DATA_DEFAULT, deploymentIn, directoryOfFile, namedDirectory, nearestDirectory } from './deployment.js';
+export { warningsOfEtcd } from './existing-etcd.js';
 export { explain } from './explain.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
 export { hostAddressesOf } from './fleet-host.js';
