@@ -142,13 +142,17 @@ function addHelp(program: ReknitCommand): void {
     });
 }
 
+/** Compose and pm2 have these names for `status`. */
+const LISTING_COMMANDS: readonly string[] = ['ps', 'ls', 'list'];
+
 function unknownCommand(program: Command, name: string): never {
   const known = program
     .createHelp()
     .visibleCommands(program)
     .map((command) => command.name());
   if (known.length === 0) return program.error(`"${program.name()}" has no command "${name}"`);
-  const near = closestWord(name, known) ?? known.find((other) => other.startsWith(name));
+  const meant = LISTING_COMMANDS.includes(name) && known.includes('up') ? 'status' : undefined;
+  const near = meant ?? closestWord(name, known) ?? known.find((other) => other.startsWith(name));
   const hint = near === undefined ? `there are ${known.join(', ')}` : `did you mean "${near}"?`;
   return program.error(`unknown command "${name}"; ${hint}`);
 }

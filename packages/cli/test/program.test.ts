@@ -68,6 +68,9 @@ test('an unknown command is a usage error with a suggestion where one is near', 
   expect(await runProgram(['incidnts'])).toBe(2);
   expect(errors).toBe('reknit: unknown command "incidnts"; did you mean "incidents"?\n');
   errors = '';
+  expect(await runProgram(['ps'])).toBe(2);
+  expect(errors).toBe('reknit: unknown command "ps"; did you mean "status"?\n');
+  errors = '';
   expect(await runProgram(['xyzzy'])).toBe(2);
   expect(errors).toMatch(/^reknit: unknown command "xyzzy"; there are up, down, status, logs, .*\n$/);
 });

@@ -13,6 +13,8 @@ const SPELLINGS: readonly (readonly [names: string, field: string, example?: str
   ['workingdir workingdirectory workdir', 'cwd'],
   ['script entrypoint execstart args cmd', 'command', 'command: PROGRAM ARGUMENTS'],
   ['stopsignal stopgraceperiod killtimeout', 'stop', 'stop: { signal: SIGTERM, grace: 10s }'],
+  ['maxmemoryrestart memlimit memorymax', 'limits', 'limits: { memory: 512MB }'],
+  ['autorestart', 'restart', 'restart: always ,  on-failure  or  never'],
   ['services apps processes', 'components'],
   ['interval', 'every'],
   ['retries', 'failures'],

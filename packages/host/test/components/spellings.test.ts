@@ -97,6 +97,8 @@ test.each([
   [web('replicas: 2'), /write {2}instances:/],
   [web('healthcheck: { test: a }'), /write {2}detect: \[\{ http/],
   [web('detect: [{ command: a, interval: 1s }]'), /write {2}every:/],
+  [web('max_memory_restart: 100M'), /write {2}limits: \{ memory/],
+  [web('autorestart: false'), /write {2}restart:/],
   ['services: {}', /write {2}components:/],
   [web('stop: { replicas: 2 }'), /there are signal, grace/],
 ])('%j is refused with our spelling', (text, hint) => {
