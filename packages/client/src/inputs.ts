@@ -66,10 +66,13 @@ function describeValue(value: unknown): string {
   return Array.isArray(value) ? 'an array' : `an object { ${Object.keys(value).join(', ')} }`;
 }
 
-/** Locks and leases take a `ttl`, so callers in plain JavaScript try it on a write. If it were ignored, the key would stay for ever. */
-export function refuseTtl(options: object): void {
-  if ('ttl' in options && options.ttl !== undefined)
-    throw new TypeError('a write takes no ttl; get a lease with that ttl from lease(), and pass { lease: lease.id }');
+let hasWarnedOfTtl = false;
+
+/** Locks and leases take a `ttl`, so callers in plain JavaScript try it on a write. Such programs exist, so it is no error. */
+export function warnOfTtl(options: object): void {
+  if (hasWarnedOfTtl || !('ttl' in options) || options.ttl === undefined) return;
+  hasWarnedOfTtl = true;
+  process.emitWarning('a write ignores ttl, so its key never expires; get a lease from lease(), and pass { lease: lease.id }');
 }
 
 export const toRange = (input: RangeInput): RangeRequest => createRangeRequest({ ...input, ...keyRange(input) });

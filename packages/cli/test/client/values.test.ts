@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   type Client,
   compare,
@@ -52,14 +52,14 @@ describe('values', () => {
     await expect(client.putJson('k', undefined)).rejects.toThrow(TypeError);
   });
 
-  test('are not written with a ttl, which only a lease can give', async () => {
+  test('are written without their ttl, which only a lease can give, and with one warning', async () => {
+    using warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     const options = { ttl: 3 } as never;
-    const cure = /takes no ttl; .*\{ lease: lease.id \}/;
-    await expect(client.put('brief', 'a', options)).rejects.toThrow(cure);
-    await expect(client.putJson('brief', 1, options)).rejects.toThrow(cure);
-    await expect(client.update('brief', () => 'a', options)).rejects.toThrow(cure);
-    expect(() => client.txn().put('brief', 'a', options)).toThrow(cure);
-    expect(await client.get('brief')).toBeUndefined();
+    await client.put('brief', 'a', options);
+    await client.update('brief', () => 'b', options);
+    expect(warned.mock.calls).toEqual([[expect.stringMatching(/ignores ttl.*\{ lease: lease.id \}/)]]);
+    expect(await client.get('brief')).toBe('b');
+    await client.delete('brief');
   });
 
   test('name the object that was given in place of a key', async () => {

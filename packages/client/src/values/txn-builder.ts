@@ -1,6 +1,6 @@
 // Builds a transaction step by step. Each step returns a new builder, so a common beginning can be reused.
 import type { CallOptions } from '../caller.js';
-import { type Bytes, type CompareInput, type OperationInput, refuseTtl, type TxnInput } from '../inputs.js';
+import { type Bytes, type CompareInput, type OperationInput, type TxnInput, warnOfTtl } from '../inputs.js';
 import type { KvClient } from '../kv.js';
 import { type Codec, decodeValue } from './codecs.js';
 
@@ -49,7 +49,7 @@ export function txnBuilder<Value, Input>(kv: KvClient, codec: Codec<Value, Input
       },
       get: (key) => add({ range: { key } }),
       put(key, value, { lease = 0n, ...options } = {}) {
-        refuseTtl(options);
+        warnOfTtl(options);
         return add({ put: { key, value: codec.encode(value), lease } });
       },
       delete: (key) => add({ deleteRange: { key } }),

@@ -4,7 +4,7 @@ import type { CallOptions } from '../caller.js';
 import { compare } from '../compare.js';
 import type { ClientContext } from '../context.js';
 import { Code, EtcdError } from '../errors.js';
-import { type Bytes, refuseTtl } from '../inputs.js';
+import { type Bytes, warnOfTtl } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
 import { followRange } from '../watch/follow.js';
 import type { WatchOptions } from '../watch/watch.js';
@@ -91,7 +91,7 @@ export function valuesOf<Value, Input>(context: ClientContext, codec: Codec<Valu
     entry: async (key, options) => (await kv.range({ key }, options)).kvs.map(entryOf)[0],
     list: async (prefix = '', options = {}) => (await kv.range({ key: prefix, prefix: true }, options)).kvs.map(entryOf),
     async put(key, value, { lease = 0n, ...options } = {}) {
-      refuseTtl(options);
+      warnOfTtl(options);
       return (await kv.put({ key, value: codec.encode(value), lease }, options)).header?.revision ?? 0;
     },
     delete: async (key, options) => (await kv.deleteRange({ key }, options)).deleted > 0,
@@ -145,7 +145,7 @@ async function update<Value, Input>(
   change: (current: Value | undefined) => Value & Input,
   { lease, timeoutMs = caller.timeoutMs, ...options }: PutOptions,
 ): Promise<Value> {
-  refuseTtl(options);
+  warnOfTtl(options);
   const deadline = caller.now() + timeoutMs;
   const remaining = (): CallOptions => ({ ...options, timeoutMs: deadline - caller.now() });
   for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
