@@ -5,6 +5,7 @@ import { componentLink, parseRoute, withQuery } from '../src/route.js';
 import { CHINESE } from '../src/text/chinese.js';
 import { duration, size } from '../src/text/format.js';
 import { readLogLine } from '../src/text/log-line.js';
+import { ringCaption } from '../src/text/ring-caption.js';
 import { t } from '../src/text/translate.js';
 
 // Node.js 20 has no `navigator`.
@@ -42,6 +43,15 @@ test('a JSON log line is shown as its message and fields, and any other line as 
   const line = '{"level":"warn","ts":"2026-01-01T00:00:00Z","peer":"n2","lag":{"entries":3},"msg":"slow"}';
   expect(readLogLine(line)).toEqual({ message: 'slow', level: 'warn', fields: 'peer=n2 lag={"entries":3}' });
   for (const text of ['plain', '{"cut', '{"msg":{"type":"img"}}', '{}']) expect(readLogLine(text)).toEqual({ message: text });
+});
+
+test.each([
+  [1, 1, 'shard × 1 replica'],
+  [1, 3, 'shard × 3 replicas'],
+  [4, 1, 'shards × 1 replica'],
+  [4, 3, 'shards × 3 replicas'],
+])('the ring of %i by %i says "%s"', (shards, replicas, caption) => {
+  expect(ringCaption(shards, replicas)).toBe(caption);
 });
 
 test('durations and sizes get a unit that fits', () => {

@@ -2,6 +2,7 @@
 import type { KeyspaceView, ShardView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { seriesColour } from '../parts/basics.js';
+import { ringCaption } from '../text/ring-caption.js';
 import { t } from '../text/translate.js';
 
 const INNER = 84;
@@ -80,7 +81,7 @@ export function Ring({ keyspace, members }: { keyspace: KeyspaceView; members: r
       <text class="total" y={-8}>
         {shards.length}
       </text>
-      <text y={18}>{t('shards × {n} replicas', { n: keyspace.replicas })}</text>
+      <text y={18}>{ringCaption(shards.length, keyspace.replicas)}</text>
     </svg>
   );
 }
