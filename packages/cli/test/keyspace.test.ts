@@ -51,6 +51,7 @@ async function shardsOn(member: string): Promise<readonly number[]> {
 
 test('a keyspace is created, listed and described, for people and as JSON', async () => {
   await expectRun('keyspace list', 0, /no keyspaces besides default/);
+  await expectRun('keyspace describe orders', 2, /no keyspace orders; create it first/);
   await expectRun('keyspace create orders --shards 4', 0, /created orders: 4 shards with 3 replicas each/);
   await cluster.client({ timeoutMs: 60_000 }).keyspace('orders').put('a', 'b');
   await expectRun('keyspace list', 0, /orders +4 +3/);
@@ -70,12 +71,13 @@ test.each([
   ['keyspace create Orders', 2, /differs only in case from orders; choose another name/],
   ['keyspace create default', 2, /exists already; choose another name/],
   ['keyspace create a/b', 2, /must begin with a letter.*; see {2}reknit keyspace --help/],
-  ['keyspace describe order', 2, /no keyspace order; there are .*orders/],
-  ['keyspace delete order --confirm order', 2, /no keyspace order; there are .*orders/],
+  ['keyspace describe order', 2, /no keyspace order; there are orders/],
+  ['keyspace delete order --confirm order', 2, /no keyspace order; there are orders/],
   ['keyspace delete default --confirm default', 2, /default and _system belong to the cluster/],
   ['keyspace delete orders', 2, /destroys 1 key for good.*; .*--confirm orders/],
   ['keyspace delete orders --confirm order', 2, /nothing was deleted/],
   ['member drain n9', 2, /no member n9 in this cluster; there are .*n1/],
+  ['member drain n1 --cancel', 2, /n1 is not drained, so there is nothing to cancel/],
   ['member drain n1 --dry-run --cancel', 2, /cannot be joined/],
 ])('%s is refused with cause and cure', expectRun);
 

@@ -37,6 +37,8 @@ export async function drainMember(given: string, options: DrainOptions): Promise
   return await withKeyspaces(options, async (client): Promise<Drained> => {
     const { id, name } = memberNamed(await client.configuration.show(), given);
     const member = name || id;
+    if (cancel === true && !(await client.keyspaces.overview()).draining.includes(member))
+      throw invalidError(`${member} is not drained, so there is nothing to cancel`, 'see  reknit keyspace list');
     const planned = await client.keyspaces.drain(id, { dryRun, cancel });
     if (cancel === true) return { member, outcome: 'cancelled', moves: [] };
     const shards = await allShards(client);

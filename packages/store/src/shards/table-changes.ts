@@ -230,7 +230,7 @@ const namesOf = ({ members }: Configuration, ids: readonly NodeId[]): string =>
 
 export const noKeyspace = (table: ShardTable, name: string): Failure => ({
   code: Status.notFound,
-  message: `reknit: no keyspace ${name}; there are ${listOf([...KEYSPACES, ...table.keyspaces])}`,
+  message: `reknit: no keyspace ${name}; ${table.keyspaces.length === 0 ? 'create it first' : `there are ${listOf(table.keyspaces)}`}`,
 });
 
 const stillDeleting = (name: string, holders: string): Failure => ({

@@ -59,7 +59,7 @@ describe('managing keyspaces', () => {
     expect(refusal({ name: 'a', shards: 5 })).toMatch(/no room.*add members/);
     expect(refusal([])).toMatch(/JSON object/);
     expect(refusal({ name: 'default' }, 'Delete')).toMatch(/belong to the cluster/);
-    expect(refusal({ name: 'a' }, 'Describe')).toBe('reknit: no keyspace a; there are _system, default, orders');
+    expect(refusal({ name: 'a' }, 'Describe')).toBe('reknit: no keyspace a; there are orders');
     expect(refusal({ member: 'n9' }, 'Drain')).toBe('reknit: no member n9; there are n1, n2, n3');
     for (const method of ['Create', 'Describe', 'Delete', 'Drain', 'Hold']) {
       const odd = { toString: 0, valueOf: 0 };
