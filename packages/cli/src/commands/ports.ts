@@ -23,11 +23,13 @@ export async function ports({ file, json = false }: { readonly file: string; rea
     return EXIT.ok;
   }
   const { line } = createTerminal();
-  const rows = uses.map(({ port, purpose, component, hosts }) => [
+  const rows = uses.map(({ port, purpose, component, keyspace, hosts }) => [
     `${port}/tcp`,
-    component ?? WORDS[purpose][0],
+    keyspace === undefined ? (component ?? WORDS[purpose][0]) : `the keyspace ${keyspace}`,
     hosts.join(', ') || 'this machine',
-    hosts.length === 0 && purpose !== 'component' ? 'the loopback only' : WORDS[purpose][1],
+    hosts.length === 0 && purpose !== 'component'
+      ? 'the loopback only'
+      : WORDS[keyspace === undefined ? purpose : 'component'][1],
   ]);
   for (const row of renderTable(['PORT', 'FOR', 'ON', 'FROM'], rows, '  ')) line(row);
   if (addresses.length > 0) line(`\n  The machines: ${addresses.map(({ host, address }) => `${host} ${address}`).join(', ')}`);

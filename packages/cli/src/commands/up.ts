@@ -7,6 +7,7 @@ import {
   deploymentIn,
   isAgentRunning,
   isAnythingRunning,
+  keyspacePortsOf,
   type Layout,
   NO_FILE,
   namedDirectory,
@@ -56,6 +57,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
   const memberFlags = read.cluster && {
     storageFlags: storageFlagsOf(read.cluster),
+    keyspacePorts: keyspacePortsOf(read.cluster),
     placementFlags: placementFlagsOf(read.cluster),
   };
   const declared = file === undefined ? {} : { components, backup: read.backup, ...memberFlags };

@@ -1,6 +1,6 @@
 // `cluster.keyspaces` declares sharded keyspaces. The limits are those of the store, which checks them again.
 import * as v from 'valibot';
-import { whole } from './scalars.js';
+import { port, whole } from './scalars.js';
 import { anyMap, field, map, type Schema } from './schema.js';
 
 const NAME = v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z0-9_-]{0,62}$/));
@@ -10,6 +10,7 @@ export interface DeclaredKeyspace {
   readonly name: string;
   readonly shards: number;
   readonly replicas: number;
+  readonly clientPort?: number;
 }
 
 const upToFive = whole(1, 5);
@@ -25,6 +26,7 @@ const replicas: Schema<number> = {
 const keyspace = map('a map such as { shards: 16, replicas: 3 }', {
   shards: field(whole(1, 64), 'The number of shards. It cannot be changed.', { default: DEFAULTS.shards }),
   replicas: field(replicas, 'The copies of each shard. It cannot be changed.', { default: DEFAULTS.replicas }),
+  clientPort: field(port, "The first node's port for this keyspace alone. The others follow by `portStep`. The default is none."),
 });
 
 export const keyspaces: Schema<readonly DeclaredKeyspace[]> = anyMap(

@@ -9,6 +9,7 @@ import { type AgentConfig, agentConfigPath, inheritedFrom, writeConfigFile } fro
 import { orElse } from '../common/files.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
+import { configuredKeyspacePorts, type KeyspacePorts, keyspaceFlags } from './keyspace-ports.js';
 import {
   cannotWrite,
   clientUrl,
@@ -38,6 +39,8 @@ export interface AgentSettings {
   readonly storageFlags?: readonly string[] | undefined;
   /** The members' weights and failure domains. Settings without them keep those that the directory has. */
   readonly placementFlags?: PlacementFlags | undefined;
+  /** The keyspaces' own listeners. Settings without them keep those that the directory has. */
+  readonly keyspacePorts?: KeyspacePorts | undefined;
   readonly metricsPort?: number | undefined;
   /** The default is the layout's. */
   readonly dashboardPort?: number | undefined;
@@ -54,7 +57,14 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
   const last = readAgentConfig(dataDir);
   const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
   const placementFlags = settings.placementFlags ?? configuredPlacementFlags(last);
-  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags, placementFlags });
+  const keyspacePorts = settings.keyspacePorts ?? configuredKeyspacePorts(last, layout);
+  const config = agentConfigOf(dataDir, layout, {
+    backup: last?.backup,
+    ...settings,
+    storageFlags,
+    placementFlags,
+    keyspacePorts,
+  });
   const next = { ...config, ...revisionAfter(last, config) };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
@@ -138,7 +148,7 @@ export function specOf(
   root: string,
   layout: Layout,
   planned: LayoutNode,
-  { faultSwitches = false, host, tls, storageFlags = [], placementFlags }: AgentSettings = {},
+  { faultSwitches = false, host, tls, storageFlags = [], placementFlags, keyspacePorts }: AgentSettings = {},
 ): AgentConfig['nodes'][number] {
   const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
   const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
@@ -166,6 +176,7 @@ export function specOf(
       MAIN,
       'node',
       ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+      ...keyspaceFlags(layout, node, keyspacePorts),
       ...storageFlags,
       ...(placementFlags?.get(host?.seat.host ?? node.name) ?? []),
     ],

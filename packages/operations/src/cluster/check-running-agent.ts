@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { invalidError } from '../common/operation-error.js';
 import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from './agent-config.js';
+import { changesKeyspacePorts } from './keyspace-ports.js';
 import type { Layout } from './layout.js';
 import { changesPlacementFlags } from './placement-flags.js';
 import { areSameComponents } from './same-components.js';
@@ -16,6 +17,7 @@ export function checkRunningAgent(
     onOtherComponents,
     storageFlags,
     placementFlags,
+    keyspacePorts,
     layout,
   }: AgentSettings & { readonly layout: Layout; readonly onOtherComponents?: string | undefined },
   tell: (text: string) => void,
@@ -26,6 +28,8 @@ export function checkRunningAgent(
     );
   if (changesPlacementFlags(readAgentConfig(dataDir), placementFlags))
     tell('the running members keep their placement until  reknit down  and  reknit up -f FILE');
+  if (changesKeyspacePorts(readAgentConfig(dataDir), layout, keyspacePorts))
+    tell('the running members keep the clientPort of each keyspace until  reknit down  and  reknit up -f FILE');
   const store = readAgentConfig(dataDir)?.store;
   if (store !== undefined && !isDeepStrictEqual(store, etcdIn(layout))) {
     const [cause, cure] = [

@@ -4,7 +4,8 @@ import { createServer } from 'node:net';
 import { type AgentConfig, parseAgentConfig } from '@reknit/host/agent';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import type { FleetHost } from './fleet-host.js';
-import type { Layout } from './layout.js';
+import { configuredKeyspacePorts, keyspaceListeners } from './keyspace-ports.js';
+import { type Layout, portIn } from './layout.js';
 
 /** Returns a sentence for each node that would refuse to start. Rejects with AgentError or OperationError if the agent would. */
 export async function startRefusals(config: AgentConfig): Promise<readonly string[]> {
@@ -33,16 +34,18 @@ export function requireOwnAddress({ seat: { host, address } }: FleetHost): Promi
   });
 }
 
-export const portIn = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
-
 /** Returns a sentence for each port that two listeners of this host would need. */
-export function sharedPorts({ nodes, components = [], gossip, metricsListen }: AgentConfig, layout: Layout): readonly string[] {
+export function sharedPorts(config: AgentConfig, layout: Layout): readonly string[] {
+  const { nodes, components = [], gossip, metricsListen } = config;
   const here = layout.nodes.filter((node) => nodes.some(({ name }) => name === node.name));
   const listeners: readonly { readonly owner: string; readonly port: number }[] = [
     ...components.flatMap(({ name, ports }) => [...new Set(ports)].map((port) => ({ owner: name, port }))),
     ...(metricsListen === undefined ? [] : [{ owner: 'metrics', port: portIn(metricsListen) }]),
     ...(gossip === undefined ? [] : [{ owner: `the agent of ${gossip.host}`, port: portIn(gossip.listen) }]),
     ...here.flatMap(({ name, clientPort, peerPort }) => [clientPort, peerPort].map((port) => ({ owner: `node ${name}`, port }))),
+    ...here
+      .flatMap((node) => keyspaceListeners(layout, node, configuredKeyspacePorts(config, layout)))
+      .map(({ keyspace, port }) => ({ owner: `keyspace ${keyspace}`, port })),
   ];
   return listeners.flatMap(({ owner, port }, at) => {
     const other = listeners.slice(at + 1).find((each) => each.port === port);

@@ -5,6 +5,7 @@ import type { ClusterSettings, ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../common/operation-error.js';
 import { agentConfigOf, etcdIn } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
+import { changesKeyspacePorts, keyspacePortsOf } from './keyspace-ports.js';
 import { isPerHost, type Layout, withStore } from './layout.js';
 import { changesPlacementFlags, placementFlagsOf } from './placement-flags.js';
 import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
@@ -43,7 +44,7 @@ export function requireSameFleet(
   if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
   if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
     throw refusal('the file changes metrics', DOWN_AND_UP);
-  if (cluster !== undefined) refuseOtherMemberFlags(cluster, running);
+  if (cluster !== undefined) refuseOtherMemberFlags(cluster, layout, running);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)
@@ -63,10 +64,12 @@ export function requireSameFleet(
   return host;
 }
 
-function refuseOtherMemberFlags(cluster: ClusterSettings, running: AgentConfig): void {
+function refuseOtherMemberFlags(cluster: ClusterSettings, layout: Layout, running: AgentConfig): void {
   if (changesStorageFlags(running, storageFlagsOf(cluster)))
     throw refusal('the file changes cluster.quota, autoCompaction, rebuildAfter or copyRate', DOWN_AND_UP);
   if (changesPlacementFlags(running, placementFlagsOf(cluster))) throw refusal('the file changes cluster.placement', DOWN_AND_UP);
+  if (changesKeyspacePorts(running, layout, keyspacePortsOf(cluster)))
+    throw refusal('the file changes the clientPort of a keyspace', DOWN_AND_UP);
 }
 
 /** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. */

@@ -13,6 +13,7 @@ export { hostAddressesOf } from './fleet-host.js';
 export { findIncident, readIncidents, sourceNote } from './incident-source.js';
 export { MAIN } from './installation.js';
 export { withJoining } from './join-or-found.js';
+export { keyspacePortsOf } from './keyspace-ports.js';
 export { lastRefusal } from './last-refusal.js';
 export { readLastUp } from './last-up.js';
 export {

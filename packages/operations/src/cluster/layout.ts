@@ -95,6 +95,7 @@ const urlOf = ({ secure, home }: LayoutNode, port: number): string =>
   `${secure ? 'https' : 'http'}://${home?.address ?? '127.0.0.1'}:${port}`;
 export const clientUrl = (node: LayoutNode): string => urlOf(node, node.clientPort);
 export const peerUrl = (node: LayoutNode): string => urlOf(node, node.peerPort);
+export const portIn = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ secure }) => secure);
 /** Whether the nodes run on several hosts. */
 export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);

@@ -5,6 +5,7 @@ import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components
 import { invalidError } from '../common/operation-error.js';
 import { DATA_DEFAULT } from './deployment.js';
 import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from './fleet-host.js';
+import { keyspacePortsOf, refuseUnfitKeyspacePorts } from './keyspace-ports.js';
 import {
   type HostAddress,
   isPerHost,
@@ -49,6 +50,7 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Pla
   const access = fleet?.store ?? found.storeAccess;
   const planned = records.store === undefined ? found : withStore(found, { ...access, endpoints: records.store.split(',') });
   const layout = cluster?.perHost ? withNodePerHost(planned, records.seats ?? []) : planned;
+  refuseUnfitKeyspacePorts(layout, keyspacePortsOf(cluster));
   return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host, components };
 }
 

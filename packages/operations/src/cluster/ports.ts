@@ -5,6 +5,7 @@ import type { ProcessComponent } from '@reknit/drivers';
 import { orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
+import type { KeyspaceListener } from './keyspace-ports.js';
 import type { Layout } from './layout.js';
 
 const HOST = '127.0.0.1';
@@ -24,6 +25,15 @@ export async function requireFreePorts(layout: Pick<Layout, 'nodes'>, ours: Read
     for (const port of [clientPort, peerPort])
       if (!(await isFree(port, home?.address)))
         throw inUse(port, 'stop that process, or use other ports with --client-port (and --data for another cluster)');
+}
+
+export async function requireFreeForKeyspaces(
+  listeners: readonly KeyspaceListener[],
+  address: string | undefined,
+): Promise<void> {
+  for (const { keyspace, port } of listeners)
+    if (!(await isFree(port, address)))
+      throw inUse(port, `stop that process, or choose another  cluster.keyspaces.${keyspace}.clientPort`);
 }
 
 /** @param isOurs whether a process is one that an earlier agent of this directory started */

@@ -16,15 +16,16 @@ import { OperationError } from '../common/operation-error.js';
 import { agentConfigOf } from './agent-config.js';
 import { backupWarnings, checkBackupFiles } from './check-backup.js';
 import { checkCertificate, rememberedTls } from './check-certificate.js';
-import { portIn, requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
+import { requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
 import { journalledInstances } from './earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
 import { requireEtcdFiles } from './existing-etcd.js';
 import { expressionWarnings } from './expression-warnings.js';
 import { fileWarnings } from './file-warnings.js';
-import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from './layout.js';
+import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './keyspace-ports.js';
+import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from './layout.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
-import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreePorts } from './ports.js';
+import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { lineOf, readReknit } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
@@ -67,7 +68,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
   if (plan === undefined) return [...obstacles];
   const { dataDir, layout, host, components } = plan;
   const tls = file.tls ?? (await attempt(() => rememberedTls(dataDir, layout)));
-  const config = agentConfigOf(dataDir, layout, { ...file, components, host, tls });
+  const config = agentConfigOf(dataDir, layout, { ...file, components, host, tls, keyspacePorts: keyspacePortsOf(file.cluster) });
   const checks: readonly Check[] = [
     () => host && requireOwnAddress(host),
     () => readLayout(dataDir) ?? requireUsableDirectory(dataDir, layout),
@@ -138,12 +139,16 @@ function portChecks({ dataDir, layout, host, components }: UpPlan, config: Agent
   const journalled = exists ? [...journalledInstances(dataDir).values()].map(({ pid }) => pid) : [];
   const isOurs = (pid: number): boolean =>
     journalled.includes(pid) || ownerOfProcess(pid)?.endsWith(`@${componentsDirectory(dataDir)}`) === true;
-  const nodeChecks = layout.nodes
-    .filter(({ home }) => home?.host === host?.seat.host)
+  const here = layout.nodes.filter(({ home }) => home?.host === host?.seat.host);
+  const nodeChecks = here
     .flatMap((node) =>
       [node.clientPort, node.peerPort].filter(isForeign).map((port) => ({ ...node, clientPort: port, peerPort: port })),
     )
     .map((node) => () => requireFreePorts({ nodes: [node] }, new Set()));
+  const keyspaceChecks = here
+    .flatMap((node) => keyspaceListeners(layout, node, configuredKeyspacePorts(config, layout)))
+    .filter(({ port }) => isForeign(port))
+    .map((listener) => () => requireFreeForKeyspaces([listener], host?.seat.address));
   const componentChecks = components
     .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter((port) => isListenedOn(port)) }))
     .map((each) => () => requireFreeForComponents([each], isOurs));
@@ -154,5 +159,5 @@ function portChecks({ dataDir, layout, host, components }: UpPlan, config: Agent
           throw inUse(portIn(address), `stop that process, or choose another port under  ${field}`);
       },
   );
-  return [...nodeChecks, ...componentChecks, ...agentChecks];
+  return [...nodeChecks, ...keyspaceChecks, ...componentChecks, ...agentChecks];
 }

@@ -19,7 +19,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { lastLineOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
-import { type AgentSettings, configuredSecret, specOf, writeAgentConfig } from './agent-config.js';
+import { type AgentSettings, configuredSecret, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, isAgentRunning } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
@@ -28,6 +28,7 @@ import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { refuseSplit, requireEtcdFiles } from './existing-etcd.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
+import { configuredKeyspacePorts, keyspaceListeners } from './keyspace-ports.js';
 import { rememberUp } from './last-up.js';
 import {
   isPerHost,
@@ -42,7 +43,7 @@ import {
   writeLayout,
 } from './layout.js';
 import { isLed, type MemberView, readMembers } from './members.js';
-import { requireFreePorts } from './ports.js';
+import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 
 export interface ClusterCallbacks {
@@ -146,7 +147,12 @@ export class SupervisedCluster {
       requireEtcdFiles(layout);
       await refuseSplit(dataDir, layout, settings.tls);
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
-      await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
+      await requireFreeForNodes(
+        dataDir,
+        { ...layout, ...startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)) },
+        settings,
+        ours,
+      );
       const hasNodes = layout.nodes.length > 0;
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
@@ -408,6 +414,19 @@ const unremovedNodes = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { node
 const startsOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): Pick<Layout, 'nodes'> => ({
   nodes: nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host),
 });
+
+/** @param ours the names of nodes that already run and hold their own ports */
+async function requireFreeForNodes(
+  dataDir: string,
+  layout: Layout,
+  settings: OpenSettings,
+  ours: ReadonlySet<string>,
+): Promise<void> {
+  await requireFreePorts(layout, ours);
+  const ports = settings.keyspacePorts ?? configuredKeyspacePorts(readAgentConfig(dataDir), layout);
+  for (const node of layout.nodes.filter(({ name }) => !ours.has(name)))
+    await requireFreeForKeyspaces(keyspaceListeners(layout, node, ports), node.home?.address);
+}
 
 /** Finds the nodes of this cluster that run without an agent. They authenticate with the cluster's secret. */
 async function livingNodes(

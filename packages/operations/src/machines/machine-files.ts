@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { ReknitFile } from '@reknit/host/components';
 import { specOf } from '../cluster/agent-config.js';
 import { hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
+import { keyspacePortsOf } from '../cluster/keyspace-ports.js';
 import { planLayout, withNodePerHost } from '../cluster/layout.js';
 import { placementFlagsOf } from '../cluster/placement-flags.js';
 import { completeSettings } from '../cluster/settings.js';
@@ -69,6 +70,7 @@ function memberVariables(data: string, name: string, { fleet, cluster, tls }: Re
   const flags = specOf(data, layout, own, {
     host: hostIn(fleet!, cluster, name),
     tls,
+    keyspacePorts: keyspacePortsOf(cluster),
     placementFlags: cluster && placementFlagsOf(cluster),
   }).args.filter((arg) => arg.startsWith('--'));
   // A member reads no ETCD_PROTOCOL, because other programs use that name.

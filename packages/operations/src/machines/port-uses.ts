@@ -1,6 +1,7 @@
 // Lists the TCP ports on which the machines of a reknit.yaml listen.
 import type { ReknitFile } from '@reknit/host/components';
 import { hostAddressesOf } from '../cluster/fleet-host.js';
+import { keyspaceListeners, keyspacePortsOf } from '../cluster/keyspace-ports.js';
 import { planLayout, withNodePerHost } from '../cluster/layout.js';
 import { completeSettings } from '../cluster/settings.js';
 
@@ -8,6 +9,8 @@ export interface PortUse {
   readonly port: number;
   readonly purpose: 'clients' | 'peers' | 'agents' | 'metrics' | 'component';
   readonly component?: string;
+  /** The sharded keyspace that clients reach on this port. */
+  readonly keyspace?: string;
   /** The hosts that may listen on it. It is empty without a fleet. */
   readonly hosts: readonly string[];
 }
@@ -34,11 +37,15 @@ function usesOfNodes({ cluster, fleet }: ReknitFile): readonly PortUse[] {
   const seats = fleet === undefined ? [] : hostAddressesOf(fleet);
   const planned = planLayout(completeSettings(cluster), 'cluster');
   const { nodes } = cluster.perHost ? withNodePerHost(planned, seats) : planned;
-  return nodes.flatMap(({ clientPort, peerPort }, at): readonly PortUse[] => {
+  return nodes.flatMap((node, at): readonly PortUse[] => {
+    const { clientPort, peerPort } = node;
     const hosts = seats.filter((_, seat) => seat === at || seat >= nodes.length).map(({ host }) => host);
     return [
       { port: clientPort, purpose: 'clients', hosts },
       { port: peerPort, purpose: 'peers', hosts },
+      ...keyspaceListeners(planned, node, keyspacePortsOf(cluster)).map(
+        ({ keyspace, port }): PortUse => ({ port, purpose: 'clients', keyspace, hosts }),
+      ),
     ];
   });
 }
@@ -47,7 +54,7 @@ function usesOfNodes({ cluster, fleet }: ReknitFile): readonly PortUse[] {
 function merged(uses: readonly PortUse[]): readonly PortUse[] {
   const byUse = new Map<string, PortUse>();
   for (const use of uses) {
-    const key = `${use.port} ${use.purpose}`;
+    const key = `${use.port} ${use.purpose} ${use.keyspace}`;
     byUse.set(key, { ...use, hosts: [...(byUse.get(key)?.hosts ?? []), ...use.hosts] });
   }
   return [...byUse.values()].sort((a, b) => a.port - b.port);
