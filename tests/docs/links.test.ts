@@ -29,7 +29,9 @@ test('the index of the manual names every page', () => {
 
 test('the index of the concepts names every page', () => {
   const linked = linksOf('docs/concepts/README.md').map((target) => join('docs/concepts', target));
-  expect([...linked, 'docs/concepts/README.md'].sort()).toEqual(conceptPages());
+  expect([...linked.filter((page) => page.startsWith('docs/concepts/')), 'docs/concepts/README.md'].sort()).toEqual(
+    conceptPages(),
+  );
 });
 
 test('the index of the decisions names every decision', () => {
