@@ -21,7 +21,7 @@ function namesIn(path: string, read: Read): string[] {
 
 /** Returns the names by entry point, such as `@reknit/runtime/node`. `read` takes paths from the repository's root. */
 export function exportedNames(folder: string, read: Read): Record<string, string[]> {
-  const { name, exports } = JSON.parse(read(join(folder, 'package.json')));
+  const { name, exports = {} } = JSON.parse(read(join(folder, 'package.json')));
   const entries = Object.entries<{ source?: string }>(exports).filter(([, { source }]) => source !== undefined);
   return Object.fromEntries(
     entries.map(([entry, { source }]) => [name + entry.slice(1), namesIn(join(folder, source!), read).sort()]),

@@ -115,7 +115,7 @@ test.each([
   ['a=10.0.0.256', [], /an IP address or a DNS name/],
   ['a=0.0.0.0', [], /other machines reach/],
   ['agent=10.0.0.1', [], /the host "agent".*rename/],
-  [Array.from({ length: 10 }, (_, at) => `h${at}=10.0.1.${at}`).join(), [], /9 at the most/],
+  [Array.from({ length: 16 }, (_, at) => `h${at}=10.0.1.${at}`).join(), [], /15 at the most/],
   [HOSTS, ['--agent-port', '2380'], /overlap/],
   [HOSTS, ['--data', '/srv/my data'], /absolute path/],
   [HOSTS, ['--name', 'Shop'], /lower-case/],

@@ -170,6 +170,6 @@ describe('metadata', () => {
       callsOf(one, member, { 'reknit-keyspace': keyspace }).range({ key: bytes('mine'), countOnly: true });
     expect(count('default').value?.count).toBe(1);
     expect(count('_system').value?.count).toBe(0);
-    expect(count('other').failure).toEqual({ code: 5, message: 'reknit: no keyspace other; there are _system, default' });
+    expect(count('other').failure).toEqual({ code: 5, message: 'reknit: no keyspace other; create it first' });
   });
 });
