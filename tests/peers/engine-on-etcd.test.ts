@@ -67,10 +67,10 @@ describe('the engine over an existing etcd', () => {
     const [kept] = await valuesOf<Kept>(`${prefix}/reknit/incidents/`);
     expect(kept).toMatchObject({ subject: 'n1', diagnosis: { verdict: 'crash' } });
     expect(bench.json('incidents')).toMatchObject({ source: 'store', total: 1, incidents: [{ id: kept!.id }] });
-    up.signal('SIGINT');
-    expect((await up.ended()).code).toBe(0);
     const again = bench.run('up', '--store', '127.0.0.1:1');
     expect([again.code, again.errors]).toEqual([2, expect.stringContaining('other settings for its store')]);
+    up.signal('SIGINT');
+    expect((await up.ended()).code).toBe(0);
   });
 
   it('keeps those of any program too, where no member of a store runs at all', async () => {
