@@ -9,8 +9,9 @@ export const ENTRY_POINTS = ['index', 'client', 'concepts', 'driver', 'hashring'
 const SHORT_PATHS = [
   'package.json',
   'dist/package/main.js',
-  'schemas/reknit.schema.json',
-  'packages/cli/schemas/reknit.schema.json',
+  'packages/cli/deploy/grafana.json',
+  'schemas/*.schema.json',
+  'packages/cli/schemas/*.schema.json',
 ];
 
 const requireEntry = (name) => `// Jest and tsx bring a \`require\` that cannot load ES modules, so this takes that of Node.js.

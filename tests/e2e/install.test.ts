@@ -196,6 +196,8 @@ describe('the tarball', () => {
       'dist/package/main',
       'dist/package/main.js',
       'schemas/reknit.schema.json',
+      'packages/cli/schemas/apply.schema',
+      'packages/cli/deploy/grafana',
     ];
     for (const path of [...paths, 'packages/cli/bin/reknit.mjs', 'packages/cli/schemas/reknit.schema', 'docs/drivers.md'])
       expect(resolve(`reknit/${path}`)).toContain(`node_modules/reknit/${path}`);
