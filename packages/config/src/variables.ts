@@ -7,8 +7,14 @@ export const VARIABLES = ['port', 'instance', 'subject', 'component'] as const;
 /** `$${` stands for `${` itself. */
 const VARIABLE = /\$\$\{|\$\{([^}]*)\}/g;
 
-export const subjectsOf = ({ name, instances }: { readonly name: string; readonly instances: number }): readonly string[] =>
-  Array.from({ length: instances }, (_, at) => `${name}-${at + 1}`);
+interface Numbered {
+  readonly name: string;
+  readonly instances: number;
+  readonly firstInstance?: number | undefined;
+}
+
+export const subjectsOf = ({ name, instances, firstInstance = 1 }: Numbered): readonly string[] =>
+  Array.from({ length: instances }, (_, at) => `${name}-${firstInstance + at}`);
 
 /** Fills in the variables of every string in the value, however deeply nested. */
 export function fillIn<Value>(value: Value, values: Readonly<Record<string, string>>): Value {

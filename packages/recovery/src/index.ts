@@ -201,6 +201,16 @@ export {
   type WhyNotQuestion,
   whyNot,
 } from './recover/why-not.js';
+export type {
+  Call,
+  Observation,
+  Peer,
+  Position,
+  ReplicaSet,
+  ReplicationDriver,
+  ReplicationMode,
+  ReplicationSettings,
+} from './replication/driver.js';
 export { type ShardedStore, type ShardHolder, type ShardLayout, shardRiskWithout, shardsIn } from './shards/layout.js';
 export {
   type CallOptions,

@@ -7,6 +7,7 @@ import { account, limits, log } from './execution.js';
 import { componentHosts, whenCutOff } from './fleet.js';
 import { ports } from './ports.js';
 import { INSTANCES_MAX, recover } from './recover.js';
+import { replication, replicationOf } from './replication.js';
 import { rollout } from './rollout.js';
 import { absolute, duration, flag, oneOf, template, text, whole } from './scalars.js';
 import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, unlessEmpty } from './schema.js';
@@ -15,9 +16,13 @@ import { reload, stop } from './signals.js';
 const fields = map(
   'a map with at least driver and command',
   {
-    driver: field(text('process'), 'The kind of the component: `process`, an installed package, or the path of a module.', {
-      required: true,
-    }),
+    driver: field(
+      text('process'),
+      'The kind of the component: `process`, `postgres`, `redis`, an installed package, or the path of a module.',
+      {
+        required: true,
+      },
+    ),
     instances: field(whole(1, INSTANCES_MAX), 'The number of instances. They are `NAME-1`, `NAME-2` and so on.', {
       default: 1,
       provides: (instances) => ({ instances }),
@@ -101,6 +106,7 @@ const fields = map(
       whenCutOff,
       'What a host without a quorum does. With `stop`, the default, an instance never runs twice. With `run` it may.',
     ),
+    replication: field(replication, 'How `postgres` and `redis` keep replicas and fail over.'),
     recover: field(recover, 'How failures are repaired.', { default: {} }),
     verify: field(verify, 'Checks that must pass after a repair or a deploy.', { default: [] }),
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
@@ -112,7 +118,8 @@ const fields = map(
 );
 
 /** Gathers what the recovery engine reads into `policy`. Every other field is passed on under its own name. */
-export const componentFields = convert(fields, (values, _, { component: name = '' }) => {
+export const componentFields = convert(fields, (values, given, scope) => {
+  const { component: name = '' } = scope;
   const {
     ports = [],
     hooks: others,
@@ -124,8 +131,10 @@ export const componentFields = convert(fields, (values, _, { component: name = '
     hosts = [],
     whenCutOff = 'stop',
     recover,
+    replication: declared,
     ...rest
   } = values;
+  const replication = replicationOf({ name, instances: rest.instances, ports, hosts, replication: declared }, given, scope);
   const hooks: Readonly<Partial<Record<Hook, DeclaredCommand>>> = { ...others, ...defined({ check }) };
   const policy: Policy = {
     ...recover.policy,
@@ -134,7 +143,7 @@ export const componentFields = convert(fields, (values, _, { component: name = '
   };
   const runs: readonly DeclaredCommand[] = recover.runs;
   return inOrder(
-    { name, ports, ...rest, ...defined({ hooks: unlessEmpty(hooks), runs: unlessEmpty(runs) }), policy },
+    { name, ports, ...rest, ...defined({ hooks: unlessEmpty(hooks), runs: unlessEmpty(runs), replication }), policy },
     ...(['driver', 'name', 'instances', 'command', 'cwd', 'env', 'ports', 'stop', 'log', 'config', 'detect', 'verify'] as const),
     ...(['user', 'group', 'envFiles', 'limits', 'hooks', 'reload'] as const),
   );

@@ -3,7 +3,7 @@ import type { Action } from '@reknit/recovery';
 import type { Field } from '../yaml/reader.js';
 import { type ComponentFields, componentFields } from './component.js';
 import { didYouMean, text } from './scalars.js';
-import { anyMap, field, named, type Schema } from './schema.js';
+import { anyMap, field, named, type Schema, type Scope } from './schema.js';
 
 interface KindProblem {
   /** The keys that lead from the component to the wrong value. */
@@ -26,6 +26,7 @@ export interface Kinds<Component> {
         readonly ownFields: readonly string[];
         readonly defaults: Readonly<Record<string, unknown>>;
         readonly actions: readonly Action[];
+        readonly replication?: Scope['replicationSupport'];
         complete(component: ComponentFields): Component;
       };
 }
@@ -54,7 +55,11 @@ export function componentOf<Component>({ builtIn, expand }: Kinds<Component>): S
       const stated = given.names.filter((name) => given.get(name).isPresent || !Object.hasOwn(kind.defaults, name));
       const merged = given.withEntries([...defaults, ...stated.map((name) => [name, given.get(name)] as const)]);
       for (const name of kind.ownFields) merged.get(name);
-      const component = componentFields.read(merged, { ...scope, kindActions: kind.actions });
+      const component = componentFields.read(merged, {
+        ...scope,
+        kindActions: kind.actions,
+        replicationSupport: kind.replication,
+      });
       return component && kind.complete(component);
     }),
   );

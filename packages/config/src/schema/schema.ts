@@ -6,7 +6,7 @@
 //
 // A wrong value is reported and then reads as if it were absent, so that all mistakes are found in one pass. Nothing that was
 // read from a file with mistakes may be used.
-import type { Action } from '@reknit/recovery';
+import type { Action, ReplicationMode } from '@reknit/recovery';
 import * as v from 'valibot';
 import type { Field } from '../yaml/reader.js';
 
@@ -17,6 +17,12 @@ export interface Scope {
   readonly hasTls?: boolean;
   /** The hosts of the fleet. They are absent if this machine is the only one. */
   readonly fleetHosts?: readonly string[] | undefined;
+  /** The `host:port` of each host's agent. */
+  readonly fleetAddresses?: Readonly<Record<string, string>> | undefined;
+  /** It is present if the component's kind has a primary and replicas. */
+  readonly replicationSupport?:
+    | { readonly modes: readonly [ReplicationMode, ...ReplicationMode[]]; readonly asyncRestartForMs: number }
+    | undefined;
   readonly component?: string;
   readonly instances?: number | undefined;
   readonly hasPorts?: boolean;

@@ -4,9 +4,11 @@ import type { DetectSpec, ProbeSpec, ProbeTiming } from '@reknit/recovery';
 import type { ProcessComponent } from '../process/component.js';
 import { KINDS } from './built-in.js';
 import { describeModule, resolveModule } from './module-process.js';
+import { isReplicatedKind, type ReplicatedKind } from './replicated-kind.js';
 import { type DescribeRequest, type Description, describeKind, type Refusal } from './run-kind.js';
 
 export interface Expansion extends Pick<Description, 'ok' | 'ownFields' | 'defaults' | 'actions'> {
+  readonly replication?: ReplicatedKind<unknown>['replication'];
   /** Adds the kind's settings, probe and verification to the component that was read from `defaults` and the other fields. */
   complete(component: ProcessComponent): ProcessComponent;
 }
@@ -18,6 +20,7 @@ const refuse = (message: string): Refusal => ({ ok: false, problems: [{ path: ['
 
 export function expandKind({ driver, ...request }: DescribeRequest & { readonly driver: string }): Expansion | Refusal {
   const builtIn = ownValue(KINDS, driver);
+  if (isReplicatedKind(builtIn)) return withReplication(expansionOf(driver, describeKind(builtIn, request)), builtIn.replication);
   if (builtIn !== undefined) return expansionOf(driver, describeKind(builtIn, request));
   const path = resolveModule(driver, request.directory);
   if (path === undefined && /^\.{0,2}\//.test(driver))
@@ -32,6 +35,12 @@ export function expandKind({ driver, ...request }: DescribeRequest & { readonly 
     return refuse(`is "${driver}", which cannot be used: ${messageOf(error)}`);
   }
 }
+
+const withReplication = (
+  expansion: Expansion | Refusal,
+  replication: NonNullable<Expansion['replication']>,
+): Expansion | Refusal =>
+  expansion.ok ? { ...expansion, replication, defaults: { ...expansion.defaults, replication: {} } } : expansion;
 
 function expansionOf(driver: string, description: Description | Refusal): Expansion | Refusal {
   if (!description.ok) return description;

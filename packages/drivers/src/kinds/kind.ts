@@ -29,6 +29,9 @@ export interface KindContext {
   readonly directory: string;
 }
 
+/** The variable in `env` that holds the address on which an instance of a database listens. */
+export const ADDRESS_VARIABLE = 'REKNIT_ADDRESS';
+
 /** The instance that a call is about. */
 export interface KindInstance<Settings = unknown> {
   /** Its name, such as `db-1`. */

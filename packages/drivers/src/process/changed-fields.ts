@@ -36,15 +36,18 @@ const recoverPartOf = (policy: ProcessComponent['policy']): object =>
 const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // If a change of these two needs a restart, the command or the environment changes with it.
   driver: whole('driver', 'refresh'),
-  kind: ({ kind: before }, { kind: after }) => [
+  // A database reads its settings from files that are written before its start.
+  kind: ({ kind: before }, { kind: after, replication }) => [
     ...Object.keys({ ...before?.settings, ...after?.settings }).flatMap((name) =>
-      differs(name, 'refresh', before?.settings[name], after?.settings[name]),
+      differs(name, replication === undefined ? 'refresh' : 'restart', before?.settings[name], after?.settings[name]),
     ),
     ...differs('driver actions', 'refresh', before?.actions ?? [], after?.actions ?? []),
   ],
   name: ignored,
   // Adds or removes instances, and changes none.
   instances: ignored,
+  firstInstance: ignored,
+  replication: whole('replication', 'refresh'),
   command: whole('command', 'restart'),
   cwd: whole('cwd', 'restart'),
   env: (before, after) =>

@@ -16,6 +16,8 @@ export {
 export interface ProcessComponent extends Readonly<ComponentFields> {
   /** What its kind adds. It is absent if the kind has neither fields nor actions. */
   readonly kind?: { readonly settings: Readonly<Record<string, unknown>>; readonly actions: readonly Action[] };
+  /** The number of its first instance on this host, if each host has instances of its own. */
+  readonly firstInstance?: number;
   /** A process that somebody else started. It is observed and never signalled. */
   readonly observe?: { readonly pid: number };
   /** False forbids a roll-back to an earlier program of this name, because somebody has typed what to run. */

@@ -3,6 +3,7 @@
 // An unknown variable is left as it stands, because the reader of reknit.yaml has already refused it.
 import { fillIn } from '@reknit/config';
 import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/recovery';
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
 /** Everything that is needed to run, watch and verify one instance. */
@@ -29,7 +30,7 @@ export interface InstanceSlot {
 export function instantiate(component: ProcessComponent, { instance, port }: InstanceSlot): ProcessInstance {
   const subject = subjectsOf(component)[instance - 1]!;
   const values = {
-    instance: `${instance}`,
+    instance: `${instance + (component.firstInstance ?? 1) - 1}`,
     subject,
     component: component.name,
     ...(port === undefined ? {} : { port: `${port}` }),
@@ -39,7 +40,12 @@ export function instantiate(component: ProcessComponent, { instance, port }: Ins
   const options = fill(optionsOf(component));
   const verify = fill(component.verify);
   const cwd = fill(component.cwd);
-  const env = { ...(port === undefined ? {} : { PORT: `${port}` }), ...fill(component.env) };
+  const address = component.replication?.peers.find((peer) => peer.subject === subject)?.address;
+  const env = {
+    ...(port === undefined ? {} : { PORT: `${port}` }),
+    ...(address === undefined ? {} : { [ADDRESS_VARIABLE]: address }),
+    ...fill(component.env),
+  };
   const target = { driver: component.driver, subject, settings: fill(component.kind?.settings ?? {}), port, cwd, env };
   return {
     ...options,

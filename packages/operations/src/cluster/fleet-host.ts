@@ -71,7 +71,15 @@ export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layo
 
 /** Returns the components that may run on the host. */
 export const componentsOn = (host: string, components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
-  components.filter(({ policy: { hosts = [host] } }) => hosts.includes(host));
+  components.filter(({ policy: { hosts = [host] } }) => hosts.includes(host)).map((each) => pinnedTo(host, each));
+
+/** Each host of a database has one instance, which never moves. */
+function pinnedTo(host: string, component: ProcessComponent): ProcessComponent {
+  const peers = component.replication?.peers ?? [];
+  const at = peers.findIndex((peer) => peer.host === host);
+  if (at < 0) return component;
+  return { ...component, firstInstance: at + 1, ports: [peers[at]!.port], policy: { ...component.policy, hosts: [host] } };
+}
 
 /** Whether the component can run on one host only. */
 export const isFixed = ({ policy: { hosts = [] } }: ProcessComponent): boolean => hosts.length < 2;

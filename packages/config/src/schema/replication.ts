@@ -1,0 +1,106 @@
+// `replication:`, which only the kinds with a primary and replicas have.
+import type { Millis } from '@reknit/base';
+import type { Peer, ReplicationSettings } from '@reknit/recovery';
+import type { Field } from '../yaml/reader.js';
+import { duration, oneOf, port, size, text, whole } from './scalars.js';
+import { defined, field, map, type Output, type Scope } from './schema.js';
+import { PORT_MAX } from './units.js';
+
+/** A shorter lease leaves the fencing watchdog no time between the agent's deadline and a takeover. */
+const LEASE_MS_MIN: Millis = 10_000;
+
+export const replication = map('a map such as { mode: sync, proxy: 6432 }', {
+  mode: field(
+    oneOf(['sync', 'strict', 'async']),
+    'With `sync`, commits wait for a replica if there is one. With `strict` they always do. The default is `sync`; Redis has only `async`.',
+  ),
+  maxLag: field(
+    size('a size such as 1MB', 0),
+    'In `async`, a replica that is further behind is promoted only after an approval.',
+    {
+      as: 'maxLagBytes',
+      default: '1MB',
+    },
+  ),
+  restartFor: field(
+    duration({ minMs: 0 }),
+    'How long a crashed primary may take to restart before a replica is promoted. The default is 30s for `async` PostgreSQL, or else 0s.',
+    { as: 'restartForMs' },
+  ),
+  lease: field(duration({ minMs: LEASE_MS_MIN }), 'The primary of a lost host is replaced after this time.', {
+    as: 'leaseMs',
+    default: '10s',
+  }),
+  budget: field(whole(0, 10_000), 'The number of failovers within ten minutes after which the next one needs an approval.', {
+    as: 'failoversMax',
+    default: 5,
+  }),
+  adopt: field(
+    text('a host, or without a fleet an instance'),
+    'The host or instance whose existing data become the first primary.',
+  ),
+  proxy: field(port, 'A port on every host that leads to the primary.', { as: 'proxyPort' }),
+  route: field(port, 'The port of `GET /primary/NAME`, for load balancers. With a proxy the default is the port after it.', {
+    as: 'routePort',
+  }),
+});
+
+interface Declared {
+  readonly name: string;
+  readonly instances: number;
+  readonly ports: readonly number[];
+  readonly hosts: readonly string[];
+  readonly replication: Output<typeof replication> | undefined;
+}
+
+/** Fills in the defaults of the kind, and lists the peers. @param given the whole component */
+export function replicationOf(declared: Declared, given: Field, scope: Scope): ReplicationSettings | undefined {
+  const { replicationSupport: support } = scope;
+  if (support === undefined)
+    return given.has('replication')
+      ? given.get('replication').fail('applies to  driver: postgres  and  driver: redis')
+      : undefined;
+  if (declared.replication === undefined) return undefined;
+  const { mode = support.modes[0], restartForMs, adopt, proxyPort, ...rest } = declared.replication;
+  const { routePort = proxyPort === undefined ? undefined : proxyPort + 1 } = rest;
+  const peers = peersOf(declared, given, scope);
+  const names = peers.map(({ name }) => name);
+  const own = given.get('replication');
+  if (!support.modes.includes(mode)) own.get('mode').wrong(`${support.modes.join(' or ')} for this driver`);
+  if (adopt !== undefined && !names.includes(adopt)) own.get('adopt').wrong(`one of ${names.join(', ')}`);
+  if (mode === 'strict' && peers.length < 2)
+    own.get('mode').fail('is "strict", so no commit would ever end: expected a second instance');
+  if (mode !== 'async' && own.has('maxLag')) own.get('maxLag').warn('has no effect outside the mode async');
+  if (routePort !== undefined && (routePort > PORT_MAX || routePort === proxyPort))
+    own.fail(`has port ${routePort} for its route: expected  route:  with a free port`);
+  for (const taken of [proxyPort, routePort].filter((each) => peers.some((peer) => peer.port === each)))
+    own.fail(`has port ${taken}, which an instance has already: expected ports of its own for the proxy and the route`);
+  return {
+    ...rest,
+    mode,
+    restartForMs: restartForMs ?? (mode === 'async' ? support.asyncRestartForMs : 0),
+    ...defined({ adopt, proxyPort, routePort }),
+    peers,
+  };
+}
+
+/** In a fleet each host has one instance. A single port is that of all of them. */
+function peersOf({ name, instances, ports, hosts }: Declared, given: Field, { fleetAddresses = {} }: Scope): readonly Peer[] {
+  const subjectAt = (at: number): string => `${name}-${at + 1}`;
+  if (hosts.length === 0)
+    return ports
+      .slice(0, instances)
+      .map((port, at) => ({ name: subjectAt(at), subject: subjectAt(at), address: '127.0.0.1', port }));
+  for (const key of ['instances', 'whenCutOff'].filter((each) => given.has(each)))
+    given.get(key).fail('does not apply to a database in a fleet, which has one instance on each of its  hosts:');
+  if (ports.length !== 1 && ports.length !== hosts.length)
+    given.get('ports').fail(`has ${ports.length} ports for ${hosts.length} hosts: expected one for all, or one for each`);
+  const peers = hosts.map((host, at): Peer => {
+    const address = (fleetAddresses[host] ?? '').replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+    return { name: host, subject: subjectAt(at), host, address, port: ports[at] ?? ports[0] ?? 0 };
+  });
+  if (new Set(hosts).size < hosts.length) given.get('hosts').fail('names a host twice: expected one instance on each');
+  else if (new Set(peers.map(({ address, port }) => `${address} ${port}`)).size < peers.length)
+    given.get('ports').fail('is the same for hosts that share an address: expected a list with a port for each host');
+  return peers;
+}

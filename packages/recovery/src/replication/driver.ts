@@ -1,0 +1,126 @@
+// The interface through which the engine sets the role of one database instance. The process driver still owns its process.
+//
+// The contract:
+//  1. Every process starts read-only and detached, whatever its data and its configuration files say.
+//  2. Calls come one at a time. Only `verifyWrite` may run beside another one.
+//  3. Each call is idempotent, has a time limit of its own, and ends soon after its signal is aborted. The agent may be killed
+//     during any of them, and the next agent repeats it.
+//  4. A failure is an exception whose message names the cause and the cure, and holds no password.
+import type { Millis } from '@reknit/base';
+
+export type ReplicationMode = 'sync' | 'strict' | 'async';
+
+export interface Peer {
+  /** It names the copy in records, slots and settings: the host in a fleet, and otherwise the subject. */
+  readonly name: string;
+  readonly subject: string;
+  readonly host?: string | undefined;
+  readonly address: string;
+  readonly port: number;
+}
+
+/** The declaration of a replicated component, which is the same on all its hosts. */
+export interface ReplicationSettings {
+  readonly mode: ReplicationMode;
+  readonly maxLagBytes: number;
+  readonly restartForMs: Millis;
+  readonly leaseMs: Millis;
+  /** The number of automatic failovers within `BUDGET_WINDOW_MS`. */
+  readonly failoversMax: number;
+  /** The peer whose existing data become those of the component. */
+  readonly adopt?: string | undefined;
+  readonly proxyPort?: number | undefined;
+  readonly routePort?: number | undefined;
+  readonly peers: readonly Peer[];
+}
+
+/** Offsets are bytes. They can be compared only within one history, such as a timeline or a replication id. */
+export interface Position {
+  readonly history: string;
+  readonly offset: number;
+}
+
+export interface Observation {
+  /**
+   * - `absent`: there are none, and no process can start before `initialize` or a clone.
+   * - `empty`: there are none, but a process can start and copies them when it follows.
+   * - `broken`: an interrupted rewind has left them unusable, and only a clone helps.
+   */
+  readonly data: 'absent' | 'empty' | 'present' | 'broken';
+  /** The identity that all copies share. It is absent for data that have none yet. */
+  readonly dataset?: string | undefined;
+  /** The identity of this copy. It changes whenever the copy may have lost something that it had confirmed. */
+  readonly incarnation?: string | undefined;
+  /**
+   * - `starting`: its process runs, and does not answer queries yet.
+   * - `unmanaged`: the agent runs no process, but a server uses its data or its port.
+   */
+  readonly role: 'stopped' | 'starting' | 'replica' | 'primary' | 'unmanaged';
+  /** How far this copy has got. A stopped one has a position only after a clean shutdown as the primary. */
+  readonly position?: Position | undefined;
+  /** For a primary, the end of the history that it followed before its promotion. */
+  readonly forkedFrom?: Position | undefined;
+  /** The peer that a replica is set to follow. It is absent only once nothing more can arrive from anybody. */
+  readonly upstream?: string | undefined;
+  readonly isStreaming?: boolean | undefined;
+  /** For a primary, the peers that stream from it, with the offset that each has confirmed. */
+  readonly replicas?: readonly { readonly name: string; readonly offset: number }[] | undefined;
+  /** For a primary, the peers for which every commit that begins now really waits. */
+  readonly synchronous?: readonly string[] | undefined;
+  /** Its incarnation ends with its process, but it has read its data back from its own disk. */
+  readonly isRestored?: boolean | undefined;
+  /** Why it cannot take writes, whatever its role, for example a full disk. */
+  readonly fault?: string | undefined;
+}
+
+export interface Call {
+  readonly signal: { readonly aborted: boolean; addEventListener(type: 'abort', listener: () => void): void };
+  /** Tells people how far a long call has come, for example `copied 1.2 of 4.0 GB`. */
+  readonly onProgress: (text: string) => void;
+}
+
+export interface ReplicaSet {
+  /** All peers except this one. */
+  readonly all: readonly Peer[];
+  /** Every commit waits for each of these. */
+  readonly synchronous: readonly Peer[];
+  /** With no synchronous peer, commits must block. */
+  readonly isStrict: boolean;
+}
+
+export interface ReplicationDriver {
+  /** It changes nothing. @param isRunning whether the agent has a process of this instance */
+  observe(isRunning: boolean, call: Call): Promise<Observation>;
+  /** Creates the first copy, or adopts the data that are there. Afterwards they are `present` and have a dataset. */
+  initialize(call: Call): Promise<void>;
+  /** It runs before each start, and ensures the first rule. */
+  prepareStart(call: Call): Promise<void>;
+  /**
+   * Makes a replica follow the primary. It does not wait for the stream, and is repeated while there is none.
+   * @returns `diverged` if it can never catch up by streaming
+   */
+  follow(primary: Peer, dataset: string, call: Call): Promise<'ok' | 'diverged'>;
+  /** Resolves once it is read-only and nothing more can arrive. A primary gets this call only after `drain` gave a position. */
+  detach(call: Call): Promise<void>;
+  /** It is called before each promotion, and on a primary whenever the set changes or a replica is missing. */
+  setReplicas(replicas: ReplicaSet, call: Call): Promise<void>;
+  /** Resolves once it takes writes. On a primary it undoes `drain`. */
+  promote(call: Call): Promise<void>;
+  /**
+   * Ends the writes of a primary for a minute at least, and returns its final position.
+   * @returns `by-stopping` if only an orderly stop of the process does that
+   */
+  drain(call: Call): Promise<Position | 'by-stopping'>;
+  /**
+   * Makes the data of a stopped instance a copy of the primary's, with a new incarnation. It refuses a source that is no primary or
+   * has another dataset. Data that it replaces are kept until `discardOldData`.
+   * @returns `needs-clone` if a rewind cannot succeed; an exception means that the same call may help later
+   */
+  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'>;
+  /** It is called once a replica streams. */
+  discardOldData(call: Call): Promise<void>;
+  /** Writes and reads back through this address as a client would, and checks that this instance has served it. */
+  verifyWrite(through: Pick<Peer, 'address' | 'port'>, call: Call): Promise<void>;
+  /** Closes its connections. */
+  close(): void;
+}
