@@ -1,0 +1,146 @@
+// The data directory of one instance. Redis has no identity for a dataset, so a file beside its data holds one.
+import { chown, link, mkdir, open, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { attempt } from '@reknit/base';
+import type { Launch } from '../process/launch.js';
+import { holdsData } from './data-files.js';
+import type { Persistence } from './settings.js';
+
+export const CONFIGURATION_FILE = 'reknit.conf';
+const LABEL_FILE = 'reknit-dataset.json';
+const SNAPSHOT = 'dump.rdb';
+const LOG_DIRECTORY = 'appendonlydir';
+/** The append-only file of Redis 6. Later versions move it into their directory when they start. */
+const SINGLE_LOG = 'appendonly.aof';
+/** With less than this, the next writes to the append-only file fail. */
+const FREE_BYTES_MIN = 64 * 1024;
+
+type Owner = Launch['options']['ids'];
+
+export interface Label {
+  readonly dataset: string;
+  /** The `run_id` of the process that ran when the label was written. That process has not read this dataset from the disk. */
+  readonly labelledIn?: string | undefined;
+}
+
+/** Only a missing file is no error: data that cannot be read must never look like none. */
+const ifPresent = <Value>(reading: Promise<Value>): Promise<Value | undefined> =>
+  reading.catch((error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? undefined : Promise.reject(error)));
+
+export class DataDirectory {
+  readonly path: string;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  async label(): Promise<Label | undefined> {
+    const text = await this.#read(LABEL_FILE);
+    if (text === undefined) return undefined;
+    const label = attempt(() => JSON.parse(text) as Label | null);
+    if (typeof label?.dataset === 'string') return label;
+    throw new Error(`${join(this.path, LABEL_FILE)} is damaged; copy it from another instance, or move ${this.path} away`);
+  }
+
+  writeLabel(label: Label, owner: Owner): Promise<void> {
+    return this.#write(LABEL_FILE, `${JSON.stringify(label)}\n`, owner);
+  }
+
+  configuration(): Promise<string | undefined> {
+    return this.#read(CONFIGURATION_FILE);
+  }
+
+  async isConfiguredBy(file: string): Promise<boolean> {
+    const own = join(this.path, CONFIGURATION_FILE);
+    return file === own || (file.endsWith(CONFIGURATION_FILE) && (await ifPresent(realpath(file))) === (await realpath(own)));
+  }
+
+  async hasFiles(): Promise<boolean> {
+    return (await this.#dataFiles()).length > 0;
+  }
+
+  async holdsData(): Promise<boolean> {
+    const files = await this.#dataFiles();
+    return (await Promise.all(files.map((file) => ifPresent(holdsData(file))))).includes(true);
+  }
+
+  /** Only root may use the reserved blocks. */
+  async isFull(): Promise<boolean> {
+    const [{ bfree, bavail, bsize, blocks }, { uid }] = await Promise.all([statfs(this.path), stat(this.path)]);
+    return blocks > 0 && (uid === 0 ? bfree : bavail) * bsize < FREE_BYTES_MIN;
+  }
+
+  /** It writes nothing that is right already, so that an instance can restart on a full disk. */
+  async prepare(configuration: string, persistence: Persistence, owner: Owner): Promise<void> {
+    await mkdir(join(this.path, '..'), { recursive: true });
+    await mkdir(this.path, { recursive: true, mode: 0o700 });
+    const isNew = (await readdir(this.path)).every((name) => name === 'lost+found');
+    if (isNew && owner !== undefined) await chown(this.path, owner.uid, owner.gid);
+    await (persistence === 'append-only' ? this.#startLogFromSnapshot() : this.#setLogAside());
+    // The server is about to create empty files, which must not pass for a copy of the dataset.
+    if (!(await this.hasFiles())) await this.#removeLabel();
+    if ((await this.configuration()) !== configuration) await this.#write(CONFIGURATION_FILE, configuration, owner);
+  }
+
+  /** A server with an append-only file ignores the snapshot, and would start empty. A snapshot is a valid start of that file. */
+  async #startLogFromSnapshot(): Promise<void> {
+    if ((await this.#logFiles()).length === 0) await ifPresent(link(join(this.path, SNAPSHOT), join(this.path, SINGLE_LOG)));
+  }
+
+  /** An append-only file that is no longer written must not be loaded later, and neither must a snapshot that is older than it. */
+  async #setLogAside(): Promise<void> {
+    const logs = await this.#logFiles();
+    if (logs.length === 0) return;
+    const loggedAt = Math.max(...(await Promise.all(logs.map(async (file) => (await stat(file)).mtimeMs))));
+    const isSaved = ((await ifPresent(stat(join(this.path, SNAPSHOT))))?.mtimeMs ?? 0) >= loggedAt;
+    if (!isSaved && (await this.label()) === undefined && (await this.holdsData()))
+      throw new Error(`the data in ${this.path} are in an append-only file, which would not be read; remove  appendonly: no`);
+    const suffix = `.unused-${Date.now()}`;
+    for (const name of [...(isSaved ? [] : [SNAPSHOT]), SINGLE_LOG, LOG_DIRECTORY])
+      await ifPresent(rename(join(this.path, name), join(this.path, name + suffix)));
+  }
+
+  async #removeLabel(): Promise<void> {
+    if (await ifPresent(rm(join(this.path, LABEL_FILE)).then(() => true))) await this.#sync();
+  }
+
+  async #logFiles(): Promise<readonly string[]> {
+    const parts = (await ifPresent(readdir(join(this.path, LOG_DIRECTORY)))) ?? [];
+    const names = parts.filter((name) => /^(?!temp-).*\.(aof|rdb)$/.test(name));
+    return [...names.map((name) => join(this.path, LOG_DIRECTORY, name)), ...(await this.#named((name) => name === SINGLE_LOG))];
+  }
+
+  /** Files with other names than the usual ones count too, so that such a directory is not taken for an empty one. */
+  async #dataFiles(): Promise<readonly string[]> {
+    return [...(await this.#logFiles()), ...(await this.#named((name) => /^(?!temp-).*\.(aof|rdb)$/.test(name)))];
+  }
+
+  async #named(isWanted: (name: string) => boolean): Promise<readonly string[]> {
+    return ((await ifPresent(readdir(this.path))) ?? []).filter(isWanted).map((name) => join(this.path, name));
+  }
+
+  #read(name: string): Promise<string | undefined> {
+    return ifPresent(readFile(join(this.path, name), 'utf8'));
+  }
+
+  /** The directory belongs to the server's user, so no link in it is followed. */
+  async #write(name: string, text: string, owner: Owner): Promise<void> {
+    const draft = join(this.path, `${name}.new`);
+    await rm(draft, { force: true });
+    const file = await open(draft, 'wx', 0o600);
+    try {
+      if (owner !== undefined) await file.chown(owner.uid, owner.gid);
+      await file.writeFile(text);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(draft, join(this.path, name));
+    await this.#sync();
+  }
+
+  async #sync(): Promise<void> {
+    const directory = await open(this.path);
+    await directory.sync().finally(() => directory.close());
+  }
+}

@@ -1,0 +1,23 @@
+// `driver: redis`, for Redis 7 and later and for Valkey.
+
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
+import type { ReplicatedKind } from '../kinds/replicated-kind.js';
+import { replicaCommand } from './command.js';
+import { ping } from './ping.js';
+import { RedisDriver } from './redis-driver.js';
+import { persistenceOf, REDIS_FIELDS, type RedisSettings } from './settings.js';
+
+export const redisKind: ReplicatedKind<RedisSettings> = {
+  fields: REDIS_FIELDS,
+  process: (settings, { directory }) => ({
+    command: replicaCommand(settings, directory),
+    ports: 6379,
+    // A primary waits up to ten seconds for its replicas, and may then write a snapshot.
+    stop: { signal: 'SIGTERM', grace: '2m' },
+    ...(persistenceOf(settings) === 'none' ? { state: 'volatile' } : {}),
+  }),
+  probe: ({ env, port = 0, signal }) => ping({ address: env[ADDRESS_VARIABLE] ?? '127.0.0.1', port }, signal),
+  // One slow command blocks the whole server, so only a silence of more than ten seconds counts as a hang.
+  probeTiming: { everyMs: 1000, timeoutMs: 5000, failures: 3 },
+  replication: { modes: ['async'], asyncRestartForMs: 0, scheme: 'redis', open: (instance) => new RedisDriver(instance) },
+};

@@ -1,0 +1,65 @@
+// Reads the role and the position of a server from its answer to INFO.
+import type { Observation, Peer, Position } from '@reknit/recovery';
+import { textOfEndpoint } from './connection.js';
+import { NO_UPSTREAM } from './settings.js';
+
+export type Info = Readonly<Record<string, string | undefined>>;
+
+export const parseInfo = (reply: unknown): Info =>
+  Object.fromEntries([...String(reply).matchAll(/^([^#:\r\n]+):(.*)$/gm)].map(([, name, value]) => [name, value]));
+
+export const isPrimary = (info: Info): boolean => info.role === 'master';
+export const isLoading = (info: Info): boolean => info.loading === '1' || info.async_loading === '1';
+export const isStreaming = (info: Info): boolean => info.master_link_status === 'up';
+export const hasKeys = (info: Info): boolean => Object.keys(info).some((name) => /^db\d+$/.test(name));
+
+/**
+ * Whether this process has ever been a primary or has streamed from one. Redis remembers the second. For the first, each process
+ * starts with the priority 0, which the driver raises when it demotes a primary.
+ */
+export const hasJoined = (info: Info): boolean =>
+  isPrimary(info) || isStreaming(info) || Number(info.master_link_down_since_seconds) >= 0 || Number(info.slave_priority) > 0;
+
+/**
+ * A process that has not joined has no position, although a snapshot gives it an offset: it may have lost what came after that.
+ * The two offsets of a replica differ once it has dropped its data for a copy that then failed to load.
+ */
+export function positionOf(info: Info): Position | undefined {
+  if (isLoading(info) || !hasJoined(info) || info.master_replid === undefined) return undefined;
+  if (!isPrimary(info) && !isStreaming(info) && info.slave_repl_offset !== info.master_repl_offset) return undefined;
+  return { history: info.master_replid, offset: Number(info.master_repl_offset) };
+}
+
+export function upstreamOf(info: Info, peers: readonly Peer[]): string | undefined {
+  if (isPrimary(info) || info.master_port === NO_UPSTREAM[1]) return undefined;
+  const endpoint = { address: info.master_host ?? '', port: Number(info.master_port) };
+  return peerAt(peers, endpoint.address, endpoint.port)?.name ?? textOfEndpoint(endpoint);
+}
+
+const peerAt = (peers: readonly Peer[], address: string | undefined, port: number): Peer | undefined =>
+  peers.find((peer) => peer.address === address && peer.port === port);
+
+export function roleOf(info: Info, peers: readonly Peer[]): Omit<Observation, 'data'> {
+  const common = { incarnation: info.run_id, position: positionOf(info) };
+  if (isPrimary(info) && !isLoading(info))
+    return { ...common, role: 'primary', forkedFrom: forkOf(info), replicas: replicasOf(info, peers), synchronous: [] };
+  const role = isLoading(info) ? 'starting' : 'replica';
+  return { ...common, role, upstream: upstreamOf(info, peers), isStreaming: isStreaming(info) };
+}
+
+/** Redis gives the first offset that the earlier history does not have. Without a backlog its offset does not count writes. */
+const forkOf = ({
+  master_replid2: history,
+  second_repl_offset: next,
+  repl_backlog_active: counts,
+}: Info): Position | undefined =>
+  history !== undefined && counts === '1' && Number(next) > 0 ? { history, offset: Number(next) - 1 } : undefined;
+
+function replicasOf(info: Info, peers: readonly Peer[]): NonNullable<Observation['replicas']> {
+  return Object.entries(info).flatMap(([key, line = '']) => {
+    if (!/^slave\d+$/.test(key)) return [];
+    const { ip, port, state, offset }: Info = Object.fromEntries(line.split(',').map((pair) => pair.split('=')));
+    const peer = peerAt(peers, ip, Number(port));
+    return peer === undefined || state !== 'online' ? [] : [{ name: peer.name, offset: Number(offset) }];
+  });
+}

@@ -1,0 +1,309 @@
+// Sets the role of one Redis or Valkey instance.
+//
+// A replica reconnects by itself, and replaces its data with those of whatever primary it finds. Two things keep it from finding an
+// empty one: every process starts as a disconnected replica, and replicas log in as a user that is named after their dataset, which
+// a server has only after this driver has created it.
+import { createHash, randomUUID } from 'node:crypto';
+import { resolve } from 'node:path';
+import type { Millis } from '@reknit/base';
+import { isLoopback } from '@reknit/config';
+import type { Call, Observation, Peer, Position, ReplicaSet, ReplicationDriver } from '@reknit/recovery';
+import { answerTimeout } from '../answer-timeout.js';
+import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { type Command, Connection, type Endpoint, failedWith, type Login, textOfEndpoint } from './connection.js';
+import { DataDirectory } from './data-directory.js';
+import {
+  hasJoined,
+  hasKeys,
+  type Info,
+  isLoading,
+  isPrimary,
+  isStreaming,
+  parseInfo,
+  positionOf,
+  roleOf,
+  upstreamOf,
+} from './observation.js';
+import { hasServerIn, isListening } from './other-server.js';
+import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
+
+const OBSERVE_MS_MAX: Millis = 2000;
+const CHANGE_MS_MAX: Millis = 5000;
+/** Files are synced, which takes long on a busy disk. */
+const FILES_MS_MAX: Millis = 30_000;
+/** The contract asks for a minute. */
+const PAUSE_MS: Millis = 90_000;
+
+const DISCONNECT_CLIENTS: readonly Command[] = [
+  ['CLIENT', 'KILL', 'TYPE', 'normal'],
+  ['CLIENT', 'KILL', 'TYPE', 'pubsub'],
+];
+
+const replicationUser = (dataset: string): string => `reknit-${dataset}`;
+
+export class RedisDriver implements ReplicationDriver {
+  readonly #instance: ReplicatedInstance<RedisSettings>;
+  readonly #server: Connection;
+  #knownDirectory: DataDirectory | undefined;
+
+  constructor(instance: ReplicatedInstance<RedisSettings>) {
+    this.#instance = instance;
+    this.#server = new Connection(instance.self, () => this.#logins());
+  }
+
+  observe(isRunning: boolean, call: Call): Promise<Observation> {
+    return this.#within(OBSERVE_MS_MAX, call, async () => {
+      if (!isRunning) return { ...(await this.#dataOnDisk()), role: (await this.#isUsedByOther()) ? 'unmanaged' : 'stopped' };
+      const info = await this.#info().catch((error: unknown) => {
+        if (!failedWith(error, 'unreachable')) throw error;
+      });
+      if (info === undefined) return { ...(await this.#dataOnDisk()), role: 'starting' };
+      if (!(await this.#isOwn(info))) return { ...(await this.#dataOnDisk()), role: 'unmanaged' };
+      const [data, fault] = await Promise.all([this.#dataOf(info), this.#faultOf(info)]);
+      return { ...data, ...roleOf(info, this.#instance.peers), fault };
+    });
+  }
+
+  initialize(call: Call): Promise<void> {
+    return this.#within(FILES_MS_MAX, call, async () => {
+      const directory = this.#directory;
+      if ((await directory.label()) !== undefined) return;
+      const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
+      if (info === undefined) await this.#refuseOtherServer();
+      if (info === undefined && !(await directory.hasFiles()))
+        throw new Error(`${directory.path} holds no dump.rdb and no append-only file to adopt; check  data:`);
+      if (info === undefined) await this.#prepareFiles();
+      await directory.writeLabel({ dataset: randomUUID(), labelledIn: info?.run_id }, this.#instance.launch().ids);
+    });
+  }
+
+  prepareStart(call: Call): Promise<void> {
+    return this.#within(FILES_MS_MAX, call, async () => {
+      await this.#refuseOtherServer();
+      await this.#prepareFiles();
+    });
+  }
+
+  /** Redis itself takes a full copy when the histories have diverged. */
+  follow(primary: Peer, dataset: string, call: Call): Promise<'ok'> {
+    return this.#within<'ok'>(FILES_MS_MAX, call, async () => {
+      const info = await this.#ownInfo();
+      if (isPrimary(info)) throw new Error(`${this.#instance.self.subject} is a primary, and cannot follow ${primary.name}`);
+      await this.#claimFor(dataset, info);
+      const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
+      if (isRepeated && (isStreaming(info) || isLoading(info))) return 'ok';
+      // Without a password a replica would not log in at all.
+      const login = { user: replicationUser(dataset), password: this.#password() || 'none' };
+      await this.#server.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
+      // Redis ignores this if it names the present upstream, so a copy that is under way goes on.
+      await this.#server.send(['REPLICAOF', primary.address, `${primary.port}`]);
+      await this.#server.send(['CLIENT', 'UNPAUSE']);
+      if (isRepeated) await this.#explainRefusal(primary, login, call);
+      return 'ok';
+    });
+  }
+
+  detach(call: Call): Promise<void> {
+    return this.#within(CHANGE_MS_MAX, call, async () => {
+      const info = await this.#ownInfo();
+      const detach: Command = ['REPLICAOF', ...NO_UPSTREAM];
+      if (isPrimary(info))
+        await this.#server.transact([['CONFIG', 'SET', 'replica-priority', '100'], detach, ...DISCONNECT_CLIENTS]);
+      else if (upstreamOf(info, []) !== undefined) await this.#server.send(detach);
+      // A pause would also hold up the stream from the next primary. It ends only now that the waiting writes are gone.
+      await this.#server.send(['CLIENT', 'UNPAUSE']);
+    });
+  }
+
+  /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
+  setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
+    return this.#within(CHANGE_MS_MAX, call, async () => {
+      await this.#ownInfo();
+      const user = replicationUser(await this.#dataset());
+      const password = this.#password();
+      const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
+      await this.#server.send(['ACL', 'SETUSER', user, 'on', 'resetpass', secret, '+psync', '+sync', '+replconf', '+ping']);
+    });
+  }
+
+  promote(call: Call): Promise<void> {
+    return this.#within(CHANGE_MS_MAX, call, async () => {
+      const info = await this.#ownInfo();
+      await this.#dataset();
+      if (!isPrimary(info)) await this.#server.transact([['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS]);
+      await this.#server.send(['CLIENT', 'UNPAUSE']);
+    });
+  }
+
+  drain(call: Call): Promise<Position> {
+    return this.#within(CHANGE_MS_MAX, call, async () => {
+      if (!isPrimary(await this.#ownInfo())) throw new Error(`${this.#instance.self.subject} is not a primary`);
+      await this.#server.send(['CLIENT', 'PAUSE', `${PAUSE_MS}`, 'WRITE']);
+      const position = positionOf(await this.#ownInfo());
+      if (position === undefined) throw new Error(`${this.#instance.self.subject} restarted while its writes were paused`);
+      return position;
+    });
+  }
+
+  /** The data are never `absent` or `broken`, and `follow` never finds them diverged. */
+  resync(): Promise<never> {
+    return Promise.reject(new Error('Redis copies its data while it runs; start the instance, and it follows the primary'));
+  }
+
+  discardOldData(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The key exists only within the transaction, so no client sees it and no crash leaves it behind. */
+  async verifyWrite(through: Endpoint, call: Call): Promise<void> {
+    const client = new Connection(through, () => this.#logins());
+    const value = randomUUID();
+    const key = `reknit:verify:${value}`;
+    await this.#within(CHANGE_MS_MAX, call, async () => {
+      const [, read, , server] = await client.transact([
+        ['SET', key, value],
+        ['GET', key],
+        ['DEL', key],
+        ['INFO', 'server'],
+      ]);
+      if (read !== value) throw new Error(`a write through ${textOfEndpoint(through)} could not be read back`);
+      if (parseInfo(server).run_id !== (await this.#ownInfo()).run_id)
+        throw new Error(`${textOfEndpoint(through)} leads to another server than ${this.#instance.self.subject}`);
+    }).finally(() => client.close());
+  }
+
+  close(): void {
+    this.#server.close();
+  }
+
+  // The data.
+
+  get #directory(): DataDirectory {
+    const { settings, launch } = this.#instance;
+    this.#knownDirectory ??= new DataDirectory(resolve(settings.data.startsWith('/') ? '/' : launch().cwd, settings.data));
+    return this.#knownDirectory;
+  }
+
+  async #dataOnDisk(): Promise<Pick<Observation, 'data' | 'dataset'>> {
+    const directory = this.#directory;
+    const label = (await directory.hasFiles()) ? await directory.label() : undefined;
+    if (label !== undefined) return { data: 'present', dataset: label.dataset };
+    return { data: (await directory.holdsData()) ? 'present' : 'empty' };
+  }
+
+  async #dataOf(info: Info): Promise<Pick<Observation, 'data' | 'dataset' | 'isRestored'>> {
+    const label = await this.#directory.label();
+    if (label === undefined) return { data: hasKeys(info) || (await this.#directory.holdsData()) ? 'present' : 'empty' };
+    const isPersistent = persistenceOf(this.#instance.settings) !== 'none';
+    const isRestored = isPersistent && label.labelledIn !== info.run_id && !isLoading(info) && !hasJoined(info);
+    return { data: 'present', dataset: label.dataset, isRestored };
+  }
+
+  async #faultOf(info: Info): Promise<string | undefined> {
+    const { settings } = this.#instance;
+    const { path } = this.#directory;
+    if (persistenceOf(settings) === 'none') return undefined;
+    if (await this.#directory.isFull()) return `the disk of ${path} is full`;
+    if (info.aof_enabled === '1' && info.aof_last_write_status === 'err')
+      return `its append-only file in ${path} cannot be written`;
+    if (info.rdb_last_bgsave_status !== 'err') return undefined;
+    const [, save] = (await this.#server.send(['CONFIG', 'GET', 'save'])) as readonly string[];
+    const [, stops] = (await this.#server.send(['CONFIG', 'GET', 'stop-writes-on-bgsave-error'])) as readonly string[];
+    return save !== '' && stops === 'yes' ? `its snapshot in ${path} cannot be written` : undefined;
+  }
+
+  async #dataset(): Promise<string> {
+    const label = await this.#directory.label();
+    if (label !== undefined) return label.dataset;
+    throw new Error(`${this.#instance.self.subject} has no copy of the dataset, so as the primary it would erase its replicas`);
+  }
+
+  /** Only empty data and copies of the same dataset may be overwritten. */
+  async #claimFor(dataset: string, info: Info): Promise<void> {
+    const own = await this.#dataOf(info);
+    if (own.dataset === dataset) return;
+    if (own.data === 'empty')
+      return await this.#directory.writeLabel({ dataset, labelledIn: info.run_id }, this.#instance.launch().ids);
+    const whose = own.dataset === undefined ? 'that were not adopted' : 'of another dataset';
+    throw new Error(
+      `${this.#directory.path} holds data ${whose}; to replace them, stop the instance and move that directory away`,
+    );
+  }
+
+  async #prepareFiles(): Promise<void> {
+    const { self, settings, launch } = this.#instance;
+    const configuration = configurationOf(settings, { self, directory: this.#directory.path, password: this.#password() });
+    await this.#directory.prepare(configuration, persistenceOf(settings), launch().ids);
+  }
+
+  // The server.
+
+  #password(): string {
+    const { self, launch } = this.#instance;
+    const password = launch().env[PASSWORD_VARIABLE] ?? '';
+    if (password !== '' || isLoopback(textOfEndpoint(self))) return password;
+    throw new Error(
+      `other machines can reach ${textOfEndpoint(self)}, so it needs a password; put ${PASSWORD_VARIABLE} into an  envFile:`,
+    );
+  }
+
+  /** The password with which the process started comes first, so that an edit of the env file does not lock the agent out. */
+  async *#logins(): AsyncIterable<Login> {
+    const atStart = passwordIn((await this.#directory.configuration()) ?? '');
+    if (atStart !== undefined) yield { user: 'default', password: atStart };
+    yield { user: 'default', password: this.#password() };
+  }
+
+  /** The kept connection may be that of the previous process. */
+  async #info(): Promise<Info> {
+    const ask = (): Promise<unknown> => this.#server.send(['INFO']);
+    return parseInfo(await ask().catch((error: unknown) => (failedWith(error, 'closed') ? ask() : Promise.reject(error))));
+  }
+
+  #isOwn(info: Info): Promise<boolean> {
+    return this.#directory.isConfiguredBy(info.config_file ?? '');
+  }
+
+  async #ownInfo(): Promise<Info> {
+    const info = await this.#info();
+    if (await this.#isOwn(info)) return info;
+    throw new Error(
+      `the server at ${textOfEndpoint(this.#instance.self)} was not started by Reknit; stop it, or choose another port`,
+    );
+  }
+
+  async #isUsedByOther(): Promise<boolean> {
+    return (await isListening(this.#instance.self)) || hasServerIn(this.#directory.path);
+  }
+
+  async #refuseOtherServer(): Promise<void> {
+    if (!(await this.#isUsedByOther())) return;
+    const used = `${textOfEndpoint(this.#instance.self)} or ${this.#directory.path}`;
+    throw new Error(`another server uses ${used}; stop it, or give each instance a port and a directory of its own`);
+  }
+
+  /** A replica only logs that its primary refuses it. Any other failure passes, and shows as a missing stream. */
+  async #explainRefusal(primary: Peer, login: Login, call: Call): Promise<void> {
+    const connection = new Connection(primary, () => [login]);
+    const failure = await this.#within(OBSERVE_MS_MAX, call, () => connection.send(['PING'])).catch((error: unknown) => error);
+    connection.close();
+    if (!failedWith(failure, 'password')) return;
+    throw new Error(
+      `the server at ${textOfEndpoint(primary)} refuses this replica: it has another password or is not the primary of this dataset; ` +
+        `give all hosts the same ${PASSWORD_VARIABLE}`,
+    );
+  }
+
+  #within<Result>(limitMs: Millis, { signal }: Call, work: () => Promise<Result>): Promise<Result> {
+    const { subject } = this.#instance.self;
+    return new Promise((resolve, reject) => {
+      const cancel = (): void => reject(new Error(`the call to ${subject} was cancelled`));
+      if (signal.aborted) return cancel();
+      signal.addEventListener('abort', cancel);
+      const timer = answerTimeout(limitMs, () => reject(new Error(`${subject} did not answer within ${limitMs} ms`)));
+      work()
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+  }
+}

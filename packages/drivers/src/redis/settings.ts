@@ -1,0 +1,134 @@
+// The fields of `driver: redis`, and the configuration file that they become.
+import { ownValue } from '@reknit/base';
+import type { Peer } from '@reknit/recovery';
+import * as v from 'valibot';
+import type { ComponentKind } from '../kinds/kind.js';
+
+type Value = string | number | boolean;
+
+export interface RedisSettings {
+  /** The data directory, relative to the working directory. */
+  readonly data: string;
+  readonly bin: string | undefined;
+  /** A list repeats its directive. */
+  readonly settings: Readonly<Record<string, Value | readonly Value[]>>;
+}
+
+export const PASSWORD_VARIABLE = 'REDIS_PASSWORD';
+/** Nothing can listen on port 0. A replica of this address refuses writes, and refuses to be the source of a copy. */
+export const NO_UPSTREAM = ['127.0.0.1', '0'] as const;
+
+const refused = (cure: string, ...names: readonly string[]): readonly (readonly [string, string])[] =>
+  names.map((name) => [name, cure]);
+
+const REFUSED: Readonly<Record<string, string>> = Object.fromEntries([
+  ...refused('Reknit decides which instance is the primary', 'replicaof', 'slaveof', 'replica-priority', 'slave-priority'),
+  ...refused('only the primary may take writes', 'replica-read-only', 'slave-read-only'),
+  ...refused('Reknit supervises the process', 'daemonize', 'supervised', 'set-proc-title'),
+  ...refused('use  ports:', 'port', 'replica-announce-port', 'slave-announce-port'),
+  ...refused('an instance listens on the address of its host', 'bind', 'replica-announce-ip', 'slave-announce-ip'),
+  ...refused('use  data: , in which the files have their usual names', 'dir', 'dbfilename', 'appendfilename', 'appenddirname'),
+  ...refused(
+    `put ${PASSWORD_VARIABLE} into an  envFile:`,
+    'requirepass',
+    'masterauth',
+    'primaryauth',
+    'masteruser',
+    'primaryuser',
+  ),
+  ...refused(`it would override ${PASSWORD_VARIABLE}; declare users with the setting  user`, 'aclfile'),
+  ...refused('Reknit cannot check another file; write its lines here', 'include'),
+  ...refused('Reknit needs the commands under their own names', 'rename-command'),
+  ...refused('a replica must keep its data until a new copy has arrived', 'repl-diskless-load'),
+  ...refused('this driver does not support it', 'cluster-enabled', 'tls-replication'),
+]);
+
+function objectionTo(name: string, values: readonly Value[]): string | undefined {
+  if (!/^[a-z][a-z0-9._-]*$/.test(name)) return 'expected the name of a directive of redis.conf in lower case, such as maxmemory';
+  const cure = ownValue(REFUSED, name);
+  if (cure !== undefined) return `it cannot be set: ${cure}`;
+  if (name === 'user' && values.some((value) => /^\s*default(\s|$)|\s>/.test(String(value))))
+    return 'expected a user other than default, with the #hash of its password';
+  return undefined;
+}
+
+const value = v.union([v.string(), v.number(), v.boolean()]);
+const directory = (expected: string): v.GenericSchema<string> => v.pipe(v.string(expected), v.nonEmpty(expected));
+
+export const REDIS_FIELDS: ComponentKind<RedisSettings>['fields'] = {
+  data: directory(`expected the data directory, such as var/\${subject}`),
+  bin: v.optional(directory('expected the directory that holds redis-server or valkey-server')),
+  settings: v.nullish(
+    v.pipe(
+      v.custom<Record<string, unknown>>((given) => given?.constructor === Object, 'expected a map such as { maxmemory: 1gb }'),
+      v.record(v.string(), v.union([value, v.array(value)], 'expected a text, a number, or a list of them')),
+      v.rawCheck(({ dataset, addIssue }) => {
+        if (!dataset.typed) return;
+        for (const [key, each] of Object.entries(dataset.value)) {
+          const message = objectionTo(key, [each].flat());
+          if (message !== undefined)
+            addIssue({ message, path: [{ type: 'object', origin: 'key', input: dataset.value, key, value: each }] });
+        }
+      }),
+    ),
+    {},
+  ),
+};
+
+const textOf = (given: Value): string => (typeof given === 'boolean' ? (given ? 'yes' : 'no') : String(given));
+
+export type Persistence = 'append-only' | 'snapshots' | 'none';
+
+export function persistenceOf({ settings: { appendonly = true, save = 'default' } }: RedisSettings): Persistence {
+  if (textOf([appendonly].flat().at(-1) ?? true).toLowerCase() === 'yes') return 'append-only';
+  return [save].flat().at(-1) === '' ? 'none' : 'snapshots';
+}
+
+/** Every byte that could end the word or the line is written as an escape. */
+const quote = (text: string): string =>
+  `"${text.replace(/[^ -~]|["\\]/gu, (character) => Buffer.from(character).toString('hex').replace(/../g, '\\x$&'))}"`;
+
+/** Redis splits the values of all other directives itself. */
+const HAS_WORDS = ['user', 'loadmodule'];
+
+export function configurationOf(
+  declared: RedisSettings,
+  { self, directory, password }: { readonly self: Peer; readonly directory: string; readonly password: string },
+): string {
+  const directives: RedisSettings['settings'] = {
+    appendonly: true,
+    // Snapshots beside the append-only file would only cost forks and slow down each stop.
+    ...(persistenceOf(declared) === 'append-only' ? { save: '' } : {}),
+    'repl-diskless-sync-delay': 0,
+    // With the default of 1 MB, a replica of a busy primary needs a full copy after each failover.
+    'repl-backlog-size': '32mb',
+    'repl-backlog-ttl': 0,
+    // Otherwise an instance without persistence would restart with the data of its last full copy.
+    'rdb-del-sync-files': true,
+    // Otherwise a replica with a full disk exits, and its copy in memory is lost.
+    'replica-ignore-disk-write-errors': true,
+    ...declared.settings,
+    dir: directory,
+    bind: self.address,
+    port: self.port,
+    'replica-announce-ip': self.address,
+    // See `positionOf` in observation.ts.
+    'replica-priority': 0,
+    // The title would overwrite the environment, by which an agent recognises its processes.
+    'set-proc-title': false,
+    requirepass: password,
+  };
+  const lines = Object.entries(directives).flatMap(([name, values]) =>
+    [values].flat().map((each) => {
+      const words = HAS_WORDS.includes(name) ? textOf(each).trim().split(/\s+/) : [textOf(each)];
+      return [name, ...words.map(quote)].join(' ');
+    }),
+  );
+  return ['# Reknit writes this file before each start. Change  settings:  in reknit.yaml instead.', ...lines, ''].join('\n');
+}
+
+/** Reads the password back from what `configurationOf` wrote. */
+export function passwordIn(configuration: string): string | undefined {
+  const quoted = /^requirepass "(.*)"$/m.exec(configuration)?.[1];
+  return quoted?.replace(/(\\x[0-9a-f]{2})+/g, (bytes) => Buffer.from(bytes.replaceAll('\\x', ''), 'hex').toString());
+}

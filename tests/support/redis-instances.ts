@@ -1,0 +1,150 @@
+// Real Redis servers, each with its driver and a stand-in for the process driver. REDIS_BIN names another directory of binaries.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Call, Observation, Peer, ReplicationDriver } from '@reknit/recovery';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished } from 'vitest';
+import { redisKind } from '../../packages/drivers/src/redis/kind.js';
+import type { RedisSettings } from '../../packages/drivers/src/redis/settings.js';
+import { freePorts } from './ports.js';
+
+export const PASSWORD = 'a "pass\\word"\nport 1 ä';
+export const PATIENCE = { timeout: 15_000, interval: 10 };
+
+export const call = (): Call => ({ signal: new AbortController().signal, onProgress: () => undefined });
+
+export class RedisInstance {
+  readonly peer: Peer;
+  readonly data: string;
+  settings: RedisSettings['settings'];
+  password: string = PASSWORD;
+  ids: { readonly uid: number; readonly gid: number } | undefined;
+  driver!: ReplicationDriver;
+  readonly #peers: readonly Peer[];
+  readonly #root: string;
+  #process: ChildProcess | undefined;
+
+  constructor(root: string, peer: Peer, peers: readonly Peer[], settings: RedisSettings['settings']) {
+    this.#root = root;
+    this.peer = peer;
+    this.#peers = peers;
+    this.settings = settings;
+    this.data = join(root, 'var', `${peer.name} "x"`);
+    this.reopen();
+  }
+
+  get #declared(): RedisSettings {
+    return { data: this.data.slice(this.#root.length + 1), bin: process.env.REDIS_BIN, settings: this.settings };
+  }
+
+  get command(): readonly string[] {
+    return redisKind.process(this.#declared, { name: 'db', directory: this.#root }).command as readonly string[];
+  }
+
+  /** Opens a new driver, as a new agent would. */
+  reopen(): void {
+    this.driver?.close();
+    const launch = () => ({ cwd: this.#root, env: { REDIS_PASSWORD: this.password }, ...(this.ids && { ids: this.ids }) });
+    this.driver = redisKind.replication.open({
+      component: 'db',
+      self: this.peer,
+      peers: this.#peers,
+      settings: this.#declared,
+      launch,
+    });
+  }
+
+  observe(): Promise<Observation> {
+    return this.driver.observe(this.#process !== undefined, call());
+  }
+
+  async until(wanted: Partial<Observation>): Promise<Observation> {
+    await expect.poll(() => this.observe(), PATIENCE).toMatchObject(wanted);
+    return await this.observe();
+  }
+
+  spawn([command = '', ...args]: readonly string[] = this.command): void {
+    this.#process = spawn(command, args, { cwd: this.#root, stdio: 'ignore', detached: true, ...this.ids });
+  }
+
+  async start(): Promise<Observation> {
+    await this.driver.prepareStart(call());
+    this.spawn();
+    return await this.until({ role: 'replica' });
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    process.kill(-this.#process!.pid!, signal);
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    if (this.#process?.exitCode === null) {
+      this.signal(signal);
+      await once(this.#process, 'exit');
+    }
+    this.#process = undefined;
+  }
+
+  async promote(): Promise<void> {
+    await this.driver.setReplicas(
+      { all: this.#peers.filter((each) => each !== this.peer), synchronous: [], isStrict: false },
+      call(),
+    );
+    await this.driver.promote(call());
+  }
+
+  /** @returns the dataset */
+  async found(): Promise<string> {
+    await this.start();
+    await this.driver.initialize(call());
+    await this.promote();
+    return (await this.observe()).dataset!;
+  }
+
+  async follow(primary: RedisInstance): Promise<void> {
+    await this.driver.follow(primary.peer, (await primary.observe()).dataset!, call());
+    await this.catchUpWith(primary);
+  }
+
+  async catchUpWith(primary: RedisInstance): Promise<void> {
+    await this.until({ upstream: primary.peer.name, isStreaming: true });
+    const lag = async () => (await primary.observe()).position!.offset - (await this.observe()).position!.offset;
+    await expect.poll(lag, PATIENCE).toBe(0);
+  }
+
+  client(): Redis {
+    const client = new Redis({
+      host: this.peer.address,
+      port: this.peer.port,
+      password: this.password,
+      protocol: 2,
+      retryStrategy: null,
+      enableReadyCheck: false,
+    });
+    onTestFinished(() => client.disconnect());
+    return client.on('error', () => undefined);
+  }
+
+  send(name: string, ...args: readonly string[]): Promise<unknown> {
+    return this.client().call(name, [...args]);
+  }
+}
+
+export async function redisInstances(
+  settings: RedisSettings['settings'] = {},
+): Promise<readonly [RedisInstance, RedisInstance, RedisInstance]> {
+  const root = mkdtempSync(join(tmpdir(), 'reknit-redis-'));
+  const peers = (await freePorts(3)).map(
+    (port, at): Peer => ({ name: `db-${at + 1}`, subject: `db-${at + 1}`, address: '127.0.0.1', port }),
+  );
+  const all = peers.map((peer) => new RedisInstance(root, peer, peers, settings));
+  onTestFinished(async () => {
+    for (const each of all) each.driver.close();
+    await Promise.all(all.map((each) => each.stop()));
+    rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+  });
+  return [all[0]!, all[1]!, all[2]!];
+}
