@@ -16,6 +16,9 @@ interface Numbered {
 export const subjectsOf = ({ name, instances, firstInstance = 1 }: Numbered): readonly string[] =>
   Array.from({ length: instances }, (_, at) => `${name}-${firstInstance + at}`);
 
+/** The component that `replication.proxy` adds. */
+export const proxyNameOf = (database: string): string => `${database}-proxy`;
+
 /** Fills in the variables of every string in the value, however deeply nested. */
 export function fillIn<Value>(value: Value, values: Readonly<Record<string, string>>): Value {
   // The shape stays: texts become texts, lists lists of the same length, records keep their keys.

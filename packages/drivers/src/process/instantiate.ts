@@ -4,6 +4,7 @@
 import { fillIn } from '@reknit/config';
 import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/recovery';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
+import { withProxyProgram } from '../proxy/proxy-component.js';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
 /** Everything that is needed to run, watch and verify one instance. */
@@ -36,7 +37,7 @@ export function instantiate(component: ProcessComponent, { instance, port }: Ins
     ...(port === undefined ? {} : { port: `${port}` }),
   };
   const fill = <Value>(value: Value): Value => fillIn(value, values);
-  const [command = '', ...args] = fill(component.command);
+  const [command = '', ...args] = withProxyProgram(fill(component.command));
   const options = fill(optionsOf(component));
   const verify = fill(component.verify);
   const cwd = fill(component.cwd);

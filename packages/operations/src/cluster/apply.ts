@@ -64,7 +64,7 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   const { dataDir, layout, config } = deploymentIn(namedDirectory(options.data) ?? read.data ?? DATA_DEFAULT);
   refuseOtherCluster(read, layout);
   const host = requireSameFleet(read, layout, config);
-  const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
+  const components = componentsOn(host, read);
   if (components.length + config.nodes.length === 0 && host === undefined)
     throw new OperationError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', 'invalid');
   const declaration = { components, pages: read.pages ?? [], backup: read.backup };

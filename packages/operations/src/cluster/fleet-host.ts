@@ -1,9 +1,9 @@
 // Finds out which host of a fleet this machine is. All hosts have the same file.
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
+import { type ProcessComponent, proxyOf } from '@reknit/drivers';
 import type { GossipConfig } from '@reknit/host/agent';
-import type { ClusterSettings, Fleet } from '@reknit/host/components';
+import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError } from '../common/operation-error.js';
 import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
@@ -69,9 +69,16 @@ export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layo
   ...(host?.spares ?? []).flatMap((home) => nodes.map((node) => clientUrl({ ...node, home }))),
 ];
 
-/** Returns the components that may run on the host. */
-export const componentsOn = (host: string, components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
-  components.filter(({ policy: { hosts = [host] } }) => hosts.includes(host)).map((each) => pinnedTo(host, each));
+/** Returns the components that may run on the host, and the proxies of all databases. @param host undefined without a fleet */
+export function componentsOn(host: FleetHost | undefined, { components, fleet }: ReknitFile): readonly ProcessComponent[] {
+  if (host === undefined) return [...components, ...components.flatMap((each) => proxyOf(each, undefined) ?? [])];
+  const { host: name, address } = host.seat;
+  const number = Object.keys(fleet?.hosts ?? {}).indexOf(name) + 1;
+  return [
+    ...components.filter(({ policy: { hosts = [name] } }) => hosts.includes(name)).map((each) => pinnedTo(name, each)),
+    ...components.flatMap((each) => proxyOf(each, { name, address, number }) ?? []),
+  ];
+}
 
 /** Each host of a database has one instance, which never moves. */
 function pinnedTo(host: string, component: ProcessComponent): ProcessComponent {

@@ -41,7 +41,7 @@ export interface UpPlan {
 export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: PlanOptions): UpPlan {
   const { data: dataInFile, cluster, fleet } = read;
   const host = hostOf(read, hostName);
-  const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
+  const components = componentsOn(host, read);
   const dataDir = resolve(data ?? dataInFile ?? DATA_DEFAULT);
   const given = cluster === undefined && flags.nodes === undefined ? undefined : { ...cluster, ...flags };
   const records = recordsFor(fleet, flags.store);

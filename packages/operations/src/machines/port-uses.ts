@@ -1,4 +1,5 @@
 // Lists the TCP ports on which the machines of a reknit.yaml listen.
+import { proxyNameOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
 import { hostAddressesOf } from '../cluster/fleet-host.js';
 import { keyspaceListeners, keyspacePortsOf } from '../cluster/keyspace-ports.js';
@@ -28,7 +29,18 @@ export function portUsesIn(file: ReknitFile): readonly PortUse[] {
     ...components.flatMap(({ name, ports, policy: { hosts = [] } }) =>
       ports.map((port): PortUse => ({ port, purpose: 'component', component: name, hosts })),
     ),
+    ...components.flatMap((component) => usesOfDatabase(component, Object.keys(fleet?.hosts ?? {}))),
   ]);
+}
+
+/** Every host has a proxy, and each host of an instance a route. */
+function usesOfDatabase(
+  { name, replication, policy }: ReknitFile['components'][number],
+  all: readonly string[],
+): readonly PortUse[] {
+  const use = (port: number | undefined, component: string, hosts: readonly string[]): readonly PortUse[] =>
+    port === undefined ? [] : [{ port, purpose: 'component', component, hosts }];
+  return [...use(replication?.proxyPort, proxyNameOf(name), all), ...use(replication?.routePort, name, policy.hosts ?? [])];
 }
 
 /** A node that moves to a spare host takes its ports along. */

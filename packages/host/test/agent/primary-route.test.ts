@@ -1,0 +1,199 @@
+// The route of an agent, and the proxy that follows it, on real sockets.
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import type { PrimaryAddress, ProcessComponent } from '@reknit/drivers';
+import type { Notice } from '@reknit/recovery';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../../../tests/support/ports.js';
+import { startProxy } from '../../../drivers/src/proxy/proxy.js';
+import { PrimaryRoutes } from '../../src/agent/primary-route.js';
+
+const PATIENCE = { timeout: 10_000, interval: 5 };
+const ADDRESSES = ['127.0.0.1', '127.0.0.2'] as const;
+
+/** The agent of the host with this index. */
+function agentOn(at: number, routePort: number, port: number) {
+  const peers = ADDRESSES.map((address, index) => ({ subject: `db-${index + 1}`, address, port }));
+  const component = {
+    name: 'db',
+    instances: 1,
+    firstInstance: at + 1,
+    replication: { routePort, peers },
+  } as unknown as ProcessComponent;
+  const listeners = new Set<() => void>();
+  const notices: Notice[] = [];
+  const state: { primary?: PrimaryAddress | undefined; questions: number } = { questions: 0 };
+  const routes = new PrimaryRoutes({
+    primaries: {
+      primaryOf: () => {
+        state.questions++;
+        return state.primary;
+      },
+      watchPrimaries: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+    },
+    clock: {
+      after: (ms, callback) => {
+        const timer = setTimeout(callback, ms);
+        return { cancel: () => clearTimeout(timer) };
+      },
+    },
+    report: (notice) => notices.push(notice),
+  });
+  onTestFinished(() => routes.close());
+  const serve = (epoch: number | undefined, target: number = port): void => {
+    state.primary = epoch === undefined ? undefined : { epoch, address: ADDRESSES[at]!, port: target };
+    for (const listener of listeners) listener();
+  };
+  return { notices, state, serve, start: () => routes.declare([component]), stop: () => routes.declare([]) };
+}
+
+async function listening(port: number, host: string, onSocket: (socket: Socket) => void) {
+  const server = createServer({ allowHalfOpen: true }, (socket) => onSocket(socket.on('error', () => undefined)));
+  onTestFinished(() => void server.close());
+  await once(server.listen(port, host), 'listening');
+  return server;
+}
+
+describe('the route', () => {
+  test('answers 200 only for a serving primary, and a waiting request as soon as that changes', async () => {
+    const [port = 0] = await freePorts(1);
+    const agent = agentOn(0, port, 5432);
+    const url = `http://127.0.0.1:${port}/primary/db`;
+    const statuses = () =>
+      Promise.all(['GET', 'HEAD', 'OPTIONS', 'POST'].map(async (method) => (await fetch(url, { method })).status));
+    agent.start();
+    await expect.poll(statuses, PATIENCE).toEqual([503, 503, 503, 405]);
+    expect((await fetch(`${url}2`)).status).toBe(404);
+    const asked = agent.state.questions;
+    const waiting = fetch(`${url}?wait=none`);
+    await expect.poll(() => agent.state.questions, PATIENCE).toBeGreaterThan(asked);
+    agent.start();
+    agent.serve(3);
+    // An answer that came only at the end of the wait would have the later epoch.
+    agent.state.primary = { epoch: 4, address: '127.0.0.1', port: 5432 };
+    expect(await (await waiting).json()).toEqual({ epoch: 3, address: '127.0.0.1', port: 5432 });
+    expect(await statuses()).toEqual([200, 200, 200, 405]);
+    agent.stop();
+    await expect(fetch(url)).rejects.toThrow();
+  });
+
+  test('reports a taken port once, and takes it when it is free', async () => {
+    const [port = 0] = await freePorts(1);
+    const holder = await listening(port, '127.0.0.1', (socket) => socket.destroy());
+    const agent = agentOn(0, port, 5432);
+    agent.start();
+    await expect.poll(() => agent.notices, PATIENCE).toMatchObject([{ text: expect.stringContaining('EADDRINUSE') }]);
+    holder.close();
+    await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/primary/db`)).status, PATIENCE).toBe(503);
+    expect(agent.notices).toHaveLength(1);
+  });
+});
+
+describe('the proxy', () => {
+  /** By default each database greets with its address and then echoes. */
+  async function site(
+    holdMs: number = 10_000,
+    onSocket = (socket: Socket): unknown => socket.write(socket.localAddress!) && socket.pipe(socket),
+  ) {
+    const [port = 0, routePort = 0, databasePort = 0, otherPort = 0] = await freePorts(4);
+    const servers = await Promise.all(ADDRESSES.map((address) => listening(databasePort, address, onSocket)));
+    const [a, b] = [agentOn(0, routePort, databasePort), agentOn(1, routePort, databasePort)];
+    a.start();
+    b.start();
+    const lines: string[] = [];
+    const peers = ADDRESSES.map((address) => ({ address, port: databasePort }));
+    onTestFinished(
+      await startProxy({ component: 'db', address: '127.0.0.1', port, routePort, peers, holdMs }, (line) => lines.push(line)),
+    );
+    const client = (): Socket => connect({ port, host: '127.0.0.1' }).on('error', () => undefined);
+    const logged = (text: string) => expect.poll(() => lines.at(-1), PATIENCE).toContain(text);
+    return { a, b, servers, client, logged, otherPort };
+  }
+
+  const next = async (socket: Socket): Promise<string> => String((await once(socket, 'data'))[0]);
+  const closed = (socket: Socket): Promise<unknown> => new Promise((resolve) => socket.resume().once('close', resolve));
+
+  test('holds connections until there is a primary, and closes them at each new epoch', async () => {
+    const { a, b, client } = await site();
+    const early = client();
+    await once(early, 'connect');
+    a.serve(1);
+    expect(await next(early)).toBe('127.0.0.1');
+    a.serve(2);
+    await closed(early);
+    const second = client();
+    expect(await next(second)).toBe('127.0.0.1');
+    b.serve(3);
+    await closed(second);
+    expect(await next(client())).toBe('127.0.0.2');
+  });
+
+  test('keeps a client that arrives while the primary is dead, and gives it to the next', async () => {
+    const { a, b, servers, client, logged } = await site();
+    a.serve(1);
+    await logged('the primary is');
+    servers[0]!.close();
+    const waiting = client();
+    await once(waiting, 'connect');
+    b.serve(2);
+    expect(await next(waiting)).toBe('127.0.0.2');
+  });
+
+  test('keeps its target and its connections while the agent restarts', async () => {
+    const { a, client, logged } = await site();
+    a.serve(1);
+    const kept = client();
+    await next(kept);
+    a.stop();
+    await logged('does not answer');
+    expect(await next(client())).toBe('127.0.0.1');
+    a.serve(undefined);
+    a.start();
+    await logged('new connections wait');
+    a.serve(1);
+    await logged('the primary is');
+    kept.write('still here');
+    expect(await next(kept)).toBe('still here');
+  });
+
+  test('follows a lower epoch after a reset of the store', async () => {
+    const { a, b, client, logged } = await site();
+    a.serve(7);
+    await logged('epoch 7');
+    a.stop();
+    b.serve(1);
+    await logged('epoch 1');
+    expect(await next(client())).toBe('127.0.0.2');
+  });
+
+  test('connects to declared peers only, and closes a connection that has waited in vain', async () => {
+    const { a, client, otherPort } = await site(300);
+    let connections = 0;
+    await listening(otherPort, '127.0.0.1', (socket) => socket.end(`${++connections}`));
+    a.serve(1, otherPort);
+    await closed(client());
+    expect(connections).toBe(0);
+  });
+
+  test('passes on back-pressure, and an answer that follows the end of the request', async () => {
+    const accepted: Socket[] = [];
+    const { a, client } = await site(10_000, (socket) => accepted.push(socket));
+    a.serve(1);
+    const sender = client();
+    const BYTES = 64 * 2 ** 20;
+    sender.end(Buffer.alloc(BYTES));
+    await expect.poll(() => accepted[0]?.readableLength, PATIENCE).toBeGreaterThan(0);
+    // Each round trip on another connection gives the proxy turns in which it could read on.
+    const other = client();
+    await expect.poll(() => accepted.length, PATIENCE).toBe(2);
+    accepted[1]!.pipe(accepted[1]!);
+    for (let round = 0; round < 200; round++) await (other.write('x') && next(other));
+    expect(sender.writableFinished).toBe(false);
+    const server = accepted[0]!;
+    server.resume().once('end', () => server.end(`${server.bytesRead}`));
+    expect(await next(sender)).toBe(`${BYTES}`);
+  });
+});
