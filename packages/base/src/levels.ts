@@ -31,6 +31,7 @@ export type Format =
   | 'reknit/controller'
   | 'reknit/incidents/'
   | 'reknit/placement/'
+  | 'reknit/roles/'
   | 'reknit/turns/';
 
 /** Each list starts with the oldest format. */
@@ -64,6 +65,8 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/controller': [{ level: 1, format: 1 }],
   'reknit/incidents/': [{ level: 1, format: 1 }],
   'reknit/placement/': [{ level: 1, format: 1 }],
+  /** An older controller would misjudge the incident of a failover, so no role is taken below this level. */
+  'reknit/roles/': [{ level: 5, format: 1 }],
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 

@@ -105,11 +105,15 @@ export type {
   Verifies,
 } from './driver.js';
 export { completeDriver, routeDriver } from './driver-defaults.js';
-export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
+export { Engine } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
 export type { ExternalStore, FleetLink, HealthOptions } from './engine/health/options.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
+export type { ReplicationOptions } from './engine/replication/options.js';
+export type { Primary } from './engine/replication/replication.js';
+export type { Switchover } from './engine/replication/switchover-order.js';
+export { type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/requests.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';
 export type { StartConditions } from './engine/shutdown.js';
 export type { EngineStatus, SubjectStatus } from './engine/status.js';
@@ -120,6 +124,7 @@ export { CATALOGUE, classOf } from './faults/catalogue.js';
 export type { EvidenceRule, Experiment, FaultClass, Relation, Scope, Source } from './faults/fault-class.js';
 export type { FaultName, Verdict } from './faults/fault-names.js';
 export { FAULT_NAMES } from './faults/fault-names.js';
+export type { InstanceRole } from './health/condition.js';
 export {
   type ConditionKind,
   type ConditionState,
@@ -152,8 +157,10 @@ export {
   type SubjectReport,
 } from './health/evidence.js';
 export { reportOfLayout } from './health/keyspaces.js';
+export { describeRole } from './health/roles.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
+export { isFailover } from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './incidents/timeline.js';
@@ -201,6 +208,7 @@ export {
   type WhyNotQuestion,
   whyNot,
 } from './recover/why-not.js';
+export type { Failover, HeardReport, RoleMemory, RoleReport, RoleRestraint, RoleView } from './replication/contract.js';
 export type {
   Call,
   Observation,
@@ -211,6 +219,8 @@ export type {
   ReplicationMode,
   ReplicationSettings,
 } from './replication/driver.js';
+export { RoleExecutor } from './replication/executor.js';
+export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export { type ShardedStore, type ShardHolder, type ShardLayout, shardRiskWithout, shardsIn } from './shards/layout.js';
 export {
   type CallOptions,

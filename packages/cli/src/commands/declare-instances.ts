@@ -1,4 +1,4 @@
-// Declares `reknit logs`, `stop` and `start`. Their code is loaded when they run.
+// Declares `reknit logs`, `stop`, `start` and `switchover`. Their code is loaded when they run.
 import type { ReknitCommand } from '../command.js';
 import { moment, whole } from '../flag-values.js';
 
@@ -40,4 +40,16 @@ export function addInstances(program: ReknitCommand): void {
     .examples('start web', 'start web-2 --json')
     .routes({ byTarget: true })
     .runs(async (name, options) => (await import('./stop-start.js')).start(name, options));
+  program
+    .command('switchover')
+    .summary('Make a replica the primary of a database')
+    .description(
+      'Ends the writes of the primary, waits until a replica has all of them, and promotes that replica. Nothing is lost. It works on any host of the database. Exit code 0: the new primary has taken a write; 1: refused or failed; 3: no agent answers.',
+    )
+    .argument('<name>', 'a component with  driver: postgres  or  driver: redis')
+    .option('--to <host>', 'the host or instance to promote (default: the most advanced replica)')
+    .locates()
+    .json('switchover')
+    .examples('switchover db', 'switchover db --to b')
+    .runs(async (name, options) => (await import('./switchover.js')).switchover(name, options));
 }

@@ -17,7 +17,7 @@ import { isPlannedChange } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
-import { type InstanceRow, instanceRows, instanceTable, subjectLines, withUsage } from '../output/components.js';
+import { type InstanceRow, instanceRows, instanceTable, roleTable, subjectLines, withUsage } from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
@@ -128,6 +128,7 @@ function show(terminal: Terminal, report: ClusterStatus): void {
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
     instances.length === 0 ? [] : instanceTable(paint, instances, components),
+    roleTable(paint, conditions),
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {
     for (const line of lines) terminal.line(line);

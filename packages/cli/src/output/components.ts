@@ -3,13 +3,14 @@ import { fillIn } from '@reknit/config';
 import { type ProcessComponent, subjectsOf, type Usage, usageByPid } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
+import { describeRole, type HealthCondition, type InstanceRole } from '@reknit/recovery';
 import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
-  return components.map(({ name, instances, ports, command, policy }) => {
+  return components.map(({ name, instances, ports, command, policy, driver, replication }) => {
     const where = ports.length === 0 ? '' : ` on ${ports.slice(0, instances).join(', ')}`;
-    return `${name} × ${instances}${where}: ${command.join(' ')}${policy.mode === 'active' ? '' : ` (${policy.mode} only)`}`;
+    return `${name} × ${instances}${where}: ${replication === undefined ? command.join(' ') : `${driver}, ${replication.mode}`}${policy.mode === 'active' ? '' : ` (${policy.mode} only)`}`;
   });
 }
 
@@ -30,7 +31,7 @@ export const instanceRows = ({ subjects }: AgentStatus, isNode: (subject: string
       name: subject,
       pid: process?.pid ?? null,
       state,
-      address: endpoint.startsWith('http') ? endpoint : null,
+      address: endpoint.includes('://') ? endpoint : null,
       ...(slow === undefined ? {} : { slow }),
     }));
 
@@ -72,6 +73,7 @@ function paintState(paint: Paint, { state, slow }: InstanceRow): string {
 /** The agent gives every port as a URL, but only a probe of that port shows that the program speaks HTTP there. */
 function addressOf({ name, state, address }: InstanceRow, components: readonly ProcessComponent[]): string {
   if (state === 'elsewhere' || address === null) return '–';
+  if (!address.startsWith('http')) return address;
   const { host, port } = new URL(address.replace(/^https?:/, 'tcp:'));
   const component = components.find((each) => subjectsOf(each).includes(name));
   const url = component?.detect
@@ -105,4 +107,14 @@ export function subjectLines(paint: Paint, status: AgentStatus['subjects'][numbe
   const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unhealthy') : paint.dim(calm);
   const text = summary.startsWith(`${state}: `) ? summary.slice(state.length + 2) : summary;
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
+}
+
+/** Lists the instances of all databases, on all hosts. */
+export function roleTable(paint: Paint, conditions: readonly HealthCondition[]): readonly string[] {
+  const roles = conditions.flatMap((condition) => condition.roles ?? []);
+  const hasHosts = roles.some(({ host }) => host !== undefined);
+  const paintRole = (role: InstanceRole): string =>
+    (role.role === 'primary' ? paint.green : role.isStreaming === true ? String : paint.yellow)(describeRole(role));
+  const rows = roles.map((role) => [paint.bold(role.subject), ...(hasHosts ? [role.host ?? '–'] : []), paintRole(role)]);
+  return rows.length === 0 ? [] : titledTable(paint, ['database', ...(hasHosts ? ['host'] : []), 'role'], rows);
 }

@@ -1,7 +1,15 @@
 // One incident in at most ten lines: what, since when, why, what was done, and the next command to type.
 
 import { dateTime, formatElapsed } from '@reknit/operations/common';
-import { type Incident, isFinal, isPlannedChange, lastWordsOf, nextCommand, type SubjectStatus } from '@reknit/recovery';
+import {
+  type Incident,
+  isFailover,
+  isFinal,
+  isPlannedChange,
+  lastWordsOf,
+  nextCommand,
+  type SubjectStatus,
+} from '@reknit/recovery';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 
@@ -33,17 +41,28 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
 }
 
 /** The verdict, or else the order. It is undefined for a fault that has no diagnosis yet. */
-export const causeOf = ({ diagnosis, request }: Incident): string | undefined =>
-  diagnosis?.verdict ?? (request && `${request.action} by ${request.by}`);
+export const causeOf = ({ diagnosis, request, plan }: Incident): string | undefined =>
+  diagnosis?.verdict ??
+  (request && `${request.action} by ${request.by}`) ??
+  (plan && isFailover({ plan }) ? 'failover' : undefined);
 
 const cut = (text: string | undefined): string | undefined =>
   text !== undefined && text.length > TEXT_CHARACTERS_MAX ? `${text.slice(0, TEXT_CHARACTERS_MAX)}…` : text;
 
-function what({ subject, diagnosis, request, phase, acknowledged }: Incident): string {
+function what(incident: Incident): string {
+  const { subject, diagnosis, request, phase, acknowledged } = incident;
   const asked = request === undefined ? undefined : `${request.action} asked for by ${request.by}`;
   const seen = acknowledged === undefined ? undefined : `acknowledged by ${acknowledged.by}`;
   const detail = 'reason' in phase ? `: ${phase.reason}` : phase.kind === 'resolved' ? ` by ${phase.by}` : '';
-  return [subject, asked, diagnosis?.verdict, seen, `${phase.kind}${detail}`].filter((part) => part !== undefined).join(' · ');
+  return [
+    subject,
+    asked,
+    diagnosis?.verdict ?? (request === undefined ? causeOf(incident) : undefined),
+    seen,
+    `${phase.kind}${detail}`,
+  ]
+    .filter((part) => part !== undefined)
+    .join(' · ');
 }
 
 function since({ moments, times: { mttd, mttm, mttr } }: Incident): string {

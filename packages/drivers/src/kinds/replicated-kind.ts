@@ -6,6 +6,7 @@ import type { ComponentKind } from './kind.js';
 
 export interface ReplicatedInstance<Settings> {
   readonly component: string;
+  readonly mode: ReplicationMode;
   readonly self: Peer;
   /** All peers, including this one. */
   readonly peers: readonly Peer[];

@@ -36,16 +36,17 @@ import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
 import type { ProcessComponent, ProcessRollout } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
-import { Heartbeat, heartbeatProbe, toleratedSilence, withoutProbe } from './heartbeat.js';
+import { Heartbeat, heartbeatProbe, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
+import { endpointOf, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
 import { isAnsweredByAnother, listenersOf, serversOf } from './instance-sockets.js';
 import { lastLines, tellingLine } from './last-output.js';
 import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
 import { Logs } from './logs.js';
-import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
+import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { Secrets } from './secrets.js';
@@ -160,8 +161,7 @@ export class ProcessDriver implements Driver {
   }
 
   endpoint(subject: string): string {
-    const { port } = this.#managed(subject).instance;
-    return port === undefined ? `process:${subject}` : `http://127.0.0.1:${port}`;
+    return endpointOf(this.#managed(subject));
   }
 
   /** A wrapper counts as stopped while all that serves behind it is stopped. */
@@ -377,15 +377,13 @@ export class ProcessDriver implements Driver {
   }
 
   policy(subject: string): Policy {
-    const { changes, component, place, instance, isSurplus } = this.#managed(subject);
-    const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
-    const hooks = this.#commands.hooks(this.#managed(subject));
-    // Its clients and its proxy know only its present port.
-    const own = { silenceMs: toleratedSilence(instance.detect), notByDefault: ['relocate'] } as const;
-    const policy = { ...declared, ...own, ...(hooks.length === 0 ? {} : { hooks }) };
-    // The instances are spread over the component's hosts in turn.
-    const first = (place.instance - 1) % Math.max(1, hosts.length);
-    return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
+    const managed = this.#managed(subject);
+    return policyOf(managed, this.#commands.hooks(managed));
+  }
+
+  /** Returns the declaration of its present or last process, or that of its next one. */
+  declarationOf(subject: string, process: 'present' | 'next'): Declaration {
+    return process === 'next' ? nextDeclaration(this.#managed(subject)) : this.#managed(subject);
   }
 
   surroundings(subject: string): Partial<ContextFacts> {

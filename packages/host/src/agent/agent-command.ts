@@ -37,7 +37,8 @@ export async function runAgentCommand(
     for (const signal of ['SIGTERM', 'SIGINT'] as const)
       process.on(signal, () => {
         isSignalled = true;
-        agent.stop();
+        // A primary whose agent stays away is fenced, so it hands over first.
+        void agent.engine.handOverPrimaries('a stop of the agent').then(agent.stop);
       });
     const [nodes, components] = [config.nodes, config.components ?? []].map((each) => each.map(({ name }) => name));
     const ready = { kind: 'ready', nodes, components, pid: process.pid };

@@ -4,7 +4,7 @@
 import { unreachable } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
-import type { EngineEvent, Incident, MemberAnswers, Pause, StopOutcome, Why } from '@reknit/recovery';
+import type { EngineEvent, Incident, MemberAnswers, Pause, StopOutcome, Switchover, Why } from '@reknit/recovery';
 import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
 import { createNodeNetwork } from '@reknit/runtime/node';
 import { AgentError } from './agent-error.js';
@@ -65,6 +65,8 @@ export interface AgentConnection {
   rollout(after: number): Promise<RolloutReport>;
   /** Returns the rollout that was cancelled. Follow it to see the way back. */
   cancelRollout(by: string): Promise<ApplyAnswer>;
+  /** Resolves once the new primary has verified a write. @throws AgentError 'refused' or 'outdated' */
+  switchover(component: string, request: { readonly to?: string | undefined; readonly by: string }): Promise<Switchover>;
   /** Changes the endpoints or the credentials of the existing etcd. */
   useStore(store: ExistingEtcd): Promise<void>;
   /** Begins a rolling restart. */
@@ -204,6 +206,10 @@ class Connection implements AgentConnection, SessionHandlers {
 
   async reload(subject: string, by = 'operator'): Promise<Incident> {
     return (await this.#namingOldAgent(this.#call({ kind: 'reload', subject, by }))).incident;
+  }
+
+  switchover(component: string, { to, by }: { readonly to?: string | undefined; readonly by: string }): Promise<Switchover> {
+    return this.#namingOldAgent(this.#call({ kind: 'switchover', component, to, by }));
   }
 
   apply(request: ApplyRequest): Promise<ApplyAnswer> {

@@ -16,6 +16,7 @@ import type {
   MemberAnswers,
   Pause,
   StopOutcome,
+  Switchover,
   Why,
 } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -63,6 +64,8 @@ export type Command =
   /** The subject reads its configuration again and is verified. */
   | { readonly kind: 'reload'; readonly subject: string; readonly by: string }
   | ({ readonly kind: 'apply' } & ApplyRequest)
+  /** `to` is a host or an instance. The answer comes once the new primary has verified a write. */
+  | { readonly kind: 'switchover'; readonly component: string; readonly to?: string | undefined; readonly by: string }
   /** Changes the endpoints or the credentials of the existing etcd. */
   | { readonly kind: 'use-store'; readonly store: ExistingEtcd }
   | { readonly kind: 'cancel-rollout'; readonly by: string }
@@ -131,6 +134,7 @@ export interface Results {
   readonly resume: { readonly pauses: readonly Pause[] };
   readonly reload: { readonly incident: Incident };
   readonly apply: ApplyAnswer;
+  readonly switchover: Switchover;
   readonly 'use-store': { readonly isInUse: true };
   readonly 'cancel-rollout': ApplyAnswer;
   readonly 'restart-component': ApplyAnswer;
@@ -228,6 +232,7 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
     dryRun: isFlag,
     basedOn: isOptionalNumber,
   },
+  switchover: { component: isText, to: isOptionalText, by: isText },
   'use-store': { store: () => true },
   'cancel-rollout': { by: isText },
   'restart-component': { component: isText, by: isText },

@@ -80,6 +80,8 @@ export async function executeCommand(
       await dashboard?.giveWayTo([...specification.declaration.components, ...declaration.components]);
       return await rollouts.apply({ ...command, declaration });
     }
+    case 'switchover':
+      return await engine.switchover(command);
     case 'use-store':
       useStore(parseStore(command.store));
       return { isInUse: true };
@@ -101,6 +103,7 @@ export async function executeCommand(
       return dashboard.logIn(command.by, command.access);
     case 'stop-all': {
       rollouts.interrupt();
+      await engine.handOverPrimaries(command.by);
       const outcomes = await engine.stopAll(command.by);
       // The answer must be sent before the agent stops.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);

@@ -52,25 +52,31 @@ done`;
 export interface FencingWatchdogOptions {
   readonly runtime: Runtime;
   readonly directory: string;
+  /** The name of its file. The default is that of the singletons' watchdog. */
+  readonly name?: string;
   /** Returns the `NAME=value` that is in the environment of all processes of a subject. */
   readonly markOf: (subject: string) => string;
 }
 
-export function createFencingWatchdog({ runtime, directory, markOf }: FencingWatchdogOptions): FencingWatchdog {
+export function createFencingWatchdog({ runtime, directory, markOf, name = 'leash' }: FencingWatchdogOptions): FencingWatchdog {
   // The file's name must stay the same across versions: a new agent takes over from the previous watchdog through it.
-  const file = join(directory, 'leash');
+  const file = join(directory, name);
   const holderFile = `${file}.holder`;
   let holder: ProcessIdentity | undefined;
-  const start = (): ProcessIdentity =>
-    runtime.processes.spawn({ command: '/bin/sh', args: ['-c', SCRIPT, 'reknit-leash', file], logFile: `${file}.log` }, () => {
-      holder = undefined;
+  const start = (): ProcessIdentity => {
+    const options = { command: '/bin/sh', args: ['-c', SCRIPT, 'reknit-leash', file], logFile: `${file}.log` };
+    const started = runtime.processes.spawn(options, () => {
+      if (holder === started) holder = undefined;
     });
+    return started;
+  };
   /** An existing file may belong to the watchdog of the last agent, and stays as it is. */
   const reserve = (): void => {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     for (const path of [file, holderFile]) if (!statSync(path, { throwIfNoEntry: false })?.size) write(path, [NOBODY]);
   };
   return {
+    reserve,
     hold: (subjects, until) => {
       reserve();
       if (subjects.length === 0 && holder === undefined) return;
@@ -82,6 +88,7 @@ export function createFencingWatchdog({ runtime, directory, markOf }: FencingWat
     },
     release: () => {
       if (holder !== undefined) runtime.processes.signal(holder, 'SIGKILL');
+      holder = undefined;
       try {
         // The watchdog of an earlier agent exits when it reads either.
         if (statSync(holderFile, { throwIfNoEntry: false }) !== undefined) write(holderFile, [NOBODY]);

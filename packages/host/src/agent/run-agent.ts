@@ -26,6 +26,7 @@ import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';
 import {
   agentDirectory,
+  componentsDirectory,
   controlAddress,
   journalDirectory,
   killSwitchFile,
@@ -55,6 +56,7 @@ import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
 import { rotateOwnLogs } from './own-logs.js';
+import { openReplication } from './replication.js';
 import { pendingStop } from './stop-mark.js';
 import { takeGroupStop } from './watchdog.js';
 
@@ -105,6 +107,7 @@ export async function runAgent(
   });
   const shards = { store: openShards(config, secret), names: keyspaces };
   const channels = new AgentChannels(runtime, config.pages ?? []);
+  const replication = openReplication(runtime, componentsDirectory(config.dataDir), processDriver);
   const engine = new Engine({
     runtime,
     driver: reportingExits(delayingOrderlyExits(driver, runtime.clock), (subject, exit) =>
@@ -119,6 +122,7 @@ export async function runAgent(
     settings: settingsOf(config),
     hostName: hostname(),
     pages: channels.list,
+    replication,
     health: {
       ...healthOptionsOf(config, {
         clock: runtime.clock,
@@ -249,6 +253,7 @@ export async function runAgent(
       rollouts.end();
       const told = engine.stop();
       instruments.end();
+      replication.close();
       logs.end();
       channels.stop();
       expiry?.cancel();

@@ -3,7 +3,7 @@
 import type { AgentStatus } from '@reknit/host/agent';
 import { type Incident, isClosed } from '@reknit/recovery';
 
-export type OrderKind = NonNullable<Incident['request']>['action'];
+export type OrderKind = Exclude<NonNullable<Incident['request']>['action'], 'switchover'>;
 
 export interface FollowedOrder {
   readonly kind: OrderKind;

@@ -13,6 +13,7 @@ import {
   type Incident,
   isAboutCondition,
   isClosed,
+  isFailover,
   type Mender,
   type Reading,
   SHARDS_SUBJECT,
@@ -79,6 +80,8 @@ export class Orphan {
       return this.#close('expired', 'its agent is gone, and the one that runs the backup now reports what is still wrong');
     if (subject === SHARDS_SUBJECT)
       return this.#close('expired', 'its agent is gone; the store goes on rebuilding, and  reknit check  compares the shards');
+    if (isFailover(this.#incident))
+      return this.#close('expired', 'its agent is gone;  reknit status  shows whether there is a primary');
     const boot = await this.#identify();
     if (boot === undefined) return this.#close('escalated', `its agent is gone, and ${subject} could not be verified`);
     if (isToBeDone(this.#incident, boot))

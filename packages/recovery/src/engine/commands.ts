@@ -214,8 +214,13 @@ function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
 }
 
 async function runHook({ host, supervisor }: Task, { hook, incident }: Of<'hook'>): Promise<Results['hook']> {
+  const { subject } = supervisor;
   try {
-    return await host.driver.hook(supervisor.subject, hook, incident);
+    const { replication, hooks = [] } = host.driver.policy(subject) ?? {};
+    if (hook !== 'before-start' || replication === undefined) return await host.driver.hook(subject, hook, incident);
+    const outcome = hooks.includes(hook) ? await host.driver.hook(subject, hook, incident) : { ok: true, detail: '' };
+    if (outcome.ok) await host.roles.prepareStart(subject);
+    return outcome;
   } catch (error) {
     return { ok: false, detail: messageOf(error) };
   }

@@ -9,11 +9,10 @@ import type { StopOutcome } from '../driver.js';
 import type { HealthCondition } from '../health/condition.js';
 import { deriveConditions } from '../health/derive.js';
 import type { HealthEvidence, HostReport, MemberAnswers } from '../health/evidence.js';
-import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal, SHARDS_SUBJECT } from '../incidents/incident.js';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, isFinal, SHARDS_SUBJECT } from '../incidents/incident.js';
 import { onWallClock } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
-import type { Mode } from '../recover/actions.js';
 import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
 import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
@@ -25,16 +24,14 @@ import { agentView } from './host-view.js';
 import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
+import { type Primary, Replication } from './replication/replication.js';
+import type { Switchover, SwitchoverOrder } from './replication/switchover-order.js';
 import { Reporter } from './reporter.js';
+import { incidentIn, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused, spokenMode } from './requests.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
 import { type EngineStatus, subjectStatus } from './status.js';
 import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
 import { type Why, whyOf } from './why.js';
-
-/** The error for a request that is not carried out. Its message says what is wrong and what helps. */
-export class RequestRefused extends Error {
-  override readonly name: string = 'RequestRefused';
-}
 
 /** A channel that does not answer delays a stop by this much. */
 const LAST_PAGES_MS = 3000;
@@ -52,12 +49,16 @@ export class Engine {
   readonly #duties: ControllerDuties;
   /** This is undefined if nothing moves between hosts. */
   readonly #placement: Placement | undefined;
+  readonly #replication: Replication | undefined;
   #checking: Timer | undefined;
 
   constructor(options: EngineOptions) {
     const host = new HostContext(options);
     const reporter = new Reporter(host, options, (incident) => executor.send(incident.subject, { kind: 'further', incident }));
-    const executor: Executor = new Executor(host, reporter, options.onStep);
+    const executor: Executor = new Executor(host, reporter, (trace) => {
+      options.onStep?.(trace);
+      if (trace.input.kind !== 'health') this.#replication?.wakeSoon();
+    });
     this.#host = host;
     this.#reporter = reporter;
     this.#executor = executor;
@@ -77,6 +78,9 @@ export class Engine {
             host: options.host,
             fencingWatchdog: options.fencingWatchdog ?? options.leash,
           });
+    this.#replication =
+      options.replication && new Replication({ ...options.replication, host, executor, reporter, fleet: options.health?.fleet });
+    host.roles = this.#replication ?? host.roles;
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);
     this.#since = host.stamp();
@@ -100,6 +104,7 @@ export class Engine {
    * or cannot be told.
    */
   stop(): Promise<void> {
+    this.#replication?.end();
     this.#health?.end();
     const supervisors = [...this.#host.supervisors.values()];
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
@@ -218,12 +223,16 @@ export class Engine {
   }
 
   /** Carries out the waiting plan if the facts are still those that it rests on. Rejects with RequestRefused. */
-  approve(id: string, answering: Answering): Promise<Incident> {
-    return this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
+  async approve(id: string, answering: Answering): Promise<Incident> {
+    const failover = this.#replication?.incidentOf(id);
+    if (failover !== undefined) return this.#shown(incidentIn(failover.approve(answering)));
+    return await this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
   }
 
   /** @throws RequestRefused */
   reject(id: string, answering: Answering, reason: string): Incident {
+    const failover = this.#replication?.incidentOf(id);
+    if (failover !== undefined) return this.#shown(incidentIn(failover.reject(answering, reason)));
     return this.#orderAtOnce({ kind: 'reject', id, answering, reason });
   }
 
@@ -233,10 +242,32 @@ export class Engine {
    */
   acknowledge(id: string, by: string): Incident {
     const incident = this.#host.journal.memory.incidents.get(id);
-    if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident)))
+    if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident) && !isFailover(incident)))
       return this.#orderAtOnce({ kind: 'acknowledge', id, by });
     if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
     return this.#shown(this.#problems.acknowledge(incident, by));
+  }
+
+  /** Makes another instance the primary of a database. Resolves once that has verified a write, or rejects with RequestRefused. */
+  async switchover(order: SwitchoverOrder): Promise<Switchover> {
+    const outcome = (await this.#replication?.switchover(order)) ?? { refusal: 'this agent runs no database' };
+    if ('refusal' in outcome) throw new RequestRefused(outcome.refusal);
+    return outcome;
+  }
+
+  /** Moves this host's primaries away before a planned stop, as far as that is possible. Never rejects. */
+  async handOverPrimaries(by: string): Promise<void> {
+    await this.#replication?.handOver(by);
+  }
+
+  /** It is defined only while an instance of this agent is the serving primary, within its deadline. */
+  primaryOf(component: string): Primary | undefined {
+    return this.#replication?.primaryOf(component);
+  }
+
+  /** Calls back when `primaryOf` may have changed. The result ends that. */
+  watchPrimaries(listener: () => void): () => void {
+    return this.#replication?.watchPrimaries(listener) ?? (() => undefined);
   }
 
   /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */
@@ -323,6 +354,7 @@ export class Engine {
       this.#executor.send(subject, { kind: 'begin', incident });
     }
     await Promise.all(subjects.map((subject) => this.#executor.until(subject, ({ state }) => state.kind !== 'looking')));
+    await this.#replication?.refresh();
   }
 
   #checkAgain(): void {
@@ -413,39 +445,4 @@ export class Engine {
       onWritten: (incident, text) => this.#reporter.tellForeign(incident, text),
     });
   }
-}
-
-/** @throws RequestRefused */
-function incidentIn(response: Response | undefined): Incident {
-  if (response?.kind === 'refused') throw new RequestRefused(response.reason);
-  assert(response?.kind === 'accepted', 'an order is accepted or refused', () => response);
-  return response.incident;
-}
-
-export interface MendRequest {
-  /**
-   * `repair` sets its data aside and fetches them again from its peers, `replace` lets a spare take its place, and
-   * `reload` makes it read its files again.
-   */
-  readonly action: 'repair' | 'replace' | 'reload';
-  readonly by: string;
-  /** If true, it is done even if that costs the majority. */
-  readonly force: boolean;
-}
-
-export interface ModeRequest {
-  /** Without a subject the request applies to everything. */
-  readonly subject?: string;
-  readonly mode: Mode | undefined;
-  readonly by: string;
-}
-
-const spokenMode = (mode: Mode | undefined): string =>
-  mode === undefined ? 'mode as declared' : `mode ${typeof mode === 'object' ? mode.kind : mode}`;
-
-export interface PauseRequest {
-  /** Without a subject the request applies to everything. */
-  readonly subject?: string;
-  readonly forMs: number;
-  readonly by: string;
 }

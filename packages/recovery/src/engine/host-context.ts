@@ -22,6 +22,7 @@ import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
 import { KillSwitch } from '../recover/kill-switch.js';
 import { RepairLock } from '../recover/repair-lock.js';
 import { Restraints } from '../recover/restraint.js';
+import { NO_ROLES, type RoleControl } from '../replication/role-control.js';
 import { sharedRecords } from '../shared-records.js';
 import type { StoreClient } from '../store-client.js';
 import type { MemberEndpoint } from '../verify/checks.js';
@@ -61,6 +62,8 @@ export class HostContext {
   readonly arriving: Set<string> = new Set();
   /** Knows where the subjects run that may run on several hosts. */
   places: PlacementControl = NOTHING_MOVES;
+  /** Knows the roles of the instances of databases. */
+  roles: RoleControl = NO_ROLES;
   hasEnded = false;
   /** The members that other agents supervise. */
   readonly otherMembers: readonly MemberEndpoint[];
@@ -124,7 +127,9 @@ export class HostContext {
   }
 
   policy(subject: string): Policy {
-    return this.driver.policy(subject) ?? DEFAULT_POLICY;
+    const policy = this.driver.policy(subject) ?? DEFAULT_POLICY;
+    // An instance of a database is made read-only where that hook runs.
+    return policy.replication === undefined ? policy : { ...policy, hooks: [...(policy.hooks ?? []), 'before-start'] };
   }
 
   /** Returns the current signals of its detectors, and any divergence that a verification has found. */

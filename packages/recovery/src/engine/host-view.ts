@@ -87,7 +87,10 @@ export class LiveView implements SubjectView {
       condition: state.kind === 'living' ? 'serving' : 'down',
       retired: this.retired(),
       elsewhere: this.elsewhere(),
-      unconfirmed: host.places.objectionTo(subject) ?? (host.arriving.has(subject) ? ARRIVING : undefined),
+      unconfirmed:
+        host.places.objectionTo(subject) ??
+        host.roles.objectionTo(subject) ??
+        (host.arriving.has(subject) ? ARRIVING : undefined),
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
       illDependencies: illDependencies(host, subject),

@@ -7,6 +7,7 @@ import type { PageChannel } from '../recover/pager.js';
 import type { StoreClient } from '../store-client.js';
 import type { EngineEvent } from './events.js';
 import type { HealthOptions } from './health/options.js';
+import type { ReplicationOptions } from './replication/options.js';
 import type { EngineSettings } from './settings.js';
 import type { Effect, Input, State } from './supervisor/contract.js';
 
@@ -43,6 +44,8 @@ export interface EngineOptions {
   readonly pages?: readonly PageChannel[];
   /** With this the engine derives conditions, and opens incidents and pages for them. Without it, it knows its own subjects only. */
   readonly health?: HealthOptions;
+  /** Without this no subject whose policy has `replication` is started. */
+  readonly replication?: ReplicationOptions;
   readonly settings?: Partial<EngineSettings>;
   readonly onEvent?: (event: EngineEvent) => void;
   /** A hook for transcripts and debugging. It is called before the effects are carried out. */

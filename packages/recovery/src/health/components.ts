@@ -1,5 +1,7 @@
 // The condition of each component, over its instances on all hosts.
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
+import type { HealthEvidence } from './evidence.js';
+import { withRoles } from './roles.js';
 import type { KnownSubject } from './subjects.js';
 
 /** A reason names this many instances, so that it fits into a page. */
@@ -9,6 +11,7 @@ const NAMED_MAX = 3;
 export function componentConditions(
   subjects: readonly KnownSubject[],
   known: readonly HealthCondition[],
+  evidence: HealthEvidence,
 ): readonly HealthCondition[] {
   const names = [...new Set(subjects.flatMap(({ component }) => component ?? []))];
   const hosts = known.filter(({ kind }) => kind === 'host');
@@ -19,7 +22,7 @@ export function componentConditions(
     // The files of two hosts could form a circle of dependencies, which ends at this entry.
     done.set(name, undefined);
     const instances = subjects.filter(({ component }) => component === name).map((each) => withCause(each, failedAmong));
-    done.set(name, conditionOf('component', name, judgeComponent(instances, hosts)));
+    done.set(name, conditionOf('component', name, withRoles(judgeComponent(instances, hosts), name, evidence)));
     return done.get(name);
   };
   // A dependency explains a failure if it serves nobody, or if it is a job that has not finished.

@@ -27,6 +27,18 @@ export interface HealthCondition {
   readonly expected?: true;
   /** The id of the condition that explains this one. */
   readonly causedBy?: string;
+  /** Only a database has these. */
+  readonly roles?: readonly InstanceRole[];
+}
+
+export interface InstanceRole {
+  readonly subject: string;
+  readonly host?: string;
+  readonly role: 'primary' | 'replica' | 'starting' | 'stopped' | 'unknown';
+  /** Only a replica has the other fields. */
+  readonly isSynchronous?: boolean;
+  readonly isStreaming?: boolean;
+  readonly lagBytes?: number;
 }
 
 /** `degraded` means that clients are served but something is missing. */
@@ -49,10 +61,11 @@ export interface Judgement {
   readonly refusesWrites?: boolean | undefined;
   readonly expected?: boolean | undefined;
   readonly causedBy?: string | undefined;
+  readonly roles?: readonly InstanceRole[] | undefined;
 }
 
 export function conditionOf(kind: ConditionKind, name: string, judgement: Judgement): HealthCondition {
-  const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy } = judgement;
+  const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy, roles } = judgement;
   return {
     id: conditionId(kind, name),
     kind,
@@ -66,6 +79,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(refusesWrites === true ? { refusesWrites } : {}),
     ...(expected === true && state !== 'ok' ? { expected } : {}),
     ...(causedBy === undefined ? {} : { causedBy }),
+    ...(roles === undefined ? {} : { roles }),
   };
 }
 

@@ -14,7 +14,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const subjects = knownSubjects(evidence, hosts);
   const base = [...machines, ...storeConditions(evidence, subjects, machines)];
   const stored = [...base, ...keyspaceConditions(evidence, base)];
-  return [...stored, ...componentConditions(subjects, base), ...backupConditions(evidence, stored)];
+  return [...stored, ...componentConditions(subjects, base, evidence), ...backupConditions(evidence, stored)];
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */
@@ -25,7 +25,12 @@ export function localEvidence(evidence: HealthEvidence): HealthEvidence {
       if (report === undefined) return host;
       // An instance that the controller may not move from a lost host runs nowhere, which concerns every host that could run it.
       const subjects = report.subjects.filter(({ activity, problem }) => activity !== 'elsewhere' || problem?.next !== undefined);
-      return { ...host, report: { ...report, subjects, backup: report.backup?.runsHere === true ? report.backup : undefined } };
+      // The primary of a database may be on another host.
+      const replicas = report.replicas?.filter(({ name, subject }) => name === subject);
+      return {
+        ...host,
+        report: { ...report, subjects, replicas, backup: report.backup?.runsHere === true ? report.backup : undefined },
+      };
     });
   return { ...evidence, hosts };
 }

@@ -1,6 +1,7 @@
 // The input of the model of health, as plain data. Each agent describes its own host in a `HostReport`, and gossip carries it to the
 // others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
 import type { Millis } from '@reknit/base';
+import type { RoleReport } from '../replication/contract.js';
 
 /** A report comes every second, and each probe of the store every two. Older evidence proves nothing. */
 export const FRESH_MS: Millis = 5000;
@@ -128,6 +129,8 @@ export interface HostReport {
   readonly store?: StoreReport | undefined;
   /** This is absent in a cluster without sharded keyspaces. */
   readonly shards?: ShardsReport | undefined;
+  /** This is absent on a host without an instance of a database. */
+  readonly replicas?: readonly RoleReport[] | undefined;
   readonly backup?: BackupEvidence | undefined;
   readonly certificates?: CertificateEvidence | undefined;
   /** The time that is left of a maintenance of the whole host. */

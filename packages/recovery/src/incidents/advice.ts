@@ -1,5 +1,5 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
-import { BACKUP_SUBJECT, type Incident, isAboutCondition, SHARDS_SUBJECT } from './incident.js';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */
 export function nextCommand(incident: Incident): string | undefined {
@@ -20,7 +20,7 @@ export const commandAfter = (reason: string, subject: string): string =>
 /** Where the runbook says to look before acting, the command only looks. */
 export function commandByHand(incident: Incident, reason: string): string {
   const { subject, diagnosis } = incident;
-  if (isAboutCondition(incident)) return 'reknit status';
+  if (isAboutCondition(incident) || isFailover(incident)) return 'reknit status';
   if (subject === BACKUP_SUBJECT) return 'reknit backup verify';
   if (diagnosis?.cause?.kind === 'incident') return `reknit incident ${diagnosis.cause.id}`;
   const verdict = diagnosis?.verdict;

@@ -152,7 +152,7 @@ export interface Incident {
   /** The agent whose duty it is to finish it; absent in records of version 0.1. */
   readonly owner?: string;
   /** An action that an operator has asked for. Such an incident has no fault and no diagnosis. */
-  readonly request?: { readonly action: 'restart' | 'reload' | 'replace' | 'repair'; readonly by: string };
+  readonly request?: { readonly action: 'restart' | 'reload' | 'replace' | 'repair' | 'switchover'; readonly by: string };
   /** Somebody has approved the plan with this fingerprint. */
   readonly approval?: { readonly by: string; readonly at: number; readonly fingerprint: string };
   /** Somebody has seen it: nobody is paged for it any more. */
@@ -213,6 +213,9 @@ export const isPlannedChange = ({ request, diagnosis, runs, history }: Incident)
   diagnosis === undefined &&
   runs.every(({ outcome }) => outcome !== 'failed') &&
   history.every(({ phase }) => phase !== 'escalated');
+
+/** Its subject is a database, whose primary it replaces. */
+export const isFailover = ({ plan }: Pick<Incident, 'plan'>): boolean => plan?.steps[0]?.action === 'promote';
 
 /** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;

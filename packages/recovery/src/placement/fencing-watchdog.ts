@@ -7,6 +7,8 @@ export interface FencingWatchdog {
    * @param until the deadline on the runtime's monotonic clock
    */
   hold(subjects: readonly string[], until: Millis): void;
+  /** Prepares for `hold`, so that it also works once the disk is full. */
+  reserve?(): void;
   /** Call this when the agent shuts down and no other host will take its subjects. */
   release(): void;
 }

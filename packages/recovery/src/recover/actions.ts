@@ -5,6 +5,7 @@
 // An action is only a name. The subject's driver knows how to carry it out, and the engine knows when and how often.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { ReplicationSettings } from '../replication/driver.js';
 
 export const ACTIONS = [
   /** Waits, because the fault may end by itself. */
@@ -43,6 +44,8 @@ export const ACTIONS = [
   'run',
   /** Makes it read its configuration again while it keeps serving. */
   'reload',
+  /** Makes an instance of a database its primary. Only a failover does this, and no ladder. */
+  'promote',
   /** Pages a human. */
   'page',
 ] as const;
@@ -116,6 +119,8 @@ export interface Policy {
   readonly oneShot?: true;
   /** The hooks for which the driver has a command. */
   readonly hooks?: readonly Hook[];
+  /** It is one instance of a database with a primary and replicas. */
+  readonly replication?: ReplicationSettings;
   /** Names its declaration. It moves only to a host that states the same digest, or none. */
   readonly digest?: string;
 }

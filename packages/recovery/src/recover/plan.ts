@@ -40,6 +40,7 @@ const MEANINGS: Readonly<Record<Action, Meaning>> = {
   'suspend-accusations': { text: () => 'suspend repairs while this agent may itself be at fault', expectedMs: 0 },
   run: { text: (subject) => `run a command that is declared for ${subject}`, expectedMs: 1000 },
   reload: { text: (subject) => `reload the configuration of ${subject}`, expectedMs: 1000 },
+  promote: { text: (subject) => `promote ${subject}`, expectedMs: 1000 },
   page: { text: () => 'ask a human', expectedMs: 0 },
 };
 

@@ -96,7 +96,7 @@ export interface ReplicationDriver {
   /** It runs before each start, and ensures the first rule. */
   prepareStart(call: Call): Promise<void>;
   /**
-   * Makes a replica follow the primary. It does not wait for the stream, and is repeated while there is none.
+   * Makes a replica follow the primary, also while it is `starting`. It does not wait for the stream, and is repeated while there is none.
    * @returns `diverged` if it can never catch up by streaming
    */
   follow(primary: Peer, dataset: string, call: Call): Promise<'ok' | 'diverged'>;

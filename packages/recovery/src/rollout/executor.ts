@@ -2,7 +2,8 @@
 import { assert, type Millis, unreachable } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
 import type { HookOutcome } from '../driver.js';
-import { type Engine, RequestRefused } from '../engine/engine.js';
+import type { Engine } from '../engine/engine.js';
+import { RequestRefused } from '../engine/requests.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Command, Effect, Exit, Input, Progress, Response, Results } from './contract.js';

@@ -72,6 +72,7 @@ export class Gossip implements FleetLink {
   /** The subjects that each other agent supervises. */
   readonly #owned: Map<string, readonly Owned[]> = new Map();
   readonly #timers: Set<Timer> = new Set();
+  #onReport: (() => void) | undefined;
   #hasNamesake = false;
 
   constructor(options: GossipOptions) {
@@ -169,6 +170,10 @@ export class Gossip implements FleetLink {
     if (this.#timers.size > 0) this.#tellViews();
   }
 
+  onReport(listener: () => void): void {
+    this.#onReport = listener;
+  }
+
   votesOn(subject: string): VoteCount {
     if (this.isAlone) this.#votes.forget(this.#options.name);
     return this.#votes.count(subject, this.witnesses, this.#options.runtime.clock.now());
@@ -250,6 +255,7 @@ export class Gossip implements FleetLink {
     this.#owned.set(from, owns);
     // The first message of an agent has no echo, so its time on the way is not known.
     if (travelMs !== undefined || views.echo === undefined) this.#reports.note(from, healthIn(views.health), travelMs ?? 0);
+    this.#onReport?.();
     // It may have waited in a cut connection for longer than a vote is fresh.
     if (travelMs === undefined) return;
     const now = this.#options.runtime.clock.now();

@@ -13,6 +13,7 @@ import {
 } from '@reknit/recovery';
 import * as v from 'valibot';
 import { type Fields, list, text, time } from './checks.js';
+import { ROLE_REPORT } from './role-message.js';
 
 export interface HealthViews {
   readonly report: HostReport;
@@ -87,6 +88,7 @@ const REPORT: Fields<HostReport> = {
   subjects: list(v.object(SUBJECT), ITEMS_MAX),
   store: v.optional(v.object(STORE)),
   shards: v.optional(v.object(SHARDS)),
+  replicas: v.optional(list(v.object(ROLE_REPORT), ITEMS_MAX)),
   backup: v.optional(v.object(BACKUP)),
   certificates: v.optional(
     v.object({ expiresInMs: v.optional(time), problem: v.optional(v.object({ ...PROBLEM, kind: text })) }),

@@ -89,6 +89,7 @@ export class HealthWatch {
     if (this.#last !== undefined) return this.#last;
     const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
     const supervisors = [...host.supervisors.values()];
+    const replicas = host.roles.reports();
     const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
     return {
       subjects: supervisors.flatMap(
@@ -97,6 +98,7 @@ export class HealthWatch {
       ),
       store: this.#probe.report(),
       shards: this.#shards?.report(),
+      replicas: replicas.length === 0 ? undefined : replicas,
       backup: backup?.(),
       certificates: certificates?.(),
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),

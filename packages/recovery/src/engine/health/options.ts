@@ -8,6 +8,8 @@ export interface FleetLink {
   hosts(): readonly HostEvidence[];
   /** Sends this host's report now, because the others must not page for what it is about to page for. */
   announce(): void;
+  /** Calls back whenever a report has arrived. */
+  onReport?(listener: () => void): void;
 }
 
 export interface ShardOptions {

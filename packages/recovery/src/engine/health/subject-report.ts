@@ -116,6 +116,8 @@ function whileNotLiving(sources: SubjectSources): Finding {
     const problem = { text, next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`) };
     return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
   }
+  const hold = state.kind === 'held' ? host.roles.describeHold(subject) : undefined;
+  if (hold !== undefined) return hold;
   if (isOrderlyStart(sources)) {
     const doing = view.policy.oneShot === true ? 'it is running' : 'it is starting';
     return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };

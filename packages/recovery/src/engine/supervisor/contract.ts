@@ -131,7 +131,7 @@ export type OperatorOrder =
   | { readonly kind: 'stop'; readonly mark: PlannedStopMark };
 
 export interface RepairOrder {
-  readonly kind: NonNullable<Incident['request']>['action'];
+  readonly kind: Exclude<NonNullable<Incident['request']>['action'], 'switchover'>;
   readonly by: string;
   /** It is carried out even if it costs the majority, or if the next start is bound to fail. */
   readonly force: boolean;

@@ -1,0 +1,26 @@
+// What the engine is told about one instance.
+import { ownValue } from '@reknit/base';
+import type { Hook, Policy } from '@reknit/recovery';
+import { KINDS } from '../kinds/built-in.js';
+import { isReplicatedKind } from '../kinds/replicated-kind.js';
+import { toleratedSilence } from './heartbeat.js';
+import type { ManagedInstance } from './managed-instance.js';
+
+export function policyOf({ changes, component, place, instance, isSurplus }: ManagedInstance, hooks: readonly Hook[]): Policy {
+  const { policy: newest, replication } = isSurplus ? component : changes.component;
+  const { hosts = [], ...declared } = newest;
+  // Its clients and its proxy know only its present port.
+  const own = { silenceMs: toleratedSilence(instance.detect), notByDefault: ['relocate'] } as const;
+  const policy = { ...declared, ...own, ...(hooks.length === 0 ? {} : { hooks }), ...(replication && { replication }) };
+  // The instances are spread over the component's hosts in turn.
+  const first = (place.instance - 1) % Math.max(1, hosts.length);
+  return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
+}
+
+export function endpointOf({ component, instance: { subject, port } }: ManagedInstance): string {
+  const kind = ownValue(KINDS, component.driver);
+  const address = component.replication?.peers.find((peer) => peer.subject === subject)?.address;
+  if (isReplicatedKind(kind) && address !== undefined)
+    return `${kind.replication.scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`;
+  return port === undefined ? `process:${subject}` : `http://127.0.0.1:${port}`;
+}

@@ -1,0 +1,40 @@
+// The part of a health report that describes an instance of a database.
+import type { Observation, RoleReport } from '@reknit/recovery';
+import * as v from 'valibot';
+import { type Fields, list, text, time } from './checks.js';
+
+/** A component has at most this many instances. */
+const PEERS_MAX = 100;
+
+const prose = v.optional(v.string());
+const flag = v.optional(v.boolean());
+const names = list(text, PEERS_MAX);
+const position = v.optional(v.object({ history: v.string(), offset: v.number() }));
+const ask = v.optional(v.object({ term: text, at: time, forMs: time }));
+
+const OBSERVATION: Fields<Observation> = {
+  data: v.picklist(['absent', 'empty', 'present', 'broken']),
+  role: v.picklist(['stopped', 'starting', 'replica', 'primary', 'unmanaged']),
+  ...{ dataset: prose, incarnation: prose, upstream: prose, fault: prose },
+  ...{ position, forkedFrom: position, isStreaming: flag, isRestored: flag },
+  replicas: v.optional(list(v.object({ name: v.string(), offset: v.number() }), PEERS_MAX)),
+  synchronous: v.optional(list(v.string(), PEERS_MAX)),
+};
+
+const TERM: Fields<NonNullable<RoleReport['term']>> = {
+  serves: v.boolean(),
+  isVerified: v.boolean(),
+  mode: v.picklist(['sync', 'strict', 'async']),
+  ...{ synchronous: names, whyNoFailover: prose, awaitsPosition: flag, ask },
+};
+
+export const ROLE_REPORT: Fields<RoleReport> = {
+  ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
+  ...{ epoch: v.number(), revision: v.number(), observedAgoMs: time },
+  ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
+  observation: v.optional(v.object(OBSERVATION)),
+  term: v.optional(v.object(TERM)),
+  restraint: v.optional(v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), leftMs: v.optional(time) })),
+  request: v.optional(v.object({ id: text, epoch: v.number(), to: prose, by: v.string() })),
+  refusal: v.optional(v.object({ id: text, text: v.string() })),
+};

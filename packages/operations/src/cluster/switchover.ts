@@ -1,0 +1,27 @@
+// Changes the primary of a database on request.
+import type { Switchover } from '@reknit/recovery';
+import { invalidError } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { askAgent } from './agent-request.js';
+import { findCluster } from './find-cluster.js';
+
+export interface SwitchoverRequest {
+  /** A host or an instance. By default the primary chooses its most advanced replica. */
+  readonly to?: string | undefined;
+  readonly by: string;
+}
+
+/** Resolves once the new primary has verified a write. @throws OperationError */
+export function switchOver(name: string, request: SwitchoverRequest): Promise<Switchover> {
+  const { dataDir } = findCluster(undefined);
+  const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir))?.components;
+  const databases = components?.filter(({ replication }) => replication !== undefined).map((each) => each.name);
+  if (databases?.includes(name) === false)
+    throw invalidError(
+      `this host has no database "${name}"`,
+      databases.length === 0
+        ? 'type the command on a host that runs an instance of it'
+        : `there ${databases.length === 1 ? 'is' : 'are'} ${databases.join(', ')}`,
+    );
+  return askAgent(undefined, name, (agent) => agent.switchover(name, request));
+}

@@ -1,0 +1,15 @@
+import type { FencingWatchdog } from '../../placement/fencing-watchdog.js';
+import type { RoleMemory } from '../../replication/contract.js';
+import type { ReplicationDriver } from '../../replication/driver.js';
+
+/** What the engine needs for the subjects whose policy has `replication`. */
+export interface ReplicationOptions {
+  /** Returns the driver for its running process, or else for its next one. */
+  driverOf(subject: string, isRunning: boolean): ReplicationDriver;
+  /** Each instance has a watchdog of its own, because each has its own deadline. */
+  watchdogOf(subject: string): FencingWatchdog;
+  /** @param key names the component and the peer */
+  recall(key: string): RoleMemory | undefined;
+  /** It never throws. */
+  remember(key: string, memory: RoleMemory): void;
+}

@@ -1,0 +1,187 @@
+// Runs a role machine for each database instance of this host, and carries their reports to each other and to the other hosts.
+import { toHex } from '@reknit/base';
+import { isReporting, type SubjectReport } from '../../health/evidence.js';
+import type { HeardReport, RoleReport, RoleView } from '../../replication/contract.js';
+import type { RoleControl } from '../../replication/role-control.js';
+import type { Executor } from '../executor.js';
+import type { FleetLink } from '../health/options.js';
+import type { HostContext } from '../host-context.js';
+import type { Reporter } from '../reporter.js';
+import type { FailoverIncident } from './failover-incident.js';
+import type { ReplicationOptions } from './options.js';
+import { RoleInstance } from './role-instance.js';
+import { type SwitchoverOrder, type SwitchoverOutcome, switchOver } from './switchover-order.js';
+
+export interface ReplicationContext extends ReplicationOptions {
+  readonly host: HostContext;
+  readonly executor: Executor;
+  readonly reporter: Reporter;
+  readonly fleet: FleetLink | undefined;
+}
+
+export interface Primary {
+  readonly epoch: number;
+  readonly address: string;
+  readonly port: number;
+}
+
+export class Replication implements RoleControl {
+  readonly #context: ReplicationContext;
+  readonly #instances: Map<string, RoleInstance> = new Map();
+  readonly #listeners: Set<() => void> = new Set();
+  #isWaking = false;
+  #hasNews = false;
+
+  constructor(context: ReplicationContext) {
+    this.#context = context;
+    context.fleet?.onReport?.(() => this.wakeSoon());
+  }
+
+  /** Follows the declarations. Call it once the supervisors have looked for their processes. */
+  async refresh(): Promise<void> {
+    const { host } = this.#context;
+    for (const [subject, { role, incident }] of this.#instances) {
+      if (host.supervisors.has(subject) && host.policy(subject).replication !== undefined) continue;
+      role.end();
+      incident.expire('it is no longer declared');
+      this.#context.watchdogOf(subject).release();
+      this.#instances.delete(subject);
+    }
+    const subjects = [...host.supervisors.keys()].filter((subject) => host.policy(subject).replication !== undefined);
+    // The driver answers only once what an earlier process has left behind is gone.
+    const unknown = subjects.filter(
+      (subject) => !this.#instances.has(subject) && host.supervisors.get(subject)?.hasEnded === true,
+    );
+    await Promise.all(unknown.map((subject) => host.driver.identify(subject, 0).catch(() => undefined)));
+    for (const subject of subjects) if (!host.hasEnded && host.supervisors.has(subject)) this.#declare(subject);
+    this.wakeSoon();
+  }
+
+  #declare(subject: string): void {
+    const { replication: settings, group: component } = this.#context.host.policy(subject);
+    const self = settings?.peers.find((peer) => peer.subject === subject);
+    if (settings === undefined || self === undefined) return;
+    const known = this.#instances.get(subject);
+    if (known !== undefined) return void Object.assign(known, { self, settings });
+    // A change of `hosts` may give a copy another number. The new instance then waits until the old one is removed.
+    if (this.#of(component).some((each) => each.self.name === self.name)) return;
+    const others = (instance: RoleInstance): Pick<RoleView, 'reports' | 'undeclared'> => this.#othersOf(instance);
+    const onNews = (): void => {
+      this.#hasNews = true;
+      this.wakeSoon();
+    };
+    this.#instances.set(subject, new RoleInstance({ ...this.#context, component, self, settings, others, onNews }));
+  }
+
+  end(): void {
+    for (const { role } of this.#instances.values()) role.end();
+  }
+
+  /** Call it when a process or a report may have changed. */
+  wakeSoon(): void {
+    const { host, fleet } = this.#context;
+    if (this.#isWaking || this.#instances.size === 0) return;
+    this.#isWaking = true;
+    host.runtime.clock.soon(() => {
+      const hasNews = this.#hasNews;
+      this.#isWaking = false;
+      this.#hasNews = false;
+      if (host.hasEnded) return;
+      for (const { role } of this.#instances.values()) role.wake();
+      if (!hasNews) return;
+      fleet?.announce();
+      for (const listener of this.#listeners) listener();
+    });
+  }
+
+  objectionTo(subject: string): string | undefined {
+    const instance = this.#instances.get(subject);
+    if (instance?.heard !== undefined) return instance.role.hold;
+    return this.#context.host.policy(subject).replication === undefined ? undefined : 'its role is not known yet';
+  }
+
+  describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined {
+    const { runtime, settings } = this.#context.host;
+    const [hold, instance] = [this.objectionTo(subject), this.#instances.get(subject)];
+    if (hold === undefined) return undefined;
+    const { problem, activity, whyNotPromoted, observation } = instance?.heard?.report ?? {};
+    const isOverdue = runtime.clock.now() - (instance?.activeAt ?? runtime.clock.now()) > settings.readyTimeoutMs;
+    const isStuck = problem !== undefined || isOverdue || observation?.role === 'unmanaged';
+    const text = activity ?? problem ?? (whyNotPromoted === undefined ? hold : `${hold}; ${whyNotPromoted}`);
+    return isStuck && activity === undefined
+      ? { activity: 'failing', problem: { text, next: `reknit why ${subject}` } }
+      : { activity: 'starting', problem: { text } };
+  }
+
+  prepareStart(subject: string): Promise<void> {
+    return this.#instances.get(subject)?.role.prepareStart() ?? Promise.reject(new Error('its role is not known yet'));
+  }
+
+  reports(): readonly RoleReport[] {
+    return [...this.#instances.values()].map((instance) => instance.report());
+  }
+
+  primaryOf(component: string): Primary | undefined {
+    for (const { role, self } of this.#of(component)) {
+      const epoch = role.servingEpoch();
+      if (epoch !== undefined) return { epoch, address: self.address, port: self.port };
+    }
+    return undefined;
+  }
+
+  watchPrimaries(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  incidentOf(id: string): FailoverIncident | undefined {
+    return [...this.#instances.values()].find(({ incident }) => incident.open?.id === id)?.incident;
+  }
+
+  switchover(order: SwitchoverOrder): Promise<SwitchoverOutcome> {
+    const { runtime } = this.#context.host;
+    const [instance] = this.#of(order.component);
+    if (instance === undefined)
+      return Promise.resolve({
+        refusal: `this host runs no instance of a database "${order.component}": type the command on one of its hosts`,
+      });
+    const reports = (): readonly HeardReport[] => [{ report: instance.report(), ageMs: 0 }, ...this.#othersOf(instance).reports];
+    return switchOver(order, { clock: runtime.clock, instance, reports, id: toHex(runtime.random.bytes(8)) });
+  }
+
+  /** Moves each primary of this host to another host, as far as that is possible now. Never rejects. */
+  async handOver(by: string): Promise<void> {
+    const leaving = [...this.#instances.values()].filter(
+      ({ role, self, settings }) => role.servingEpoch() !== undefined && self.host !== undefined && settings.peers.length > 1,
+    );
+    await Promise.all(
+      leaving.map(async ({ component, self }) => {
+        const outcome = await this.switchover({ component, by, withinMs: HAND_OVER_WITHIN_MS });
+        if ('refusal' in outcome)
+          this.#context.reporter.tell(self.subject, `${self.subject}: no switchover before the stop: ${outcome.refusal}`);
+      }),
+    );
+  }
+
+  #of(component: string): readonly RoleInstance[] {
+    return [...this.#instances.values()].filter((each) => each.component === component);
+  }
+
+  #othersOf(instance: RoleInstance): Pick<RoleView, 'reports' | 'undeclared'> {
+    const { component, self } = instance;
+    const hosts = this.#context.fleet?.hosts() ?? [];
+    const local = this.#of(component).flatMap((each) => (each === instance ? [] : (each.heard ?? [])));
+    const remote = hosts.flatMap(({ report, ageMs = Number.POSITIVE_INFINITY }) =>
+      (report?.replicas ?? [])
+        .filter((each) => each.component === component && each.name !== self.name)
+        .map((each) => ({ report: each, ageMs })),
+    );
+    const undeclared = hosts
+      .filter(isReporting)
+      .filter(({ report }) => report.subjects.every((each) => each.component !== component));
+    return { reports: [...local, ...remote], undeclared: undeclared.map(({ name }) => name) };
+  }
+}
+
+/** A stop is not delayed for longer. */
+const HAND_OVER_WITHIN_MS = 8000;

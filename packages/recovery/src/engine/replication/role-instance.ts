@@ -1,0 +1,108 @@
+// Ties the role machine of one instance to its supervisor, its driver and its incident.
+import type { Millis } from '@reknit/base';
+import { reasonOf, whyNot } from '../../recover/why-not.js';
+import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../replication/contract.js';
+import type { Peer, ReplicationSettings } from '../../replication/driver.js';
+import { RoleExecutor } from '../../replication/executor.js';
+import type { Executor } from '../executor.js';
+import type { HostContext } from '../host-context.js';
+import { agentView } from '../host-view.js';
+import type { Reporter } from '../reporter.js';
+import { processOf } from '../supervisor/contract.js';
+import { FailoverIncident } from './failover-incident.js';
+import type { ReplicationOptions } from './options.js';
+
+export interface RoleInstanceOptions extends ReplicationOptions {
+  readonly host: HostContext;
+  readonly executor: Executor;
+  readonly reporter: Reporter;
+  readonly component: string;
+  readonly self: Peer;
+  readonly settings: ReplicationSettings;
+  readonly others: (instance: RoleInstance) => Pick<RoleView, 'reports' | 'undeclared'>;
+  readonly onNews: (instance: RoleInstance) => void;
+}
+
+export class RoleInstance {
+  readonly component: string;
+  readonly incident: FailoverIncident;
+  readonly role: RoleExecutor;
+  self: Peer;
+  settings: ReplicationSettings;
+  /** When it last had a process or work to do. */
+  activeAt: Millis;
+  readonly #options: RoleInstanceOptions;
+  #last: { readonly report: RoleReport; readonly at: Millis } | undefined;
+
+  constructor(options: RoleInstanceOptions) {
+    const { host, executor, reporter, component, self } = options;
+    const { clock } = host.runtime;
+    const { subject } = self;
+    const key = `${component}.${self.name}`;
+    this.#options = options;
+    this.component = component;
+    this.self = self;
+    this.settings = options.settings;
+    this.activeAt = clock.now();
+    this.incident = new FailoverIncident({ host, reporter, component, self });
+    this.role = new RoleExecutor({
+      ...{ clock, store: host.store, level: host.level, watchdog: options.watchdogOf(subject) },
+      memory: options.recall(key) ?? { epoch: 0 },
+      driver: () => options.driverOf(subject, this.#process !== undefined),
+      view: () => this.#view(),
+      remember: (memory) => options.remember(key, memory),
+      onReleased: () => executor.send(subject, { kind: 'arrive', incident: undefined }),
+      endProcess: (how, reason) => executor.send(subject, { kind: 'leave', reason, how }),
+      tell: (text) => reporter.tell(subject, `${subject}: ${text}`),
+      onNews: () => options.onNews(this),
+      afterStep: (report, failover) => {
+        this.#last = { report, at: clock.now() };
+        if (this.#process !== undefined || report.activity !== undefined) this.activeAt = clock.now();
+        this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0);
+      },
+    });
+  }
+
+  report(): RoleReport {
+    return this.role.report();
+  }
+
+  /** Its report as of its last step, for the other instances of this host. */
+  get heard(): HeardReport | undefined {
+    return this.#last && { report: this.#last.report, ageMs: this.#options.host.runtime.clock.now() - this.#last.at };
+  }
+
+  get #process(): string | undefined {
+    const { state } = this.#options.host.supervisors.get(this.self.subject) ?? {};
+    const process = state && processOf(state);
+    return process && `${process.pid}.${process.startTime}`;
+  }
+
+  #view(): RoleView {
+    const { host, others } = this.#options;
+    const { component, self, settings } = this;
+    return {
+      ...{ now: host.runtime.clock.now(), wall: host.wall(), component, self, settings },
+      process: this.#process,
+      isStopping: host.supervisors.get(self.subject)?.state.kind === 'stopping',
+      ...others(this),
+      restraint: this.#restraint(),
+      approvedGrounds: this.incident.approvedGrounds,
+    };
+  }
+
+  #restraint(): RoleRestraint | undefined {
+    const { host } = this.#options;
+    const { subject } = this.self;
+    const view = { ...agentView(host), policy: host.policy(subject) };
+    const reasons = whyNot('promote', { subject, asker: 'engine', view });
+    const { kind, text, until } = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval') ?? {};
+    if (text === undefined) return undefined;
+    if (kind === 'approval') return { kind: 'passive', text: 'its mode is passive' };
+    return {
+      kind: kind === 'kill-switch' ? 'off' : 'held',
+      text,
+      leftMs: until === undefined ? undefined : Math.round(until - view.at),
+    };
+  }
+}

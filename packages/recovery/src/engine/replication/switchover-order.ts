@@ -1,0 +1,71 @@
+// Carries an operator's switchover to the primary, wherever that runs, and waits for its outcome.
+import type { Millis } from '@reknit/base';
+import { type Clock, sleep } from '@reknit/runtime';
+import { FRESH_MS } from '../../health/evidence.js';
+import type { HeardReport, RoleReport } from '../../replication/contract.js';
+import { labelOf } from '../../replication/step.js';
+import type { RoleInstance } from './role-instance.js';
+
+/** A large database may need this long for its last checkpoint. */
+const SWITCHOVER_WITHIN_MS: Millis = 120_000;
+const LOOK_EVERY_MS: Millis = 20;
+
+export interface SwitchoverOrder {
+  readonly component: string;
+  /** A host or an instance. By default the primary chooses. */
+  readonly to?: string | undefined;
+  readonly by: string;
+  readonly withinMs?: Millis;
+}
+
+export interface Switchover {
+  /** Both are instances. */
+  readonly from: string;
+  readonly to: string;
+  readonly host?: string | undefined;
+  readonly epoch: number;
+  readonly tookMs: Millis;
+}
+
+export type SwitchoverOutcome = Switchover | { readonly refusal: string };
+
+interface Context {
+  readonly clock: Clock;
+  readonly id: string;
+  readonly instance: RoleInstance;
+  readonly reports: () => readonly HeardReport[];
+}
+
+/** It succeeds only once the new primary has verified a write. */
+export async function switchOver(order: SwitchoverOrder, { clock, id, instance, reports }: Context): Promise<SwitchoverOutcome> {
+  const { component, by, withinMs = SWITCHOVER_WITHIN_MS } = order;
+  const { peers } = instance.settings;
+  const fresh = (): readonly RoleReport[] => reports().flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));
+  const target = peers.find(({ name, subject }) => name === order.to || subject === order.to);
+  if (order.to !== undefined && target === undefined)
+    return { refusal: `${component} has no instance "${order.to}"; there are ${peers.map(labelOf).join(', ')}` };
+  const from = fresh().find(({ term }) => term?.serves === true);
+  if (from === undefined) return { refusal: `${component} has no primary that could hand over; see  reknit why ${component}` };
+  if (instance.report().request !== undefined) return { refusal: `another switchover of ${component} is under way` };
+  const begunAt = clock.now();
+  instance.role.requestSwitchover({ id, epoch: from.epoch, to: target?.name, by });
+  try {
+    for (; clock.now() - begunAt < withinMs; await sleep(clock, LOOK_EVERY_MS)) {
+      const refusal = fresh().find((report) => report.refusal?.id === id)?.refusal;
+      if (refusal !== undefined) return { refusal: `${from.subject} stays the primary: ${refusal.text}` };
+      const next = fresh().find(({ epoch, term }) => epoch > from.epoch && term?.serves === true && term.isVerified);
+      if (next === undefined) continue;
+      if (next.name === from.name || next.name !== (target?.name ?? next.name))
+        return {
+          refusal: `the switchover went otherwise than asked, and ${next.subject} is the primary now; see  reknit why ${component}`,
+        };
+      const host = peers.find(({ name }) => name === next.name)?.host;
+      return { from: from.subject, to: next.subject, host, epoch: next.epoch, tookMs: Math.round(clock.now() - begunAt) };
+    }
+    return {
+      refusal: `no new primary was verified within ${withinMs / 1000} s, and the switchover may still go on; see  reknit why ${component}`,
+    };
+  } finally {
+    instance.role.requestSwitchover(undefined);
+  }
+}

@@ -1,0 +1,192 @@
+// The inputs, the view and the effects of the role machine, and the report that instances exchange. Its rules stand in machine.ts.
+import type { Millis } from '@reknit/base';
+import type { LeaseId } from '../store-client.js';
+import type { Observation, Peer, Position, ReplicaSet, ReplicationMode, ReplicationSettings } from './driver.js';
+import type { Election, RoleRecord } from './record.js';
+
+/** `off` is the kill switch, `held` a pause or the mode observe, and `passive` needs an approval. */
+export interface RoleRestraint {
+  readonly kind: 'off' | 'held' | 'passive';
+  readonly text: string;
+  /** The time that is left, if it ends by itself. */
+  readonly leftMs?: Millis | undefined;
+}
+
+/** A primary's request not to start an election. `at` is its own monotonic time, and only it reads that. */
+export interface Ask {
+  readonly term: string;
+  readonly at: Millis;
+  readonly forMs: Millis;
+}
+
+export interface SwitchoverRequest {
+  readonly id: string;
+  /** It is void once this epoch is over. */
+  readonly epoch: number;
+  readonly to?: string | undefined;
+  readonly by: string;
+}
+
+/** What the agent of a primary adds to its report. */
+export interface TermReport {
+  /** It is promoted, and within its deadline. */
+  readonly serves: boolean;
+  /** A write through the clients' path has passed since its promotion. */
+  readonly isVerified: boolean;
+  readonly mode: ReplicationMode;
+  readonly synchronous: readonly string[];
+  readonly whyNoFailover?: string | undefined;
+  /** It waits for a replica to reach a position, so the replicas report theirs more often. */
+  readonly awaitsPosition?: boolean | undefined;
+  readonly ask?: Ask | undefined;
+}
+
+/** It travels between hosts as a part of the health report. */
+export interface RoleReport {
+  readonly component: string;
+  readonly name: string;
+  readonly subject: string;
+  readonly address: string;
+  readonly port: number;
+  /** The subjects of all declared instances. */
+  readonly declared: readonly string[];
+  /** The highest epoch that it has ever heard of. */
+  readonly epoch: number;
+  /** The revision of the record as it has last read it. */
+  readonly revision: number;
+  readonly observation?: Observation | undefined;
+  readonly observedAgoMs: Millis;
+  readonly term?: TermReport | undefined;
+  /** What keeps it from its role. */
+  readonly problem?: string | undefined;
+  /** The long work that it does, such as copying the data. */
+  readonly activity?: string | undefined;
+  /** Why it is not promoted while there is no primary. */
+  readonly whyNotPromoted?: string | undefined;
+  readonly restraint?: RoleRestraint | undefined;
+  readonly promised?: Ask | undefined;
+  readonly request?: SwitchoverRequest | undefined;
+  readonly refusal?: { readonly id: string; readonly text: string } | undefined;
+}
+
+export interface HeardReport {
+  readonly report: RoleReport;
+  /** The time since it was sent, at the most. */
+  readonly ageMs: Millis;
+}
+
+/** The world at the moment of one input. */
+export interface RoleView {
+  readonly now: Millis;
+  readonly wall: number;
+  readonly component: string;
+  readonly self: Peer;
+  readonly settings: ReplicationSettings;
+  /** Names its present process. It changes only once all of the previous one has ended. */
+  readonly process: string | undefined;
+  /** That process was asked to exit. */
+  readonly isStopping: boolean;
+  /** The last report of each other instance. */
+  readonly reports: readonly HeardReport[];
+  /** The peers whose agents are heard, and do not declare the component. */
+  readonly undeclared: readonly string[];
+  readonly restraint: RoleRestraint | undefined;
+  /** The grounds of the plan that an operator has approved. */
+  readonly approvedGrounds: string | undefined;
+}
+
+/** What an agent keeps on its own disk, so that it notices a record that is lost or older than it should be. */
+export interface RoleMemory {
+  readonly epoch: number;
+  readonly dataset?: string | undefined;
+}
+
+export type DriverCommand =
+  | { readonly kind: 'observe'; readonly process: string | undefined }
+  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' }
+  | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
+  | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
+  | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
+
+export type Command =
+  | DriverCommand
+  /** `epoch` is the highest one that was known before the read. */
+  | { readonly kind: 'read'; readonly epoch: number }
+  /**
+   * Writes the record if it still has this revision. `take` also puts the leased key under a new lease, `drop` deletes that key, and
+   * `expired` requires it to be absent.
+   */
+  | {
+      readonly kind: 'write';
+      readonly record: RoleRecord;
+      readonly revision: number;
+      readonly lease: 'take' | 'keep' | 'drop' | 'expired';
+    }
+  | { readonly kind: 'renew'; readonly lease: LeaseId; readonly timeoutMs: Millis }
+  /** The fencing watchdog kills the instance at `until`. */
+  | { readonly kind: 'arm'; readonly heldAt: Millis; readonly until: Millis }
+  | { readonly kind: 'verify-write'; readonly epoch: number; readonly through: Pick<Peer, 'address' | 'port'> };
+
+export interface Stored {
+  readonly record: RoleRecord | undefined;
+  /** It is 0 if there is no record. */
+  readonly revision: number;
+  readonly isLeased: boolean;
+}
+
+export interface Results {
+  readonly observe: Observation;
+  readonly follow: 'ok' | 'diverged';
+  readonly drain: Position | 'by-stopping';
+  readonly resync: 'done' | 'needs-clone';
+  readonly read: Stored;
+  readonly write: { readonly revision: number; readonly lease: LeaseId | undefined } | 'conflict';
+  readonly renew: 'renewed' | 'expired';
+}
+
+export type ResultOf<Kind> = Kind extends keyof Results ? Results[Kind] : unknown;
+
+/** Each lane has one command under way at the most. */
+export type Lane = 'driver' | 'store' | 'lease' | 'watchdog' | 'client';
+
+/** A command that fails may still have had its effect. */
+export type Outcome<Result = unknown> = { readonly result: Result } | { readonly error: string };
+
+export type Input =
+  /** Time has passed, or the view has changed. */
+  | { readonly kind: 'wake' }
+  | { readonly kind: 'answer'; readonly lane: Lane; readonly outcome: Outcome }
+  | { readonly kind: 'progress'; readonly text: string }
+  /** Without a request, the last one is withdrawn. */
+  | { readonly kind: 'switchover'; readonly request: SwitchoverRequest | undefined };
+
+export type Effect =
+  | { readonly kind: 'command'; readonly lane: Lane; readonly command: Command }
+  /** Asks the driver's call to end. It is still answered. */
+  | { readonly kind: 'abort' }
+  | { readonly kind: 'disarm' }
+  /** No process is started while there is a reason. */
+  | { readonly kind: 'hold'; readonly reason: string | undefined }
+  | { readonly kind: 'end-process'; readonly how: 'in order' | 'now'; readonly reason: string }
+  | { readonly kind: 'remember'; readonly memory: RoleMemory }
+  | { readonly kind: 'tell'; readonly text: string };
+
+/** A promotion of this instance after an election, for its incident. */
+export interface Failover {
+  readonly stage: 'awaiting-approval' | 'promoting' | 'verifying' | 'verified';
+  /** The epoch that it begins. */
+  readonly epoch: number;
+  readonly election: Election;
+  /** The last primary returns. */
+  readonly isInPlace: boolean;
+  /** Both times are monotonic. */
+  readonly onset: Millis;
+  readonly servedAt?: Millis | undefined;
+  /** How each instance was judged. */
+  readonly evidence: readonly string[];
+  readonly loss: string;
+  /** Names exactly the state that an approval is for. */
+  readonly grounds: string;
+  /** Why it needs an approval, or how its verification goes. */
+  readonly detail: string;
+}

@@ -1,0 +1,267 @@
+// Feeds inputs to one role machine and carries out its effects. It decides nothing.
+import { FORMATS, type Millis, messageOf, unreachable } from '@reknit/base';
+import type { Clock, Timer } from '@reknit/runtime';
+import type { AgentsLevel } from '../controller/agents-level.js';
+import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
+import type { CallOptions, StoreClient, Write } from '../store-client.js';
+import type {
+  Command,
+  DriverCommand,
+  Effect,
+  Failover,
+  Input,
+  Lane,
+  Results,
+  RoleMemory,
+  RoleReport,
+  RoleView,
+  SwitchoverRequest,
+} from './contract.js';
+import type { Call, ReplicationDriver } from './driver.js';
+import { RoleMachine } from './machine.js';
+import { decodeRoleRecord, leaseKey, ROLE_RECORD_FORMAT, recordKey, rolePrefix } from './record.js';
+import { isForeign } from './replica.js';
+
+/** A store that takes longer is electing its leader, and the call is repeated. */
+const STORE_CALL: CallOptions = { timeoutMs: 1500 };
+const LEVEL = FORMATS['reknit/roles/'][0]!.level;
+
+/** All that the role of one instance needs from its host. */
+export interface RolePorts {
+  readonly clock: Clock;
+  readonly store: StoreClient;
+  readonly level: Pick<AgentsLevel, 'inUse' | 'look'>;
+  readonly watchdog: FencingWatchdog;
+  readonly memory: RoleMemory;
+  driver(): ReplicationDriver;
+  view(): RoleView;
+  /** A failure is ignored, because a full disk must not prevent a failover. */
+  remember(memory: RoleMemory): void;
+  /** The instance may start now. */
+  onReleased(): void;
+  endProcess(how: 'in order' | 'now', reason: string): void;
+  tell(text: string): void;
+  /** The report has news for the other instances. */
+  onNews(): void;
+  afterStep(report: RoleReport, failover: Failover | undefined): void;
+}
+
+class CallSignal {
+  aborted = false;
+  readonly #listeners: (() => void)[] = [];
+
+  addEventListener(_type: 'abort', listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  abort(): void {
+    this.aborted = true;
+    for (const listener of this.#listeners.splice(0)) listener();
+  }
+}
+
+export class RoleExecutor {
+  /** Why no process may start. */
+  hold: string | undefined;
+  readonly #ports: RolePorts;
+  readonly #machine: RoleMachine;
+  readonly #inputs: Input[] = [];
+  /** The driver's calls and the preparation of a start take turns. */
+  #calls: Promise<unknown> = Promise.resolve();
+  readonly #signals: Map<Lane | 'start', CallSignal> = new Map();
+  #stored: Results['read'] | undefined;
+  #announced = '';
+  #timer: Timer | undefined;
+  #hasEnded = false;
+
+  constructor(ports: RolePorts) {
+    this.#ports = ports;
+    this.#machine = new RoleMachine(ports.view(), ports.memory);
+  }
+
+  wake(): void {
+    this.#send({ kind: 'wake' });
+  }
+
+  requestSwitchover(request: SwitchoverRequest | undefined): void {
+    this.#send({ kind: 'switchover', request });
+  }
+
+  report(): RoleReport {
+    return this.#machine.report(this.#ports.view());
+  }
+
+  servingEpoch(): number | undefined {
+    return this.#hasEnded ? undefined : this.#machine.servingEpoch(this.#ports.view());
+  }
+
+  /** Rejects unless the next process will be read-only, and will run on the component's own data. */
+  prepareStart(): Promise<void> {
+    return this.#inTurn('start', async (driver, call) => {
+      const observation = await driver.observe(false, call);
+      if (isForeign(observation, this.#machine.expectedDataset(this.#ports.view())))
+        throw new Error('its directory holds the data of another database: move them away, or correct  data:');
+      await driver.prepareStart(call);
+    });
+  }
+
+  /** The lease and the watchdog are left as they are, for the next agent. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#timer?.cancel();
+    for (const signal of this.#signals.values()) signal.abort();
+  }
+
+  /** An effect may lead to an input at once. It waits until the effects before it are carried out. */
+  #send(input: Input): void {
+    if (this.#inputs.push(input) > 1) return;
+    const ports = this.#ports;
+    for (; this.#inputs.length > 0 && !this.#hasEnded; this.#inputs.shift())
+      for (const effect of this.#machine.step(this.#inputs[0]!, ports.view())) if (!this.#hasEnded) this.#perform(effect);
+    if (this.#hasEnded) return;
+    this.#timer?.cancel();
+    this.#timer = ports.clock.after(this.#machine.wakeAfterMs(ports.clock.now()), () => this.wake());
+    const report = this.report();
+    ports.afterStep(report, this.#machine.failover);
+    this.#announce(report);
+  }
+
+  /** Positions change with every write, so they are news only while somebody may be waiting for them. */
+  #announce({ observedAgoMs: _, observation, restraint, activity, term, ...rest }: RoleReport): void {
+    const { position, replicas, ...state } = observation ?? {};
+    const news = JSON.stringify([
+      rest,
+      state,
+      { ...term, whyNoFailover: term?.whyNoFailover === undefined },
+      restraint?.kind,
+      activity === undefined,
+      replicas?.length,
+      this.#machine.isUrgent(this.#ports.clock.now()) && position,
+    ]);
+    if (news === this.#announced) return;
+    this.#announced = news;
+    this.#ports.onNews();
+  }
+
+  #perform(effect: Effect): void {
+    const ports = this.#ports;
+    switch (effect.kind) {
+      case 'command':
+        return void this.#carryOut(effect.command).then(
+          (result) => this.#send({ kind: 'answer', lane: effect.lane, outcome: { result } }),
+          (error) => this.#send({ kind: 'answer', lane: effect.lane, outcome: { error: messageOf(error) } }),
+        );
+      case 'abort':
+        return this.#signals.get('driver')?.abort();
+      case 'disarm':
+        return ports.watchdog.release();
+      case 'hold':
+        this.hold = effect.reason;
+        return effect.reason === undefined ? ports.onReleased() : undefined;
+      case 'end-process':
+        return ports.endProcess(effect.how, effect.reason);
+      case 'remember':
+        return ports.remember(effect.memory);
+      case 'tell':
+        return ports.tell(effect.text);
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  async #carryOut(command: Command): Promise<unknown> {
+    const { store, watchdog, driver, view } = this.#ports;
+    switch (command.kind) {
+      case 'read':
+        return await this.#read(view().component);
+      case 'write':
+        return await this.#write(view().component, command);
+      case 'renew':
+        return (await store.keepLease('_system', command.lease, command)) === undefined ? 'expired' : 'renewed';
+      case 'arm':
+        return watchdog.hold([view().self.subject], command.until);
+      case 'verify-write':
+        return await driver().verifyWrite(command.through, this.#newCall('client'));
+      default:
+        return await this.#inTurn('driver', (each, call) => callDriver(each, command, call));
+    }
+  }
+
+  #newCall(lane: Lane | 'start'): Call {
+    const signal = new CallSignal();
+    this.#signals.set(lane, signal);
+    return { signal, onProgress: (text) => this.#send({ kind: 'progress', text }) };
+  }
+
+  #inTurn<Result>(lane: 'driver' | 'start', run: (driver: ReplicationDriver, call: Call) => Promise<Result>): Promise<Result> {
+    const call = this.#newCall(lane);
+    const result = this.#calls.then(() =>
+      call.signal.aborted ? Promise.reject(new Error('its process has ended')) : run(this.#ports.driver(), call),
+    );
+    this.#calls = result.catch(() => undefined);
+    return result;
+  }
+
+  /** The listing shows both keys at one moment. The record itself is fetched only when it has changed. */
+  async #read(component: string): Promise<Results['read']> {
+    const { store, level } = this.#ports;
+    if (level.inUse() < LEVEL) await level.look(STORE_CALL);
+    if (level.inUse() < LEVEL)
+      throw new Error('the fleet still uses the formats of an older version: run  reknit upgrade finish');
+    const keys = await store.listKeys('_system', rolePrefix(component), STORE_CALL);
+    const revision = keys.find(({ key }) => key === recordKey(component))?.modRevision ?? 0;
+    const isLeased = keys.some(({ key }) => key === leaseKey(component));
+    if (revision === 0) return { record: undefined, revision, isLeased };
+    if (revision === this.#stored?.revision) return { ...this.#stored, isLeased };
+    const found = await store.get('_system', recordKey(component), STORE_CALL);
+    // A record that is newer than the listing says nothing about its lease yet.
+    this.#stored = {
+      record: found && decodeRoleRecord(found.value),
+      revision: found?.modRevision ?? 0,
+      isLeased: isLeased || found?.modRevision !== revision,
+    };
+    return this.#stored;
+  }
+
+  async #write(
+    component: string,
+    { record, revision, lease: how }: Extract<Command, { kind: 'write' }>,
+  ): Promise<Results['write']> {
+    const { store } = this.#ports;
+    const key = leaseKey(component);
+    const lease = how === 'take' ? await this.#grant(record.leaseMs) : undefined;
+    const writes: Write[] = [{ kind: 'put', key: recordKey(component), value: JSON.stringify(record) }];
+    if (lease !== undefined)
+      writes.push({ kind: 'put', key, value: JSON.stringify({ format: ROLE_RECORD_FORMAT, primary: record.primary }), lease });
+    if (how === 'drop') writes.push({ kind: 'delete', key });
+    const when = [
+      { key: recordKey(component), modRevision: revision },
+      ...(how === 'expired' ? [{ key, createRevision: 0 }] : []),
+    ];
+    const outcome = await store.transact('_system', { when, writes }, STORE_CALL);
+    return outcome.committed ? { revision: outcome.revision, lease } : 'conflict';
+  }
+
+  async #grant(leaseMs: Millis): Promise<string> {
+    const { id, ttlMs } = await this.#ports.store.grantLease('_system', Math.ceil(leaseMs / 1000) * 1000, STORE_CALL);
+    if (ttlMs < leaseMs) throw new Error(`the store grants a lease of only ${ttlMs} ms`);
+    return id;
+  }
+}
+
+function callDriver(driver: ReplicationDriver, command: DriverCommand, call: Call): Promise<unknown> {
+  switch (command.kind) {
+    case 'observe':
+      return driver.observe(command.process !== undefined, call);
+    case 'follow':
+      return driver.follow(command.primary, command.dataset, call);
+    case 'set-replicas':
+      return driver.setReplicas(command.replicas, call);
+    case 'resync':
+      return driver.resync(command.from, command.dataset, command.how, call);
+    case 'discard-old-data':
+      return driver.discardOldData(call);
+    default:
+      return driver[command.kind](call);
+  }
+}

@@ -1,0 +1,20 @@
+// The engine asks this interface before it starts an instance of a database. Other subjects need no answer.
+import type { SubjectReport } from '../health/evidence.js';
+import type { RoleReport } from './contract.js';
+
+export interface RoleControl {
+  /** Returns why it must not be started now. */
+  objectionTo(subject: string): string | undefined;
+  /** Describes an instance that is not started for that reason. */
+  describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined;
+  /** Rejects unless its next process will be read-only. */
+  prepareStart(subject: string): Promise<void>;
+  reports(): readonly RoleReport[];
+}
+
+export const NO_ROLES: RoleControl = {
+  objectionTo: () => undefined,
+  describeHold: () => undefined,
+  prepareStart: () => Promise.reject(new Error('this agent cannot run a database with replicas')),
+  reports: () => [],
+};

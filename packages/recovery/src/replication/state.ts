@@ -1,0 +1,157 @@
+// The state of one instance's role machine. None of it is durable except `memory`: the next agent begins with the record.
+import type { Millis } from '@reknit/base';
+import type { LeaseId } from '../store-client.js';
+import type { Ask, Command, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
+import type { Observation, Position } from './driver.js';
+import type { Copy, Election, Reference, RoleRecord } from './record.js';
+
+export const NEVER: Millis = Number.NEGATIVE_INFINITY;
+
+export type Farewell = Omit<Election, 'afterMs'>;
+
+/** The time in which the record names this instance, and this agent holds its lease. */
+export interface Term {
+  readonly id: string;
+  readonly since: Millis;
+  /** The record as this term has last written it, and the revision that the next write expects. */
+  record: RoleRecord;
+  revision: number;
+  /** It is absent while the store may hold something else than this term believes. Renewals then prove nothing. */
+  lease: LeaseId | undefined;
+  /** When the last answered renewal was sent. It is NEVER until a new agent has rewritten the record. */
+  renewedAt: Millis;
+  /** When the last renewal, or the last complete round of promises, was sent. */
+  heldAt: Millis;
+  /** The value of `heldAt` that the fencing watchdog knows. */
+  armedAt: Millis | undefined;
+  hasLostStore: boolean;
+  ask: Ask | undefined;
+  /** The instances that a write with an unknown outcome may have added. */
+  readonly added: Set<string>;
+  /** The one process that may take writes. It is absent until the first copy runs. */
+  process: string | undefined;
+  /** An earlier agent began it. */
+  readonly isAdopted: boolean;
+  isInitialized: boolean;
+  isPromoted: boolean;
+  isVerified: boolean;
+  verifyFailure: string | undefined;
+  /** The replicas as the driver has last set them. */
+  configured: { readonly key: string; readonly at: Millis } | undefined;
+  /** The replica that is to become synchronous, and the offset that it must reach. */
+  joining: { readonly name: string; from?: Position | undefined } | undefined;
+  /** When each replica last kept up. */
+  readonly progress: Map<string, { readonly offset: number; readonly at: Millis }>;
+  last: (Reference & { readonly at: Millis }) | undefined;
+  faultSince: Millis | undefined;
+  handOver:
+    | {
+        readonly farewell: Farewell;
+        readonly id: string | undefined;
+        drained?: { readonly position: Position; readonly at: Millis };
+      }
+    | undefined;
+  /** Its process is being ended. `unmanaged` means that this agent cannot do so. */
+  ending: { readonly how: 'kill' | 'stop' | 'unmanaged'; readonly farewell: Farewell; readonly since: Millis } | undefined;
+}
+
+export interface RoleState {
+  readonly startedAt: Millis;
+  memory: RoleMemory;
+  /** The commands that are under way, and the time at which each lane last began one. */
+  readonly busy: Map<Lane, { readonly command: Command; readonly sentAt: Millis }>;
+  readonly begunAt: Map<Lane, Millis>;
+  /** It looks and reports more often until then. */
+  urgentUntil: Millis;
+
+  /** The last answer of the store. A record that is older than one known before counts as absent. */
+  known: (Stored & { readonly since: Millis }) | undefined;
+  storeFailure: string | undefined;
+  isReadDue: boolean;
+  /** The highest revision that another instance has reported. */
+  heardRevision: number;
+
+  process: string | undefined;
+  /** The last observation that succeeded. It is current until a call or another process may have changed something. */
+  observed:
+    | { readonly observation: Observation; readonly at: Millis; readonly process: string | undefined; isCurrent: boolean }
+    | undefined;
+  /** When the last observation of the present process ended, well or not. */
+  lookedAt: Millis;
+  observeFailure: string | undefined;
+  failure: { readonly text: string; readonly count: number; readonly retryAt: Millis } | undefined;
+  progress: string | undefined;
+  hold: string | undefined;
+  /** The process that was told to end, and how. */
+  evicted: string | undefined;
+
+  /** The write that begins a term is under way. */
+  taking: { readonly failover: Failover | undefined; readonly process: string | undefined } | undefined;
+  term: Term | undefined;
+  /** A process that may take writes although there is no term. */
+  unfenced: string | undefined;
+  isArmed: boolean;
+  /** How the last term ended. */
+  ended: { readonly epoch: number; readonly farewell: Farewell; readonly at: Millis } | undefined;
+  /** The number of terms in a row that never served. */
+  failedTerms: number;
+  lastCrashAt: Millis;
+  failover: Failover | undefined;
+  whyNotPromoted: string | undefined;
+
+  promised: Ask | undefined;
+  promisedAt: Millis;
+  /** The position of the recorded primary, as it was last heard. */
+  heard: (Reference & Copy & { readonly at: Millis }) | undefined;
+  following: { readonly key: string; readonly at: Millis } | undefined;
+  resync: 'rewind' | 'clone' | undefined;
+  isAborting: boolean;
+  /** It has not streamed since. */
+  wasRewound: boolean;
+  mayHaveOldData: boolean;
+
+  request: SwitchoverRequest | undefined;
+  readonly answered: Set<string>;
+  refusal: { readonly id: string; readonly text: string } | undefined;
+}
+
+export const initialState = (now: Millis, process: string | undefined, memory: RoleMemory): RoleState => ({
+  startedAt: now,
+  memory,
+  busy: new Map(),
+  begunAt: new Map(),
+  urgentUntil: NEVER,
+  known: undefined,
+  storeFailure: undefined,
+  isReadDue: true,
+  heardRevision: 0,
+  process,
+  observed: undefined,
+  lookedAt: NEVER,
+  observeFailure: undefined,
+  failure: undefined,
+  progress: undefined,
+  hold: undefined,
+  evicted: undefined,
+  taking: undefined,
+  term: undefined,
+  unfenced: process,
+  isArmed: true,
+  ended: undefined,
+  failedTerms: 0,
+  lastCrashAt: NEVER,
+  failover: undefined,
+  whyNotPromoted: undefined,
+  promised: undefined,
+  // The last agent may have promised in its last moment.
+  promisedAt: now,
+  heard: undefined,
+  following: undefined,
+  resync: undefined,
+  isAborting: false,
+  wasRewound: false,
+  mayHaveOldData: true,
+  request: undefined,
+  answered: new Set(),
+  refusal: undefined,
+});

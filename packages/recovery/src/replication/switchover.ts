@@ -1,0 +1,108 @@
+// Hands the role over without loss: the primary ends its writes, the successor gets its final position, and then it is released.
+// An operator asks for that, or the primary does so itself when it cannot take writes.
+import type { Millis } from '@reknit/base';
+import type { Outcome, Results, SwitchoverRequest } from './contract.js';
+import type { Observation } from './driver.js';
+import { lagBehind, recentFailovers } from './record.js';
+import type { Farewell, Term } from './state.js';
+import { formatBytes, type Step } from './step.js';
+import { successors } from './synchronous.js';
+import { dropTerm, endTerm } from './term.js';
+
+/** Writes wait for this long for a successor to catch up. */
+const CATCH_UP_MS: Millis = 4000;
+const SUCCESSOR_LAG_BYTES_MAX = 64_000_000;
+/** A disk that is full for a moment is no reason to change the primary. */
+const FAULT_LASTS_MS: Millis = 2000;
+
+/** Returns true while a hand-over is under way. */
+export function handOver(step: Step, term: Term, current: Observation): boolean {
+  if (term.handOver === undefined) consider(step, term, current);
+  if (term.handOver === undefined) return false;
+  const { farewell, drained } = term.handOver;
+  step.hurry();
+  if (drained === undefined) step.call({ kind: 'drain' });
+  else if (current.role === 'replica' && current.upstream === undefined)
+    dropTerm(step, term, { ...farewell, last: { position: drained.position }, isFinal: true });
+  else if (lagBehind(drained, step.freshObservation(farewell.to ?? '')?.position) === 0) step.call({ kind: 'detach' });
+  else if (step.now - drained.at > CATCH_UP_MS) cancel(step, term, `${step.label(farewell.to ?? '')} did not catch up in time`);
+  return true;
+}
+
+function consider(step: Step, term: Term, current: Observation): void {
+  const { self, view, now } = step;
+  const requests = [self.request, ...step.others.map(({ name }) => step.freshReport(name)?.request)];
+  const request = requests.find((each) => each?.epoch === term.record.epoch && !self.answered.has(each.id));
+  if (request !== undefined) return answer(step, term, current, request);
+  if (now - (term.faultSince ?? now) < FAULT_LASTS_MS || whyNotUnasked(step, term) !== undefined) return;
+  const successor = successorOf(step, term, current, undefined);
+  const text = `${step.label(view.self.name)} cannot take writes: ${current.fault}`;
+  if ('to' in successor && step.freshReport(successor.to)?.restraint === undefined)
+    begin(step, term, { cause: 'fault', text, to: successor.to }, undefined);
+}
+
+function answer(step: Step, term: Term, current: Observation, { id, to, by }: SwitchoverRequest): void {
+  const { restraint } = step.view;
+  const successor = restraint?.kind === 'off' ? { why: restraint.text } : successorOf(step, term, current, to);
+  step.self.answered.add(id);
+  if ('why' in successor) step.self.refusal = { id, text: successor.why };
+  else begin(step, term, { cause: 'switchover', text: `${by} asked for a switchover`, to: successor.to, by }, id);
+}
+
+function begin(step: Step, term: Term, farewell: Farewell, id: string | undefined): void {
+  term.handOver = { farewell, id };
+  step.self.failure = undefined;
+  step.tell(`hands over to ${step.label(farewell.to ?? '')}: ${farewell.text}`);
+}
+
+/** Returns why no other instance would be promoted without an operator. */
+export function whyNotUnasked({ view }: Step, { record }: Term): string | undefined {
+  const count = recentFailovers(record, view.wall).length;
+  return view.restraint?.text ?? (count >= view.settings.failoversMax ? spentBudget(count) : undefined);
+}
+
+export const spentBudget = (count: number): string => `replication.budget is spent, after ${count} failovers within ten minutes`;
+
+function successorOf(
+  step: Step,
+  term: Term,
+  current: Observation,
+  wanted: string | undefined,
+): { readonly to: string } | { readonly why: string } {
+  if (wanted === step.name) return { why: `${step.label(wanted)} is the primary already` };
+  if (term.hasLostStore || term.lease === undefined)
+    return { why: 'the store does not answer, so no other instance could be promoted' };
+  const all = successors(step, term, current).filter(
+    ({ name }) => (wanted ?? name) === name && step.freshReport(name)?.restraint?.kind !== 'off',
+  );
+  const best = all.find(({ name }) => term.record.synchronous.some((copy) => copy.name === name)) ?? all[0];
+  if (best === undefined)
+    return {
+      why:
+        wanted === undefined
+          ? 'no replica streams from the primary'
+          : `${step.label(wanted)} does not stream from the primary, or cannot be promoted`,
+    };
+  return best.lag > SUCCESSOR_LAG_BYTES_MAX
+    ? { why: `${step.label(best.name)} is ${formatBytes(best.lag)} behind` }
+    : { to: best.name };
+}
+
+export function drained(step: Step, term: Term, outcome: Outcome<Results['drain']>): void {
+  const { handOver } = term;
+  if (handOver === undefined) return;
+  const { farewell } = handOver;
+  if ('error' in outcome) cancel(step, term, `the primary could not end its writes: ${outcome.error}`);
+  else if (outcome.result === 'by-stopping') endTerm(step, term, 'stop', farewell);
+  else handOver.drained = { position: outcome.result, at: step.now };
+}
+
+/** A primary that could take writes goes on, and one that cannot is replaced as after a crash. */
+function cancel(step: Step, term: Term, why: string): void {
+  const { farewell, id } = term.handOver ?? {};
+  if (farewell?.cause === 'fault') return endTerm(step, term, 'kill', { cause: 'fault', text: farewell.text });
+  if (id !== undefined) step.self.refusal = { id, text: why };
+  step.tell(`stays the primary: ${why}`);
+  term.handOver = undefined;
+  term.isPromoted = false;
+}
