@@ -39,6 +39,8 @@ export { etcdRepeatsWrite } from './cluster/repeating-call.js';
 export { type Movement, type MovementOptions, simulateMovement } from './cluster/sharded/movement.js';
 export { runSimulation } from './cluster/simulation.js';
 export type { Violation, ViolationRule } from './cluster/violation.js';
+export { type FailoverResult, runFailover } from './failover/run-failover.js';
+export { FailoverSite, type FailoverSiteOptions } from './failover/site.js';
 export { countOutcomes, History, type HistoryCounts } from './history/history.js';
 export { historyFromLines, historyToLines, MalformedHistoryError } from './history/json-lines.js';
 export {

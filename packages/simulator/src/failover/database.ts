@@ -1,0 +1,152 @@
+// A model of one database instance. `durable` behaves like PostgreSQL. `volatile` and `restoring` behave like Redis without and
+// with persistence: they lose their position with their process, and following overwrites their data.
+import type { Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type { FailoverWorld } from './world.js';
+
+export type DatabaseKind = 'durable' | 'volatile' | 'restoring';
+
+export const WRITE_BYTES = 100;
+
+export class Database {
+  readonly name: string;
+  readonly kind: DatabaseKind;
+  data: Observation['data'];
+  dataset: string | undefined;
+  /** The ids of its writes. */
+  log: number[] = [];
+  process: string | undefined;
+  isFrozen = false;
+  isPrimary = false;
+  isPaused = false;
+  isDiskFull = false;
+  upstream: string | undefined;
+  isStreaming = false;
+  replicas: ReplicaSet = { all: [], synchronous: [], isStrict: false };
+  /** The length of its log that each connected replica has confirmed. */
+  readonly confirmed: Map<string, number> = new Map();
+  readonly #world: FailoverWorld;
+  #incarnation: string | undefined;
+  #history: string | undefined;
+  #forkedFrom: Position | undefined;
+  #isCleanlyStopped = false;
+  #isRestored = false;
+  #readyAt = 0;
+
+  constructor(world: FailoverWorld, name: string, kind: DatabaseKind) {
+    this.#world = world;
+    this.name = name;
+    this.kind = kind;
+    this.data = kind === 'durable' ? 'absent' : 'empty';
+  }
+
+  get isRunning(): boolean {
+    return this.process !== undefined && !this.isFrozen && this.#world.now >= this.#readyAt;
+  }
+
+  get takesWrites(): boolean {
+    return this.isRunning && this.isPrimary && !this.isPaused;
+  }
+
+  get position(): Position | undefined {
+    return this.#history === undefined ? undefined : { history: this.#history, offset: this.log.length * WRITE_BYTES };
+  }
+
+  start(): void {
+    this.process = this.#newId();
+    this.#readyAt = this.#world.now + 50 + this.#world.random.tail(400);
+    this.#isCleanlyStopped = false;
+    if (this.kind !== 'durable') this.#incarnation = this.process;
+  }
+
+  end(how: 'killed' | 'stopped'): void {
+    if (this.process === undefined) return;
+    this.#isCleanlyStopped = how === 'stopped' && this.isPrimary && this.kind === 'durable';
+    Object.assign(this, {
+      process: undefined,
+      isFrozen: false,
+      isPrimary: false,
+      isPaused: false,
+      upstream: undefined,
+      isStreaming: false,
+    });
+    this.confirmed.clear();
+    if (this.kind === 'durable') return;
+    this.#history = undefined;
+    this.#incarnation = undefined;
+    this.#isRestored = this.kind === 'restoring' && this.data === 'present';
+    if (this.kind === 'volatile') this.wipe();
+  }
+
+  wipe(): void {
+    Object.assign(this, { log: [], data: this.kind === 'durable' ? 'absent' : 'empty', dataset: undefined });
+    this.#history = undefined;
+    this.#incarnation = undefined;
+    this.#isRestored = false;
+    this.#isCleanlyStopped = false;
+  }
+
+  initialize(): void {
+    if (this.data === 'present' && this.dataset !== undefined) return;
+    Object.assign(this, { data: 'present', dataset: this.#newId() });
+    if (this.kind !== 'durable') return;
+    this.#incarnation = this.#newId();
+    this.#history = this.#newId();
+  }
+
+  observe(): Observation {
+    const { data, dataset, isPrimary, upstream, isStreaming } = this;
+    const stored = { data, dataset, incarnation: this.#incarnation, fault: this.isDiskFull ? 'its disk is full' : undefined };
+    if (this.process === undefined)
+      return { ...stored, role: 'stopped', position: this.#isCleanlyStopped ? this.position : undefined };
+    if (!this.isRunning) return { ...stored, role: 'starting', upstream };
+    if (!isPrimary)
+      return { ...stored, role: 'replica', position: this.position, upstream, isStreaming, isRestored: this.#isRestored };
+    const replicas = [...this.confirmed].map(([name, length]) => ({ name, offset: length * WRITE_BYTES }));
+    const synchronous = this.replicas.synchronous.map(({ name }) => name);
+    return { ...stored, role: 'primary', position: this.position, forkedFrom: this.#forkedFrom, replicas, synchronous };
+  }
+
+  promote(): void {
+    this.isPaused = false;
+    if (this.isPrimary) return;
+    this.#forkedFrom = this.position;
+    this.#history = this.#newId();
+    Object.assign(this, { isPrimary: true, upstream: undefined, isStreaming: false, data: 'present' });
+  }
+
+  follow({ name }: Peer, dataset: string, primary: Database): 'ok' | 'diverged' {
+    this.upstream = name;
+    if (this.data === 'empty') this.dataset = dataset;
+    return this.kind === 'durable' && primary.isPrimary && !this.isPrefixOf(primary) ? 'diverged' : 'ok';
+  }
+
+  detach(): void {
+    Object.assign(this, { isPrimary: false, isPaused: false, upstream: undefined, isStreaming: false });
+    this.confirmed.clear();
+  }
+
+  /** A log is a prefix if its last write is in the same place, because every write has an id of its own. */
+  isPrefixOf({ log }: Database): boolean {
+    return this.log.length <= log.length && this.log.at(-1) === log[this.log.length - 1];
+  }
+
+  receiveFrom(primary: Database): void {
+    if (this.isPrefixOf(primary)) for (let at = this.log.length; at < primary.log.length; at++) this.log.push(primary.log[at]!);
+    else this.log = [...primary.log];
+    this.data = 'present';
+    this.#history = primary.#history;
+    this.#isRestored = false;
+  }
+
+  /** A copy is a little older than its source. */
+  copyFrom(primary: Database): void {
+    Object.assign(this, { log: primary.log.slice(0, -5), data: 'present', dataset: primary.dataset });
+    this.#history = primary.#history;
+    this.#incarnation = this.#newId();
+    this.#isCleanlyStopped = false;
+  }
+
+  #newId(): string {
+    return this.#world.random.below(2 ** 32).toString(36);
+  }
+}

@@ -1,0 +1,108 @@
+// A replicated database on several simulated hosts.
+import type { Millis } from '@reknit/base';
+import { decodeRoleRecord, type ReplicationSettings, roleRecordKey } from '@reknit/recovery';
+import { Clients } from './clients.js';
+import { Database, type DatabaseKind } from './database.js';
+import { COMPONENT, Host, type Site } from './host.js';
+import { SimulatedStore } from './store.js';
+import { FailoverWorld, STORE } from './world.js';
+
+export interface FailoverSiteOptions extends Partial<Omit<ReplicationSettings, 'peers'>> {
+  readonly seed: number;
+  readonly kind: DatabaseKind;
+  readonly hosts?: number;
+}
+
+/** This is longer than the longest back-off, a lease and a clone together. */
+const SETTLES_WITHIN_MS: Millis = 120_000;
+
+export class FailoverSite implements Site {
+  readonly world: FailoverWorld;
+  readonly store: SimulatedStore;
+  readonly clients: Clients;
+  readonly settings: ReplicationSettings;
+  readonly hosts: Host[] = [];
+  onEffect: (host: Host) => void = () => undefined;
+  /** The number of plans that `settle` has approved. */
+  approvals = 0;
+  #requests = 0;
+
+  constructor({ seed, kind, hosts = 3, ...settings }: FailoverSiteOptions) {
+    const names = [...'abcde'].slice(0, hosts);
+    const peers = names.map((name, at) => ({ name, host: name, subject: `${COMPONENT}-${at + 1}`, address: name, port: 1 }));
+    this.world = new FailoverWorld(seed);
+    this.store = new SimulatedStore(this.world);
+    this.settings = {
+      mode: kind === 'durable' ? 'sync' : 'async',
+      maxLagBytes: 3000,
+      restartForMs: 0,
+      leaseMs: 10_000,
+      failoversMax: 1000,
+      ...settings,
+      peers,
+    };
+    const databases = names.map((name) => new Database(this.world, name, kind));
+    this.clients = new Clients(this.world, databases, this.settings);
+    this.hosts.push(...peers.map((peer, at) => new Host(this, peer, databases[at]!)));
+  }
+
+  get record(): ReturnType<typeof decodeRoleRecord> | undefined {
+    const value = this.store.valueOf(roleRecordKey(COMPONENT));
+    return value === undefined ? undefined : decodeRoleRecord(value);
+  }
+
+  /** The host that the record names. */
+  get primary(): Host {
+    return this.hosts.find(({ name }) => name === this.record?.primary) ?? this.hosts[0]!;
+  }
+
+  /** A verified primary has all replicas, and could fail over. */
+  get isWhole(): boolean {
+    const { primary, hosts } = this;
+    if (!primary.database.takesWrites || primary.database.confirmed.size < hosts.length - 1) return false;
+    const { term } = primary.agent?.role.report() ?? {};
+    return term?.serves === true && term.isVerified && term.whyNoFailover === undefined && this.record?.phase === 'serving';
+  }
+
+  cut(from: string, to: readonly string[], ways: 'both ways' | 'one way' = 'both ways'): void {
+    for (const other of to) {
+      this.world.cuts.add(`${from}>${other}`);
+      if (ways === 'both ways') this.world.cuts.add(`${other}>${from}`);
+    }
+  }
+
+  isolate({ name }: Host): void {
+    this.cut(name, [STORE, ...this.hosts.map((each) => each.name)]);
+  }
+
+  switchOver(from: Host, to?: string): void {
+    const { agent } = from;
+    const request = { id: `${++this.#requests}`, epoch: this.record?.epoch ?? 0, to, by: 'an operator' };
+    agent?.deliver(() => agent.role.requestSwitchover(request));
+  }
+
+  /** Ends every fault, and starts what is off. */
+  heal(): void {
+    this.world.cuts.clear();
+    this.world.slowShare = 0;
+    this.clients.lagging.clear();
+    if (!this.store.isUp) this.store.resume('extended');
+    for (const host of this.hosts) {
+      Object.assign(host, { restraint: undefined, isUnkillable: false });
+      host.database.isDiskFull = false;
+      host.thaw();
+      host.startAgent();
+    }
+  }
+
+  /** Heals, and waits until the database is whole. A plan that still waits after half a minute is approved. */
+  async settle(): Promise<void> {
+    const end = this.world.now + SETTLES_WITHIN_MS;
+    this.heal();
+    await this.world.run(1000);
+    while (!(await this.world.runUntil(() => this.isWhole, 30_000))) {
+      if (this.world.now > end) return this.world.violate('the database does not become whole after all faults have ended');
+      this.approvals += this.hosts.filter((host) => host.approve()).length;
+    }
+  }
+}
