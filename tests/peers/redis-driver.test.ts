@@ -137,8 +137,8 @@ describe('roles', () => {
   });
 
   test('a server that is loading passes the probe, and has no position', async () => {
-    const [a] = await redisInstances({ appendonly: 'no' });
-    await a.found();
+    const [a, b] = await redisInstances({ appendonly: 'no' });
+    const dataset = await a.found();
     await a.send('EVAL', "for i = 1, 3000 do redis.call('SET', i, i) end", '0');
     await a.stop('SIGTERM');
     a.spawn([...a.command, '--key-load-delay', '400', '--loading-process-events-interval-bytes', '1024']);
@@ -147,6 +147,7 @@ describe('roles', () => {
       isRestored: false,
     });
     expect(await probe(a)).toMatchObject({ ok: true });
+    expect(await a.driver.follow(b.peer, dataset, call())).toBe('ok');
     expect(await a.until({ role: 'replica' })).toMatchObject({ position: undefined, isRestored: true });
   });
 });
@@ -250,6 +251,8 @@ describe('passwords and disks', () => {
     const refusal = inspect(await b.driver.follow(a.peer, dataset, call()).catch((error: unknown) => error));
     expect(refusal).toContain('give all hosts the same REDIS_PASSWORD');
     expect(refusal).not.toContain(b.password);
+    expect(await b.observe()).toMatchObject({ data: 'empty' });
+    await expect(b.driver.promote(call())).rejects.toThrow('has no copy of the dataset');
     a.password = b.password;
     a.reopen();
     await a.promote();

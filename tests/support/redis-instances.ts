@@ -52,6 +52,7 @@ export class RedisInstance {
       component: 'db',
       self: this.peer,
       peers: this.#peers,
+      mode: 'async',
       settings: this.#declared,
       launch,
     });

@@ -30,6 +30,19 @@ export const textOfEndpoint = ({ address, port }: Endpoint): string =>
 
 const CONNECT_MS_MAX = 2000;
 
+let library: Promise<{ readonly Redis: typeof Redis }> | undefined;
+
+/** The client reads DEBUG when it loads, and with `DEBUG=*` would log every command with its password. */
+async function loadLibrary(): Promise<{ readonly Redis: typeof Redis }> {
+  const { DEBUG } = process.env;
+  delete process.env.DEBUG;
+  try {
+    return await import('ioredis');
+  } finally {
+    if (DEBUG !== undefined) process.env.DEBUG = DEBUG;
+  }
+}
+
 export class Connection {
   readonly #endpoint: Endpoint;
   readonly #logins: () => AsyncIterable<Login> | Iterable<Login>;
@@ -75,7 +88,8 @@ export class Connection {
   }
 
   async #open(): Promise<Redis> {
-    const { Redis } = await import('ioredis');
+    library ??= loadLibrary();
+    const { Redis } = await library;
     if (this.#isClosed) throw new RedisError('closed', `the connection to ${textOfEndpoint(this.#endpoint)} was closed`);
     const client = new Redis({
       host: this.#endpoint.address,

@@ -21,6 +21,8 @@ export interface Label {
   readonly dataset: string;
   /** The `run_id` of the process that ran when the label was written. That process has not read this dataset from the disk. */
   readonly labelledIn?: string | undefined;
+  /** It was written before the first copy arrived. */
+  readonly isForCopy?: boolean;
 }
 
 /** Only a missing file is no error: data that cannot be read must never look like none. */

@@ -5,6 +5,8 @@
 // a server has only after this driver has created it.
 import { createHash, randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Call, Observation, Peer, Position, ReplicaSet, ReplicationDriver } from '@reknit/recovery';
@@ -34,10 +36,17 @@ const FILES_MS_MAX: Millis = 30_000;
 /** The contract asks for a minute. */
 const PAUSE_MS: Millis = 90_000;
 
+const READY_PAUSES_MS: readonly Millis[] = [0, 20, 40, 80, 160];
+
 const DISCONNECT_CLIENTS: readonly Command[] = [
   ['CLIENT', 'KILL', 'TYPE', 'normal'],
   ['CLIENT', 'KILL', 'TYPE', 'pubsub'],
 ];
+
+function unlessUnreachable(error: unknown): undefined {
+  if (!failedWith(error, 'unreachable')) throw error;
+  return undefined;
+}
 
 const replicationUser = (dataset: string): string => `reknit-${dataset}`;
 
@@ -54,9 +63,7 @@ export class RedisDriver implements ReplicationDriver {
   observe(isRunning: boolean, call: Call): Promise<Observation> {
     return this.#within(OBSERVE_MS_MAX, call, async () => {
       if (!isRunning) return { ...(await this.#dataOnDisk()), role: (await this.#isUsedByOther()) ? 'unmanaged' : 'stopped' };
-      const info = await this.#info().catch((error: unknown) => {
-        if (!failedWith(error, 'unreachable')) throw error;
-      });
+      const info = await this.#info().catch(unlessUnreachable);
       if (info === undefined) return { ...(await this.#dataOnDisk()), role: 'starting' };
       if (!(await this.#isOwn(info))) return { ...(await this.#dataOnDisk()), role: 'unmanaged' };
       const [data, fault] = await Promise.all([this.#dataOf(info), this.#faultOf(info)]);
@@ -67,8 +74,8 @@ export class RedisDriver implements ReplicationDriver {
   initialize(call: Call): Promise<void> {
     return this.#within(FILES_MS_MAX, call, async () => {
       const directory = this.#directory;
-      if ((await directory.label()) !== undefined) return;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
+      if ((await (info === undefined ? this.#dataOnDisk() : this.#dataOf(info))).dataset !== undefined) return;
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
         throw new Error(`${directory.path} holds no dump.rdb and no append-only file to adopt; check  data:`);
@@ -87,11 +94,12 @@ export class RedisDriver implements ReplicationDriver {
   /** Redis itself takes a full copy when the histories have diverged. */
   follow(primary: Peer, dataset: string, call: Call): Promise<'ok'> {
     return this.#within<'ok'>(FILES_MS_MAX, call, async () => {
-      const info = await this.#ownInfo();
+      const info = await this.#infoOnceReady();
+      if (info === undefined) return 'ok';
       if (isPrimary(info)) throw new Error(`${this.#instance.self.subject} is a primary, and cannot follow ${primary.name}`);
       await this.#claimFor(dataset, info);
       const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
-      if (isRepeated && (isStreaming(info) || isLoading(info))) return 'ok';
+      if (isRepeated && isStreaming(info)) return 'ok';
       // Without a password a replica would not log in at all.
       const login = { user: replicationUser(dataset), password: this.#password() || 'none' };
       await this.#server.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
@@ -118,8 +126,7 @@ export class RedisDriver implements ReplicationDriver {
   /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
   setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
     return this.#within(CHANGE_MS_MAX, call, async () => {
-      await this.#ownInfo();
-      const user = replicationUser(await this.#dataset());
+      const user = replicationUser(await this.#datasetOf(await this.#ownInfo()));
       const password = this.#password();
       const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
       await this.#server.send(['ACL', 'SETUSER', user, 'on', 'resetpass', secret, '+psync', '+sync', '+replconf', '+ping']);
@@ -129,7 +136,7 @@ export class RedisDriver implements ReplicationDriver {
   promote(call: Call): Promise<void> {
     return this.#within(CHANGE_MS_MAX, call, async () => {
       const info = await this.#ownInfo();
-      await this.#dataset();
+      await this.#datasetOf(info);
       if (!isPrimary(info)) await this.#server.transact([['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS]);
       await this.#server.send(['CLIENT', 'UNPAUSE']);
     });
@@ -193,6 +200,7 @@ export class RedisDriver implements ReplicationDriver {
 
   async #dataOf(info: Info): Promise<Pick<Observation, 'data' | 'dataset' | 'isRestored'>> {
     const label = await this.#directory.label();
+    if (label?.isForCopy === true && label.labelledIn === info.run_id && !hasJoined(info)) return { data: 'empty' };
     if (label === undefined) return { data: hasKeys(info) || (await this.#directory.holdsData()) ? 'present' : 'empty' };
     const isPersistent = persistenceOf(this.#instance.settings) !== 'none';
     const isRestored = isPersistent && label.labelledIn !== info.run_id && !isLoading(info) && !hasJoined(info);
@@ -212,9 +220,9 @@ export class RedisDriver implements ReplicationDriver {
     return save !== '' && stops === 'yes' ? `its snapshot in ${path} cannot be written` : undefined;
   }
 
-  async #dataset(): Promise<string> {
-    const label = await this.#directory.label();
-    if (label !== undefined) return label.dataset;
+  async #datasetOf(info: Info): Promise<string> {
+    const { dataset } = await this.#dataOf(info);
+    if (dataset !== undefined) return dataset;
     throw new Error(`${this.#instance.self.subject} has no copy of the dataset, so as the primary it would erase its replicas`);
   }
 
@@ -222,8 +230,11 @@ export class RedisDriver implements ReplicationDriver {
   async #claimFor(dataset: string, info: Info): Promise<void> {
     const own = await this.#dataOf(info);
     if (own.dataset === dataset) return;
-    if (own.data === 'empty')
-      return await this.#directory.writeLabel({ dataset, labelledIn: info.run_id }, this.#instance.launch().ids);
+    if (own.data === 'empty') {
+      const label = { dataset, labelledIn: info.run_id, isForCopy: true };
+      if (isDeepStrictEqual(label, await this.#directory.label())) return;
+      return await this.#directory.writeLabel(label, this.#instance.launch().ids);
+    }
     const whose = own.dataset === undefined ? 'that were not adopted' : 'of another dataset';
     throw new Error(
       `${this.#directory.path} holds data ${whose}; to replace them, stop the instance and move that directory away`,
@@ -270,6 +281,16 @@ export class RedisDriver implements ReplicationDriver {
     throw new Error(
       `the server at ${textOfEndpoint(this.#instance.self)} was not started by Reknit; stop it, or choose another port`,
     );
+  }
+
+  /** Returns undefined for a server that still loads. Most starts are over sooner than the caller would ask again. */
+  async #infoOnceReady(): Promise<Info | undefined> {
+    for (const pauseMs of READY_PAUSES_MS) {
+      if (pauseMs > 0) await sleep(pauseMs);
+      const info = await this.#ownInfo().catch(unlessUnreachable);
+      if (info !== undefined && !isLoading(info)) return info;
+    }
+    return undefined;
   }
 
   async #isUsedByOther(): Promise<boolean> {

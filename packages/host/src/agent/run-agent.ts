@@ -57,6 +57,7 @@ import { startObservation } from './observe/observation.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
 import { rotateOwnLogs } from './own-logs.js';
 import { openReplication } from './replication.js';
+import { PrimaryRoutes } from './primary-route.js';
 import { pendingStop } from './stop-mark.js';
 import { takeGroupStop } from './watchdog.js';
 
@@ -138,13 +139,17 @@ export async function runAgent(
       events.add(event);
     },
   });
+  const routes = new PrimaryRoutes({ primaries: engine, clock: runtime.clock, report: (notice) => engine.notify(notice) });
   const rollouts = new RolloutExecutor({
     runtime,
     engine,
     journal: specification,
     rules: COMPONENT_RULES,
     driver: processDriver,
-    onDeclared: ({ pages }: Declaration) => channels.declare(pages),
+    onDeclared: ({ pages, components }: Declaration) => {
+      channels.declare(pages);
+      routes.declare(components);
+    },
     soakMs: config.soakMs ?? ENGINE_DEFAULTS.verification.soakMs,
   });
   running.engine = engine;
@@ -155,6 +160,7 @@ export async function runAgent(
   });
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
   await engine.start({ afterGroupStop, stoppingFor: stopRequest?.by });
+  routes.declare(inEffect.components);
   if (stopRequest === undefined) rollouts.resume();
   else rollouts.interrupt();
   const backup = startBackup(config, { runtime, store: store ?? etcd ?? NO_STORE, engine, specification });
@@ -251,6 +257,7 @@ export async function runAgent(
       if (stopped) return;
       stopped = true;
       rollouts.end();
+      routes.close();
       const told = engine.stop();
       instruments.end();
       replication.close();
