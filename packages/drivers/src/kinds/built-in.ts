@@ -1,3 +1,4 @@
+import { postgresKind } from '../postgres/kind.js';
 import { processKind } from '../process/kind.js';
 import { redisKind } from '../redis/kind.js';
 import type { ComponentKind } from './kind.js';
@@ -6,5 +7,6 @@ import type { ComponentKind } from './kind.js';
 // biome-ignore lint/suspicious/noExplicitAny: each kind has its own settings, which only its own schemas produce
 export const KINDS: Readonly<Record<string, ComponentKind<any>>> = {
   process: processKind,
+  postgres: postgresKind,
   redis: redisKind,
 };

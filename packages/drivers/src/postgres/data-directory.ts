@@ -1,0 +1,118 @@
+// What can be read from a data directory without a server, and the marks that Reknit keeps about it.
+import { createHash, randomUUID } from 'node:crypto';
+import fs from 'node:fs';
+import { endianness } from 'node:os';
+import { dirname, join } from 'node:path';
+import { attempt, messageOf } from '@reknit/base';
+import { entryOf, listPids, readLink, readText } from '../process/proc-table.js';
+import type { Layout } from './layout.js';
+
+const SHUT_DOWN_AS_PRIMARY = 1;
+const CONTROL_BYTES_MIN = 52;
+
+export interface Control {
+  /** The system identifier. */
+  readonly dataset: string;
+  readonly isCleanPrimary: boolean;
+  readonly checkpoint: { readonly timeline: number; readonly offset: number };
+}
+
+/**
+ * Reads the first fields of pg_control, which have the same places in all supported versions.
+ * @returns undefined if the directory is absent or empty
+ * @throws if it holds something else
+ */
+export function readControl(data: string): Control | undefined {
+  if (entriesOf(data).length === 0) return undefined;
+  const bytes = attempt(() => fs.readFileSync(join(data, 'global/pg_control')));
+  if (bytes === undefined || bytes.length < CONTROL_BYTES_MIN || !fs.existsSync(join(data, 'PG_VERSION')))
+    throw new Error(`${data} is not empty, and is no PostgreSQL data directory: name an empty or new directory in  data:`);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const isLittle = endianness() === 'LE';
+  return {
+    dataset: `${view.getBigUint64(0, isLittle)}`,
+    isCleanPrimary: view.getUint32(16, isLittle) === SHUT_DOWN_AS_PRIMARY,
+    checkpoint: { offset: Number(view.getBigUint64(32, isLittle)), timeline: view.getUint32(48, isLittle) },
+  };
+}
+
+function entriesOf(data: string): readonly string[] {
+  try {
+    return fs.readdirSync(data);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw new Error(`cannot read the data directory (${messageOf(cause)}): correct  data:  or its permissions`, { cause });
+  }
+}
+
+export const majorOf = (data: string): number => Number(readText(join(data, 'PG_VERSION')));
+
+/** A mount point cannot be replaced by renaming. */
+export function refuseMountPoint({ data }: Layout): void {
+  if (fs.existsSync(data) && fs.statSync(data).dev !== fs.statSync(dirname(data)).dev)
+    throw new Error(`${data} is a mount point: name a directory below it in  data:  such as ${join(data, 'db')}`);
+}
+
+/** A directory that somebody has replaced, for example with a backup, has other files and so another incarnation. */
+export function incarnationOf(layout: Layout): string | undefined {
+  const token = readText(layout.inOwn('incarnation'));
+  const file = attempt(() => fs.statSync(layout.inData('PG_VERSION'), { bigint: true }));
+  if (token === '' || file === undefined) return undefined;
+  return createHash('sha256').update(`${token} ${file.ino} ${file.birthtimeNs}`).digest('hex').slice(0, 16);
+}
+
+export const renewIncarnation = (layout: Layout): void => layout.write(layout.inOwn('incarnation'), `${randomUUID()}\n`);
+
+/** Returns the dataset that Reknit has created, adopted or copied here. */
+export const managedDataset = (layout: Layout): string => readText(layout.inOwn('dataset')).trim();
+
+export const noteManaged = (layout: Layout, dataset: string): void => layout.write(layout.inOwn('dataset'), `${dataset}\n`);
+
+/** This file exists while a rewind changes the data. */
+export const rewindMark = (layout: Layout): string => layout.inOwn('rewinding');
+
+export interface Postmaster {
+  readonly pid: number;
+  readonly port: number;
+  /** Whether it takes connections. */
+  readonly isReady: boolean;
+}
+
+/** Reads postmaster.pid, which a killed server leaves behind. A server in single-user mode is no postmaster. */
+export function readPostmaster(layout: Layout): Postmaster | undefined {
+  const lines = readText(layout.inData('postmaster.pid')).split('\n');
+  const pid = Number(lines[0]);
+  return pid > 0 ? { pid, port: Number(lines[3]), isReady: lines[7]?.trim() === 'ready' } : undefined;
+}
+
+/** Every process of a server has the data as its working directory. That of another user cannot be read. */
+export function isServing(layout: Layout, pid: number): boolean {
+  if (entryOf(pid) === undefined || !/^post(gres|master)$/.test(readText(`/proc/${pid}/comm`).trim())) return false;
+  const directory = readLink(`/proc/${pid}/cwd`);
+  return directory === '' || directory === attempt(() => fs.realpathSync(layout.data));
+}
+
+export function runningPostmaster(layout: Layout): Postmaster | undefined {
+  const postmaster = readPostmaster(layout);
+  return postmaster !== undefined && isServing(layout, postmaster.pid) ? postmaster : undefined;
+}
+
+/** @throws if a server runs on the data */
+export function requireStopped(layout: Layout): void {
+  const pid = runningPostmaster(layout)?.pid;
+  if (pid !== undefined) throw new Error(`a PostgreSQL server (pid ${pid}) runs on ${layout.data}: stop it first`);
+}
+
+/**
+ * PostgreSQL refuses to start while the pid in its lock file exists, even as a zombie or as another program after a reboot.
+ * The file stays while a process of the old server is left, because the server finds such processes through it.
+ */
+export function removeStaleLock(layout: Layout): void {
+  const file = layout.inData('postmaster.pid');
+  if (!fs.existsSync(file)) return;
+  if (!listPids().some((pid) => readLink(`/proc/${pid}/cwd`) !== '' && isServing(layout, pid))) layout.remove(file);
+}
+
+/** Returns the titles of the postmaster's children, such as `postgres: db-1: walreceiver`. */
+export const childTitles = ({ pid }: Postmaster): readonly string[] =>
+  listPids().flatMap((each) => (entryOf(each)?.parent === pid ? [readText(`/proc/${each}/cmdline`)] : []));

@@ -1,0 +1,122 @@
+// Creates the first copy of a cluster, or adopts an existing one. Roles are set up in single-user mode, in which nobody can connect.
+import fs from 'node:fs';
+import { join } from 'node:path';
+import type { Call } from '@reknit/recovery';
+import { adoptConfiguration, findConfiguration } from './adoption.js';
+import { configFile, writeSettings } from './configuration.js';
+import { managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
+import { type Layout, MB, removeTree, renameDurably, sizeText, spaceAt } from './layout.js';
+import { matchesVerifier, type Passwords, REPLICATION_USER, SUPERUSER, scramVerifier, sqlText } from './names.js';
+import type { Site } from './site.js';
+import type { Tools } from './tools.js';
+
+/** A new cluster takes 40 MB, and needs room for more WAL. */
+const NEW_CLUSTER_BYTES: number = 80 * MB;
+
+const ACCESS =
+  '# These lines follow those of  hba:  in reknit.yaml.\nlocal all all scram-sha-256\nhost all all all scram-sha-256\n';
+
+export async function initialize(site: Site, call: Call): Promise<void> {
+  const { layout } = site;
+  refuseMountPoint(layout);
+  const dataset = readControl(layout.data)?.dataset;
+  if (dataset !== undefined && dataset === managedDataset(layout)) return;
+  await site.claim();
+  await (dataset === undefined ? create(site, call) : adopt(site, dataset, call));
+}
+
+export function requireSpace(layout: Layout, bytes: number, purpose: string): void {
+  const { freeBytes } = spaceAt(layout.staging);
+  if (freeBytes < bytes)
+    throw new Error(
+      `${purpose} needs ${sizeText(bytes)}, and the disk of ${layout.data} has ${sizeText(freeBytes)} free: free some space`,
+    );
+}
+
+/** Puts the finished copy in the place of the data. An interruption leaves the old data, none, or the new data. */
+export function installStaging(layout: Layout): void {
+  renewIncarnation(layout);
+  noteManaged(layout, readControl(layout.staging)?.dataset ?? '');
+  if (fs.existsSync(layout.data) && fs.readdirSync(layout.data).length > 0) renameDurably(layout.data, layout.newAside());
+  layout.remove(rewindMark(layout));
+  renameDurably(layout.staging, layout.data);
+}
+
+async function create(site: Site, call: Call): Promise<void> {
+  const { layout, instance } = site;
+  const { staging } = layout;
+  const tools = site.tools(call, 'any');
+  await removeTree(staging);
+  requireSpace(layout, NEW_CLUSTER_BYTES, 'a new cluster');
+  layout.makeDirectory(staging);
+  call.onProgress('creating the cluster');
+  // The agent's own locale may differ from host to host, so only the component's counts.
+  const locale = Object.entries(instance.launch().env).filter(([name]) => /^(LANG|LC_[A-Z]+|TZ)$/.test(name));
+  const options = ['--username', SUPERUSER, '--encoding=UTF8', '--data-checksums', '--auth=reject'];
+  await tools.run('initdb', ['-D', staging, ...options], { env: { LANG: 'C.UTF-8', ...Object.fromEntries(locale) } });
+  layout.write(join(staging, 'pg_hba.conf'), ACCESS);
+  writeSettings(site, { data: staging });
+  await runSingleUser(tools, layout, { data: staging, statements: roleStatements(site.passwords()) });
+  installStaging(layout);
+}
+
+async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
+  const { layout } = site;
+  const { data } = layout;
+  const tools = site.tools(call);
+  if (['standby.signal', 'recovery.signal'].some((name) => fs.existsSync(layout.inData(name))))
+    throw new Error(`${data} holds a standby or an unfinished restore: adopt the data of the primary`);
+  const found = findConfiguration(layout);
+  call.onProgress('adopting the cluster');
+  writeSettings(site, { data, base: found.settings });
+  const passwords = site.passwords();
+  const question = `select 'stored:' || rolpassword from pg_authid where rolname = ${sqlText(SUPERUSER)}`;
+  const stored = /"stored:([^"]+)"/.exec(await runSingleUser(tools, layout, { data, statements: [question] }))?.[1];
+  if (stored !== undefined && !matchesVerifier(stored, SUPERUSER, passwords[SUPERUSER]))
+    throw new Error(`POSTGRES_PASSWORD is not the password of the user postgres in ${data}: correct it in the env file`);
+  await runSingleUser(tools, layout, { data, statements: roleStatements(passwords) });
+  adoptConfiguration(layout, found);
+  renewIncarnation(layout);
+  noteManaged(layout, dataset);
+}
+
+function roleStatements(passwords: Passwords): readonly string[] {
+  const ensure = (user: string): string =>
+    `do $$ begin if to_regrole(${sqlText(user)}) is null then create role ${user}; end if; end $$`;
+  return [
+    ensure(SUPERUSER),
+    ensure(REPLICATION_USER),
+    `alter role ${SUPERUSER} login superuser replication password ${sqlText(scramVerifier(passwords[SUPERUSER]))}`,
+    `alter role ${REPLICATION_USER} login replication password ${sqlText(scramVerifier(passwords[REPLICATION_USER]))}`,
+    // Replicas ask which WAL the primary still has, and how large a clone will be.
+    `grant pg_monitor to ${REPLICATION_USER}`,
+    `grant connect on database postgres to ${REPLICATION_USER}`,
+  ];
+}
+
+interface SingleUser {
+  readonly data: string;
+  readonly statements: readonly string[];
+  readonly settings?: readonly string[];
+}
+
+/** No statement reaches a log, and the first error ends the run. */
+const SINGLE_USER = [
+  'exit_on_error=on',
+  'synchronous_commit=local',
+  'default_transaction_read_only=off',
+  'log_statement=none',
+  'log_min_error_statement=panic',
+  'log_min_duration_statement=-1',
+  'log_destination=stderr',
+  'log_line_prefix=',
+  'shared_preload_libraries=',
+];
+
+/** Runs crash recovery if the data need it, then the statements, and shuts down cleanly. */
+export function runSingleUser(tools: Tools, layout: Layout, { data, statements, settings = [] }: SingleUser): Promise<string> {
+  const all = [`config_file=${configFile(layout)}`, ...SINGLE_USER, ...settings].flatMap((setting) => ['-c', setting]);
+  return tools.run('postgres', ['--single', '-D', data, ...all, 'postgres'], {
+    input: statements.map((each) => `${each}\n`).join(''),
+  });
+}

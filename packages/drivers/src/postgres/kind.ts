@@ -1,0 +1,29 @@
+// `driver: postgres`. Its process is a script that the driver writes before each start, because only then are the version of the
+// data and the place of the binaries known. The script becomes the postmaster.
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
+import type { ReplicatedKind } from '../kinds/replicated-kind.js';
+import { FIELDS, type PostgresSettings } from './fields.js';
+import { knock } from './knock.js';
+import { OWN_SUFFIX, START_SCRIPT } from './layout.js';
+import { PostgresDriver } from './postgres-driver.js';
+
+export const postgresKind: ReplicatedKind<PostgresSettings> = {
+  fields: FIELDS,
+  process: ({ data }) => ({
+    command: ['/bin/sh', `${data}${OWN_SUFFIX}/${START_SCRIPT}`],
+    // SIGINT is the fast shutdown. It ends with a checkpoint, which may have to write all shared buffers.
+    stop: { signal: 'SIGINT', grace: '2m' },
+    // The port opens before recovery begins, so this does not limit the time of a recovery.
+    start: { within: '2m' },
+  }),
+  async probe({ env, port, signal }) {
+    await knock({ host: env[ADDRESS_VARIABLE] ?? '127.0.0.1', port: port ?? 0 }, signal);
+    return { ok: true, detail: 'the postmaster accepts connections' };
+  },
+  replication: {
+    modes: ['sync', 'strict', 'async'],
+    asyncRestartForMs: 30_000,
+    scheme: 'postgresql',
+    open: (instance) => new PostgresDriver(instance),
+  },
+};

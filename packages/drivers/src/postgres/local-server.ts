@@ -1,0 +1,133 @@
+// The agent's kept connection to its own server, through the server's socket.
+import fs from 'node:fs';
+import type { Millis } from '@reknit/base';
+import type { Call } from '@reknit/recovery';
+import { hasLongSocketPath } from './configuration.js';
+import { readPostmaster, runningPostmaster } from './data-directory.js';
+import { knock } from './knock.js';
+import type { Layout } from './layout.js';
+import { SUPERUSER } from './names.js';
+import { codeOf, type Limit, NoAnswer, Session, until } from './session.js';
+
+export const ANSWER_MS: Millis = 2000;
+const RELOAD_MS: Millis = 10_000;
+/** The server has no socket yet, has left it behind, or takes no connections in its current state. */
+const NOT_UP = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'EPIPE', '57P01', '57P02', '57P03'];
+
+export class NotUp extends Error {}
+
+export interface Sender {
+  readonly name: string;
+  readonly state: string;
+  readonly flushed: string | null;
+  /** Its place among the synchronous names, by the settings that this WAL sender has loaded. It is 0 for any other. */
+  readonly priority: number;
+}
+
+export interface Status {
+  readonly isStandby: boolean;
+  /** When the postmaster started. */
+  readonly started: string;
+  readonly conninfo: string;
+  readonly standbyNames: string;
+  readonly received: string | null;
+  readonly replayed: string | null;
+  readonly hasReceiver: boolean;
+  readonly receiver: { readonly status: string; readonly host: string; readonly port: number } | null;
+  /** What the process that replays WAL waits for. */
+  readonly replayWait: string | null;
+  readonly senders: readonly Sender[];
+}
+
+/** Replay waits for this only after it has used up all WAL, and while no WAL receiver runs. */
+export const OUT_OF_WAL = 'RecoveryRetrieveRetryInterval';
+
+const STATUS = `select pg_is_in_recovery() as "isStandby", pg_postmaster_start_time()::text as started,
+  current_setting('primary_conninfo') as conninfo, current_setting('synchronous_standby_names') as "standbyNames",
+  a."replayWait", a."hasReceiver", pg_last_wal_receive_lsn() as received, pg_last_wal_replay_lsn() as replayed,
+  (select json_build_object('status', status, 'host', sender_host, 'port', sender_port) from pg_stat_wal_receiver) as receiver,
+  (select coalesce(json_agg(json_build_object('name', application_name, 'state', w.state, 'flushed', flush_lsn, 'priority', sync_priority)), '[]')
+    from pg_stat_get_wal_senders() w, pg_stat_get_activity(w.pid) where w.state <> 'startup' or sync_priority > 0) as senders
+  from (select max(wait_event) filter (where backend_type = 'startup') as "replayWait",
+    bool_or(backend_type = 'walreceiver') as "hasReceiver" from pg_stat_get_activity(null)) a`;
+
+export class LocalServer {
+  readonly #layout: Layout;
+  #session: Promise<Session> | undefined;
+
+  constructor(layout: Layout) {
+    this.#layout = layout;
+  }
+
+  /** The statement must be idempotent, because it is repeated if the kept connection has ended. @throws NotUp */
+  async query<Row>(text: string, call: Call, withinMs: Millis = ANSWER_MS): Promise<readonly Row[]> {
+    const limit = { signal: call.signal, withinMs };
+    for (let isRepeat = false; ; isRepeat = true) {
+      const session = await this.#kept(limit);
+      try {
+        return await session.query<Row>(text, limit);
+      } catch (error) {
+        if (!isDisconnection(error)) throw error;
+        session.close();
+        if (isRepeat) throw new NotUp('PostgreSQL has closed the connection');
+      }
+    }
+  }
+
+  async status(call: Call): Promise<Status> {
+    return (await this.query<Status>(STATUS, call))[0]!;
+  }
+
+  /** Opens a further session, which the caller closes. @throws NotUp */
+  async open(limit: Limit): Promise<Session> {
+    const postmaster = readPostmaster(this.#layout);
+    // Each refused connection would leave a line in the log.
+    if (postmaster?.isReady !== true) throw new NotUp('PostgreSQL takes no connections yet');
+    try {
+      const login = { port: postmaster.port, user: SUPERUSER, as: 'wal-sender' } as const;
+      return await this.#atSocket((host) => Session.open({ ...login, host }, limit));
+    } catch (cause) {
+      throw isDisconnection(cause) ? new NotUp('PostgreSQL takes no connections now', { cause }) : cause;
+    }
+  }
+
+  /** Resolves once every process of the server has been sent the signal. Each loads the files when it next looks. */
+  async reload(call: Call): Promise<void> {
+    const layout = this.#layout;
+    const socketName = (): string => `.s.PGSQL.${readPostmaster(layout)?.port}`;
+    // A process that has just started is no postmaster yet.
+    await until(() => fs.existsSync(layout.inOwn(socketName())), { signal: call.signal, withinMs: ANSWER_MS });
+    const postmaster = runningPostmaster(layout);
+    if (postmaster === undefined) throw new NotUp('PostgreSQL does not run');
+    process.kill(postmaster.pid, 'SIGHUP');
+    // The postmaster may accept one connection before it looks at its signals, but not two.
+    for (const _ of [1, 2])
+      await this.#atSocket((host) => knock({ path: `${host}/${socketName()}` }, AbortSignal.timeout(RELOAD_MS)));
+  }
+
+  close(): void {
+    this.#session?.then((session) => session.close()).catch(() => undefined);
+    this.#session = undefined;
+  }
+
+  #kept(limit: Limit): Promise<Session> {
+    const reopen = (): Promise<Session> => this.open(limit);
+    this.#session = this.#session?.then((session) => (session.isClosed ? reopen() : session), reopen) ?? reopen();
+    return this.#session;
+  }
+
+  /** A directory whose path is too long for a socket is reached through a descriptor. */
+  async #atSocket<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
+    if (!hasLongSocketPath(this.#layout)) return use(this.#layout.own);
+    const descriptor = fs.openSync(this.#layout.own, 'r');
+    try {
+      return await use(`/proc/self/fd/${descriptor}`);
+    } finally {
+      fs.closeSync(descriptor);
+    }
+  }
+}
+
+/** pg reports a closed connection without a code. */
+const isDisconnection = (error: unknown): boolean =>
+  !(error instanceof NoAnswer) && NOT_UP.includes(codeOf(error) ?? 'ECONNRESET');

@@ -1,0 +1,56 @@
+// The names and passwords that Reknit uses in a server, and how text is quoted for it.
+import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
+import type { Peer } from '@reknit/recovery';
+
+export const SUPERUSER = 'postgres';
+export const REPLICATION_USER = 'reknit_replication';
+export const SLOT_PREFIX = 'reknit_';
+
+const PASSWORD_VARIABLES = { postgres: 'POSTGRES_PASSWORD', reknit_replication: 'REPLICATION_PASSWORD' } as const;
+
+export type User = keyof typeof PASSWORD_VARIABLES;
+export type Passwords = Readonly<Record<User, string>>;
+
+export const passwordVariable = (user: User): string => PASSWORD_VARIABLES[user];
+
+export function passwordOf(env: Readonly<Record<string, string>>, user: User): string {
+  const variable = passwordVariable(user);
+  const password = env[variable] ?? '';
+  if (password === '') throw new Error(`${variable} is not set: add it to the file that  envFile:  names`);
+  if (/\p{Cc}/u.test(password)) throw new Error(`${variable} has a line break or a control character: choose another password`);
+  return password;
+}
+
+/** The name of a peer's slot, and its application name. Slots allow 63 lower-case letters, digits and underscores. */
+export function slotOf({ name }: Pick<Peer, 'name'>): string {
+  const plain = name.toLowerCase().replace(/[^a-z0-9]/g, '_');
+  if (/^[a-z0-9-]{1,40}$/.test(name)) return `${SLOT_PREFIX}${plain}`;
+  return `${SLOT_PREFIX}${plain.slice(0, 40)}_${createHash('sha256').update(name).digest('hex').slice(0, 12)}`;
+}
+
+const escaped = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll("'", "''").replaceAll('\n', '\\n');
+
+export const sqlText = (text: string): string => `E'${escaped(text)}'`;
+
+export const settingLine = (name: string, value: string): string => `${name} = '${escaped(value)}'\n`;
+
+export const connectionString = (values: Readonly<Record<string, string | number>>): string =>
+  Object.entries(values)
+    .map(([name, value]) => `${name}='${`${value}`.replace(/['\\]/g, '\\$&')}'`)
+    .join(' ');
+
+const SCRAM_ITERATIONS = 4096;
+
+/** Computes what the server stores for a password (RFC 5803), so that the password itself enters no statement. */
+export function scramVerifier(password: string, salt: Buffer = randomBytes(16), iterations: number = SCRAM_ITERATIONS): string {
+  const salted = pbkdf2Sync(password.normalize('NFKC'), salt, iterations, 32, 'sha256');
+  const key = (purpose: string): Buffer => createHmac('sha256', salted).update(purpose).digest();
+  const stored = createHash('sha256').update(key('Client Key')).digest('base64');
+  return `SCRAM-SHA-256$${iterations}:${salt.toString('base64')}$${stored}:${key('Server Key').toString('base64')}`;
+}
+
+export function matchesVerifier(verifier: string, user: User, password: string): boolean {
+  const [, iterations, salt] = /^SCRAM-SHA-256\$(\d+):([^$]+)\$/.exec(verifier) ?? [];
+  if (salt !== undefined) return scramVerifier(password, Buffer.from(salt, 'base64'), Number(iterations)) === verifier;
+  return verifier === `md5${createHash('md5').update(`${password}${user}`).digest('hex')}`;
+}

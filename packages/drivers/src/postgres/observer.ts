@@ -1,0 +1,110 @@
+// Says what an instance is and how far it has got.
+import fs from 'node:fs';
+import type { Millis } from '@reknit/base';
+import type { Call, Observation } from '@reknit/recovery';
+import { askTcp } from '../probes/ask-tcp.js';
+import { upstreamOf } from './configuration.js';
+import { type Control, incarnationOf, readControl, rewindMark, runningPostmaster } from './data-directory.js';
+import { MB, sizeText, spaceAt } from './layout.js';
+import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
+import { slotOf } from './names.js';
+import type { Identity } from './remote.js';
+import type { Site } from './site.js';
+import type { SynchronousSet } from './synchronous.js';
+import { forkOf, parseLsn, readLineage, tipOf } from './timelines.js';
+
+/** Two segments of WAL. A server that cannot create the next one exits. */
+const FREE_BYTES_MIN: number = 32 * MB;
+/** The smallest size of a shutdown checkpoint, which is the last record of a primary. */
+const CHECKPOINT_BYTES = 114;
+const PORT_MS: Millis = 250;
+
+type Process = Omit<Observation, 'data'>;
+
+export class Observer {
+  readonly #site: Site;
+  readonly #server: LocalServer;
+  readonly #synchronous: SynchronousSet;
+  /** The start of the postmaster that was seen to have replayed all its own WAL. */
+  #recovered: string | undefined;
+
+  constructor(site: Site, server: LocalServer, synchronous: SynchronousSet) {
+    this.#site = site;
+    this.#server = server;
+    this.#synchronous = synchronous;
+  }
+
+  async observe(isRunning: boolean, call: Call): Promise<Observation> {
+    const { layout } = this.#site;
+    const isBroken = fs.existsSync(rewindMark(layout));
+    const control = isBroken ? undefined : readControl(layout.data);
+    const process = isRunning ? await this.#running(call) : await this.#stopped(control);
+    const fault = this.#fault();
+    if (control === undefined) return { data: isBroken ? 'broken' : 'absent', ...process, fault };
+    return { data: 'present', dataset: control.dataset, incarnation: incarnationOf(layout), ...process, fault };
+  }
+
+  #fault(): string | undefined {
+    const { data, wal } = this.#site.layout;
+    const full = [data, wal].map((path) => ({ path, ...spaceAt(path) })).find(({ freeBytes }) => freeBytes < FREE_BYTES_MIN);
+    return full && `the disk of ${full.path} has only ${sizeText(full.freeBytes)} free`;
+  }
+
+  async #stopped(control: Control | undefined): Promise<Process> {
+    const { layout, instance } = this.#site;
+    const { address, port } = instance.self;
+    if (runningPostmaster(layout) !== undefined) return { role: 'unmanaged' };
+    const { outcome } = await askTcp(`${address.includes(':') ? `[${address}]` : address}:${port}`, PORT_MS);
+    if (outcome === 'good') return { role: 'unmanaged' };
+    if (control?.isCleanPrimary !== true) return { role: 'stopped' };
+    const { timeline, offset } = control.checkpoint;
+    return {
+      role: 'stopped',
+      position: { history: tipOf(readLineage(layout, timeline)).history, offset: offset + CHECKPOINT_BYTES },
+    };
+  }
+
+  async #running(call: Call): Promise<Process> {
+    try {
+      const status = await this.#server.status(call);
+      return await (status.isStandby ? this.#replica(status, call) : this.#primary(status, call));
+    } catch (error) {
+      if (error instanceof NotUp) return { role: 'starting' };
+      throw error;
+    }
+  }
+
+  async #primary(status: Status, call: Call): Promise<Process> {
+    const { peers } = this.#site.instance;
+    const inForce = await this.#synchronous.inForce(status, call);
+    const replicas = peers.flatMap((peer) => {
+      const sender = status.senders.find(({ name, state }) => name === slotOf(peer) && state === 'streaming');
+      return sender?.flushed ? [{ name: peer.name, offset: parseLsn(sender.flushed) }] : [];
+    });
+    const synchronous = peers.filter((peer) => inForce.includes(slotOf(peer))).map(({ name }) => name);
+    // The position is read last, so that it includes every commit that has not waited.
+    return { role: 'primary', ...(await this.#positions(call)), replicas, synchronous };
+  }
+
+  async #replica(status: Status, call: Call): Promise<Process> {
+    // A standby answers queries before it has replayed all its own WAL, and until then its position is too low.
+    if (status.received !== null || status.replayWait === OUT_OF_WAL) this.#recovered = status.started;
+    if (this.#recovered !== status.started) return { role: 'starting' };
+    const { receiver, conninfo, hasReceiver } = status;
+    const { peers } = this.#site.instance;
+    const followed = peers.find((peer) => upstreamOf(this.#site, peer) === conninfo);
+    const connected = peers.find(({ address, port }) => address === receiver?.host && port === receiver.port);
+    return {
+      role: 'replica',
+      position: (await this.#positions(call)).position,
+      upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? 'an unknown server'),
+      isStreaming: receiver?.status === 'streaming' && followed !== undefined && followed === connected,
+    };
+  }
+
+  async #positions(call: Call): Promise<Pick<Observation, 'position' | 'forkedFrom'>> {
+    const { timeline, xlogpos } = (await this.#server.query<Identity>('IDENTIFY_SYSTEM', call))[0]!;
+    const lineage = readLineage(this.#site.layout, Number(timeline));
+    return { position: { history: tipOf(lineage).history, offset: parseLsn(xlogpos) }, forkedFrom: forkOf(lineage) };
+  }
+}

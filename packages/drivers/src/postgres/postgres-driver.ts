@@ -1,0 +1,103 @@
+// The replication driver of PostgreSQL. Each call is handed to the file that does that job.
+import type { Millis } from '@reknit/base';
+import type { Call, Observation, Peer, ReplicaSet, ReplicationDriver } from '@reknit/recovery';
+import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import type { PostgresSettings } from './fields.js';
+import { initialize } from './initialize.js';
+import { removeTree } from './layout.js';
+import { LocalServer } from './local-server.js';
+import { Observer } from './observer.js';
+import { prepareStart } from './prepare-start.js';
+import { clone, rewind } from './resync.js';
+import { Site } from './site.js';
+import { keepSlotsFor } from './slots.js';
+import { Standby } from './standby.js';
+import { SynchronousSet } from './synchronous.js';
+import { verifyWrite } from './verify-write.js';
+
+/** A checkpoint that takes longer goes on, and the shutdown waits for the rest. */
+const DRAIN_MS: Millis = 20_000;
+
+interface Parts {
+  readonly site: Site;
+  readonly server: LocalServer;
+  readonly synchronous: SynchronousSet;
+  readonly observer: Observer;
+  readonly standby: Standby;
+}
+
+export class PostgresDriver implements ReplicationDriver {
+  readonly #instance: ReplicatedInstance<PostgresSettings>;
+  #opened: Parts | undefined;
+
+  constructor(instance: ReplicatedInstance<PostgresSettings>) {
+    this.#instance = instance;
+  }
+
+  /** They are made at the first call, because opening a driver does no I/O. */
+  get #parts(): Parts {
+    if (this.#opened !== undefined) return this.#opened;
+    const site = new Site(this.#instance);
+    const server = new LocalServer(site.layout);
+    const synchronous = new SynchronousSet(site, server);
+    const observer = new Observer(site, server, synchronous);
+    return (this.#opened = { site, server, synchronous, observer, standby: new Standby(site, server) });
+  }
+
+  async observe(isRunning: boolean, call: Call): Promise<Observation> {
+    return this.#parts.observer.observe(isRunning, call);
+  }
+
+  async initialize(call: Call): Promise<void> {
+    await initialize(this.#parts.site, call);
+  }
+
+  async prepareStart(call: Call): Promise<void> {
+    await prepareStart(this.#parts.site, call);
+  }
+
+  async follow(primary: Peer, dataset: string, call: Call): Promise<'ok' | 'diverged'> {
+    return this.#parts.standby.follow(primary, dataset, call);
+  }
+
+  async detach(call: Call): Promise<void> {
+    await this.#parts.standby.detach(call);
+  }
+
+  async setReplicas(replicas: ReplicaSet, call: Call): Promise<void> {
+    await this.#parts.synchronous.set(replicas, call);
+    await keepSlotsFor(this.#parts.server, replicas.all, call);
+  }
+
+  async promote(call: Call): Promise<void> {
+    await this.#parts.standby.promote(call);
+  }
+
+  /** A checkpoint while clients still write shortens that of the shutdown, during which they cannot. */
+  async drain(call: Call): Promise<'by-stopping'> {
+    await this.#parts.server.query('checkpoint', call, DRAIN_MS).catch(() => undefined);
+    return 'by-stopping';
+  }
+
+  async resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'> {
+    const resync = { site: this.#parts.site, from, dataset, call };
+    if (how === 'rewind') return rewind(resync);
+    await clone(resync);
+    return 'done';
+  }
+
+  async discardOldData(call: Call): Promise<void> {
+    const { site, server } = this.#parts;
+    // A former primary that answered no query when it began to follow still has its slots.
+    if ((await server.status(call)).isStandby) await keepSlotsFor(server, [], call);
+    for (const aside of site.layout.asides()) await removeTree(aside);
+  }
+
+  async verifyWrite(through: Pick<Peer, 'address' | 'port'>, call: Call): Promise<void> {
+    await verifyWrite(this.#parts.site, this.#parts.server, through, call);
+  }
+
+  close(): void {
+    this.#opened?.server.close();
+  }
+}

@@ -1,0 +1,48 @@
+// Ensures that the next process is a standby without an upstream.
+import fs from 'node:fs';
+import type { Call } from '@reknit/recovery';
+import { listDirectory } from '../process/proc-table.js';
+import {
+  cleanAlterSystem,
+  NOBODY,
+  writeAccess,
+  writeSettings,
+  writeStartScript,
+  writeSynchronous,
+  writeUpstream,
+} from './configuration.js';
+import { incarnationOf, readControl, renewIncarnation, rewindMark } from './data-directory.js';
+import type { Layout } from './layout.js';
+import type { Site } from './site.js';
+import { contains, forgetTimeline, readLineage, timelinesAfter, tipOf } from './timelines.js';
+import { type ControlData, readControlData } from './tools.js';
+
+export async function prepareStart(site: Site, call: Call): Promise<void> {
+  const { layout, instance } = site;
+  await site.claim();
+  if (readControl(layout.data) === undefined || fs.existsSync(rewindMark(layout)))
+    throw new Error(`${layout.data} has no usable data: it needs a clone of the primary first`);
+  const tools = site.tools(call);
+  const control = await readControlData(tools, layout.data);
+  layout.write(layout.inData('standby.signal'), '');
+  for (const name of ['promote', 'recovery.signal']) layout.remove(layout.inData(name));
+  for (const name of listDirectory(layout.own).filter((each) => each.startsWith('.s.PGSQL.'))) fs.rmSync(layout.inOwn(name));
+  if (!fs.existsSync(layout.inData('backup_label'))) forgetUnreachableTimelines(layout, control);
+  if (incarnationOf(layout) === undefined) renewIncarnation(layout);
+  cleanAlterSystem(site, control);
+  writeUpstream(site, undefined);
+  // The checkpointer switches the waiting on, and may be late to reload. So a strict server waits from its start.
+  writeSynchronous(layout, (instance.mode ?? 'strict') === 'strict' ? [NOBODY] : []);
+  writeAccess(site);
+  writeSettings(site, { data: layout.data, control });
+  writeStartScript(layout, tools.directory);
+}
+
+/** A diverged standby may have fetched the history of a timeline that it cannot enter. It would then refuse to start. */
+function forgetUnreachableTimelines(layout: Layout, { reached }: ControlData): void {
+  const own = tipOf(readLineage(layout, reached.timeline));
+  const [newest, ...others] = timelinesAfter(layout, own.number);
+  if (newest === undefined || contains(readLineage(layout, newest), own, reached.offset)) return;
+  for (const number of [newest, ...others])
+    if (!contains(readLineage(layout, number), own, reached.offset)) forgetTimeline(layout, number);
+}

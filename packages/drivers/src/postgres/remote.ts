@@ -1,0 +1,81 @@
+// What an instance asks of other servers, over TCP and with a password.
+import { type Millis, messageOf } from '@reknit/base';
+import type { Call, Peer } from '@reknit/recovery';
+import { usesTls } from './configuration.js';
+import { passwordVariable, REPLICATION_USER, type User } from './names.js';
+import { codeOf, Session, type SessionOptions } from './session.js';
+import type { Site } from './site.js';
+import { type Lineage, parseLineage, parseLsn, segmentStart } from './timelines.js';
+
+const ANSWER_MS: Millis = 5000;
+const WRONG_PASSWORD = '28P01';
+const NOT_IN_HBA = '28000';
+
+type Address = Pick<Peer, 'address' | 'port'>;
+
+export interface Login extends Pick<SessionOptions, 'as' | 'name'> {
+  readonly user: User;
+  readonly call: Call;
+}
+
+/** Runs the work in a session of its own. */
+export async function withRemote<Result>(
+  site: Site,
+  { address, port }: Address,
+  { call, ...login }: Login,
+  work: (session: Session) => Promise<Result>,
+): Promise<Result> {
+  const options = { ...login, host: address, port, password: site.password(login.user), isEncrypted: usesTls(site) };
+  const session = await Session.open(options, { signal: call.signal, withinMs: ANSWER_MS }).catch((cause: unknown) => {
+    throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user), { cause }), { code: codeOf(cause) });
+  });
+  try {
+    return await work(session);
+  } finally {
+    session.close();
+  }
+}
+
+function explain(error: unknown, server: string, user: User): string {
+  if (codeOf(error) === WRONG_PASSWORD)
+    return `${server} refuses the password of the user ${user}: correct ${passwordVariable(user)} in the env file`;
+  const cure = codeOf(error) === NOT_IN_HBA ? ': let  hba:  admit the hosts of the database' : '';
+  return `cannot connect to ${server} (${messageOf(error)})${cure}`;
+}
+
+export interface Source {
+  readonly major: number;
+  readonly lineage: Lineage;
+  readonly flushed: number;
+  /** The start of the oldest WAL that it still has. */
+  readonly oldest: number;
+  readonly segmentBytes: number;
+}
+
+const FACTS = `select pg_is_in_recovery() as "isStandby", current_setting('server_version_num')::int / 10000 as major,
+  pg_size_bytes(current_setting('wal_segment_size'))::int as "segmentBytes",
+  (select min(substr(name, 9) collate "C") from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$') as oldest`;
+
+/** @throws unless the peer is a primary of this dataset */
+export function askSource(site: Site, peer: Peer, dataset: string, call: Call): Promise<Source> {
+  const limit = { signal: call.signal, withinMs: ANSWER_MS };
+  return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call }, async (session) => {
+    const facts = await session.one<{ isStandby: boolean; major: number; segmentBytes: number; oldest: string }>(FACTS, limit);
+    const { systemid, timeline, xlogpos } = await session.one<Identity>('IDENTIFY_SYSTEM', limit);
+    if (systemid !== dataset)
+      throw new Error(`${peer.name} runs another cluster (${systemid}, not ${dataset}): check its  data:  and  ports:`);
+    if (facts.isStandby) throw new Error(`${peer.name} is not a primary now`);
+    const number = Number(timeline);
+    const history = number === 1 ? '' : (await session.one<{ content: unknown }>(`TIMELINE_HISTORY ${number}`, limit)).content;
+    const { major, segmentBytes } = facts;
+    const oldest = segmentStart(facts.oldest, segmentBytes);
+    return { major, segmentBytes, oldest, lineage: parseLineage(number, `${history}`), flushed: parseLsn(xlogpos) };
+  });
+}
+
+/** The answer to IDENTIFY_SYSTEM. A standby names the timeline that it replays, and the end of the WAL that it has of it. */
+export interface Identity {
+  readonly systemid: string;
+  readonly timeline: number | string;
+  readonly xlogpos: string;
+}

@@ -1,0 +1,213 @@
+// Makes stopped data a copy of the primary's: by pg_rewind in place, or by pg_basebackup into a new directory.
+import fs from 'node:fs';
+import { join } from 'node:path';
+import type { Millis } from '@reknit/base';
+import type { Call, Peer } from '@reknit/recovery';
+import { listDirectory, readText } from '../process/proc-table.js';
+import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
+import { majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
+import { installStaging, requireSpace, runSingleUser } from './initialize.js';
+import { type Layout, MB, removeTree, sizeText } from './layout.js';
+import { connectionString, REPLICATION_USER, SUPERUSER, type User } from './names.js';
+import { askSource, type Source, withRemote } from './remote.js';
+import type { Site } from './site.js';
+import {
+  contains,
+  deadEnds,
+  findTimeline,
+  forgetTimeline,
+  hasClash,
+  type Lineage,
+  lsnText,
+  readLineage,
+  segmentStart,
+  tipOf,
+} from './timelines.js';
+import { readControlData, ToolFailure, type ToolOptions, type Tools } from './tools.js';
+
+const CHECKPOINT_MS: Millis = 30 * 60_000;
+const MEASURE_MS: Millis = 60_000;
+/** A clone also needs room for the WAL that is written meanwhile. */
+const CLONE_MARGIN = { share: 0.1, segments: 4 } as const;
+
+export interface Resync {
+  readonly site: Site;
+  readonly from: Peer;
+  readonly dataset: string;
+  readonly call: Call;
+}
+
+async function begin({ site, from, dataset, call }: Resync): Promise<Source> {
+  const { layout } = site;
+  refuseMountPoint(layout);
+  await site.claim();
+  const own = fs.existsSync(rewindMark(layout)) ? dataset : (readControl(layout.data)?.dataset ?? dataset);
+  if (own !== dataset)
+    throw new Error(`${layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
+  writePasswords(site);
+  return askSource(site, from, dataset, call);
+}
+
+const loginAs = (user: User, { site, from }: Resync): string =>
+  connectionString({
+    host: from.address,
+    port: from.port,
+    user,
+    dbname: 'postgres',
+    passfile: passwordFile(site.layout),
+    connect_timeout: 10,
+    // These find a source whose machine is gone within half a minute.
+    keepalives_idle: 10,
+    keepalives_interval: 5,
+    keepalives_count: 3,
+    options: '-c synchronous_commit=local',
+  });
+
+const reportingTo = ({ onProgress }: Call): ToolOptions => ({
+  onOutput(text) {
+    const [, done, total] = [...text.matchAll(/(\d+)\/(\d+) kB/g)].at(-1) ?? [];
+    if (total !== undefined) onProgress(`copied ${sizeText(Number(done) * 1024)} of ${sizeText(Number(total) * 1024)}`);
+  },
+});
+
+export async function clone(resync: Resync): Promise<void> {
+  const { site, from, call } = resync;
+  const { layout } = site;
+  const source = await begin(resync);
+  const tools = site.tools(call, source.major);
+  await removeTree(layout.staging);
+  const { bytes } = await withRemote(site, from, { user: REPLICATION_USER, as: 'wal-sender', call }, (session) =>
+    session.one<{ bytes: number }>('select sum(pg_database_size(oid))::float8 as bytes from pg_database', {
+      ...call,
+      withinMs: MEASURE_MS,
+    }),
+  );
+  requireSpace(layout, bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes, `a clone of ${from.name}`);
+  layout.makeDirectory(layout.staging);
+  const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress'];
+  try {
+    await tools.run(
+      'pg_basebackup',
+      ['-D', layout.staging, '-d', loginAs(REPLICATION_USER, resync), ...options],
+      reportingTo(call),
+    );
+    if (readControl(layout.staging)?.dataset !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
+  } catch (error) {
+    await removeTree(layout.staging);
+    throw error;
+  }
+  installStaging(layout);
+}
+
+export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
+  const { site, call } = resync;
+  const { layout } = site;
+  const source = await begin(resync);
+  const isUnfinished = [rewindMark(layout), layout.inData('backup_label')].some((file) => fs.existsSync(file));
+  if (isUnfinished || readControl(layout.data) === undefined || majorOf(layout.data) !== source.major) return 'needs-clone';
+  const tools = site.tools(call);
+  const control = await readControlData(tools, layout.data);
+  const { reached } = control;
+  const own = readLineage(layout, reached.timeline);
+  if (hasClash(own, source.lineage) || control.field('wal_log_hints setting') !== 'on') return 'needs-clone';
+  const fork = forkBetween(own, source.lineage);
+  if (fork < source.oldest) return 'needs-clone';
+  if (contains(source.lineage, tipOf(own), reached.offset) && !(await hasRecordAt(tools, layout, reached.timeline, fork))) {
+    if (reached.offset < source.oldest || reached.offset > source.flushed) return 'needs-clone';
+    // The data have not diverged. They only headed for a timeline that was given up.
+    renewIncarnation(layout);
+    for (const number of deadEnds(layout, reached.timeline, source.lineage)) forgetTimeline(layout, number);
+    return 'done';
+  }
+  await checkpointSource(resync, source);
+  await saveWal(layout, { from: fork, to: reached.offset, segmentBytes: source.segmentBytes });
+  renewIncarnation(layout);
+  layout.write(rewindMark(layout), '');
+  try {
+    call.onProgress('finishing recovery');
+    for (const name of ['standby.signal', 'recovery.signal']) layout.remove(layout.inData(name));
+    cleanAlterSystem(site, control);
+    writeSettings(site, { data: layout.data, control });
+    // This ends with a checkpoint on the last timeline, which is where pg_rewind looks. It must remove no WAL.
+    await runSingleUser(tools, layout, { data: layout.data, statements: [], settings: ['wal_keep_size=1TB'] });
+    const options = ['--source-server', loginAs(SUPERUSER, resync), '--no-ensure-shutdown', '--progress'];
+    await tools.run('pg_rewind', ['-D', layout.data, ...options], reportingTo(call));
+  } catch (error) {
+    if (!(error instanceof ToolFailure)) throw error;
+    call.onProgress(error.message);
+    return 'needs-clone';
+  }
+  if (!canReplay(layout)) return 'needs-clone';
+  layout.remove(rewindMark(layout));
+  return 'done';
+}
+
+/** Returns where the last common timeline ends for one of them. That is infinite if both are still on it. */
+function forkBetween(own: Lineage, other: Lineage): number {
+  const common = own.findLast((timeline) => findTimeline(other, timeline) !== undefined);
+  if (common === undefined) return 0;
+  return Math.min(...[common, findTimeline(other, common)].map((each) => each?.end ?? Number.POSITIVE_INFINITY));
+}
+
+/** pg_control does not say where the WAL ends. */
+async function hasRecordAt(tools: Tools, { wal }: Layout, timeline: number, offset: number): Promise<boolean> {
+  if (!Number.isFinite(offset)) return false;
+  try {
+    return /\blsn: /.test(await tools.run('pg_waldump', ['-p', wal, '-t', `${timeline}`, '-s', lsnText(offset), '-n', '1']));
+  } catch (error) {
+    if (error instanceof ToolFailure) return false;
+    throw error;
+  }
+}
+
+/** pg_rewind reads the source's timeline from its last checkpoint, which may be older than the promotion. */
+function checkpointSource({ site, from, call }: Resync, { lineage }: Source): Promise<void> {
+  const limit = { signal: call.signal, withinMs: CHECKPOINT_MS };
+  return withRemote(site, from, { user: SUPERUSER, as: 'wal-sender', call }, async (session) => {
+    const { timeline } = await session.one<{ timeline: number }>(
+      'select timeline_id as timeline from pg_control_checkpoint()',
+      limit,
+    );
+    if (timeline === tipOf(lineage).number) return;
+    call.onProgress(`waiting for a checkpoint of ${from.name}`);
+    await session.query('checkpoint', limit);
+  });
+}
+
+/** Keeps the WAL that the rewind removes and nobody else has: that after the fork, and what waits for the archive. */
+async function saveWal(
+  layout: Layout,
+  { from, to, segmentBytes }: Record<'from' | 'to' | 'segmentBytes', number>,
+): Promise<void> {
+  const segments = listDirectory(layout.wal).filter((name) => /^[0-9A-F]{24}$/.test(name));
+  const isAfterFork = (name: string): boolean => {
+    const start = segmentStart(name, segmentBytes);
+    return start + segmentBytes > from && (start <= to || isWritten(join(layout.wal, name), start));
+  };
+  const names = segments.filter(
+    (name) => isAfterFork(name) || fs.existsSync(join(layout.wal, 'archive_status', `${name}.ready`)),
+  );
+  const saved = layout.inOwn('rewound-wal');
+  await removeTree(saved);
+  requireSpace(layout, names.length * segmentBytes + 16 * MB, 'saving the WAL before a rewind');
+  layout.makeDirectory(saved);
+  for (const name of names) await fs.promises.copyFile(join(layout.wal, name), join(saved, name), fs.constants.COPYFILE_EXCL);
+}
+
+/** A recycled segment has a future name, but its first page still has an old address. */
+function isWritten(file: string, start: number): boolean {
+  const header = Buffer.alloc(16);
+  const descriptor = fs.openSync(file, 'r');
+  try {
+    fs.readSync(descriptor, header);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+  return [header.readBigUInt64LE(8), header.readBigUInt64BE(8)].includes(BigInt(start));
+}
+
+/** Recovery begins at the last common checkpoint. Without a label, pg_rewind has changed nothing. */
+function canReplay(layout: Layout): boolean {
+  const first = /^START WAL LOCATION: .*\(file [0-9A-F]{8}(\w+)\)/m.exec(readText(layout.inData('backup_label')))?.[1];
+  return first !== undefined && listDirectory(layout.wal).some((name) => name.endsWith(first));
+}

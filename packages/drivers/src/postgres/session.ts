@@ -1,0 +1,142 @@
+// One connection to a server. Every statement has a time limit, after which the connection is closed.
+import type { Millis } from '@reknit/base';
+import type { Call } from '@reknit/recovery';
+import { answerTimeout } from '../answer-timeout.js';
+
+export interface SessionOptions {
+  /** An address, or the directory of a socket. */
+  readonly host: string;
+  readonly port: number;
+  readonly user: string;
+  readonly password?: string;
+  readonly isEncrypted?: boolean;
+  /** A WAL sender does not count against max_connections. It takes SQL too, but no parameters. */
+  readonly as: 'wal-sender' | 'client';
+  readonly name?: string;
+}
+
+export interface Limit {
+  readonly signal: Call['signal'];
+  readonly withinMs: Millis;
+}
+
+interface Client {
+  readonly processID: number;
+  readonly connection: { readonly stream: { destroy(): void } };
+  connect(): Promise<void>;
+  query(text: string): Promise<{ rows: unknown[] } | { rows: unknown[] }[]>;
+  end(): Promise<void>;
+  on(event: 'error' | 'end', listener: () => void): void;
+}
+
+/** These override what the server or the role is set to. Only a statement that asks for it waits for a replica. */
+const OPTIONS = [
+  'synchronous_commit=local',
+  'search_path=pg_catalog',
+  'statement_timeout=0',
+  'default_transaction_read_only=off',
+  'default_transaction_isolation=read\\ committed',
+];
+/** Only a superuser may set these. Without them, the agent's two questions a second could fill the log. */
+const QUIET = ['log_statement=none', 'log_min_duration_statement=-1', 'log_duration=off', 'log_replication_commands=off'];
+
+/** The signal of a call lives long and has no way to remove a listener, so it is polled. */
+const ABORT_POLL_MS: Millis = 50;
+
+export class NoAnswer extends Error {}
+
+export class Session {
+  readonly #client: Client;
+  #queue: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  private constructor(client: Client) {
+    this.#client = client;
+    for (const event of ['error', 'end'] as const) client.on(event, () => (this.#isClosed = true));
+  }
+
+  static async open({ as, name = 'reknit', password, isEncrypted, ...to }: SessionOptions, limit: Limit): Promise<Session> {
+    const { default: PgClient } = await import('pg/lib/client.js');
+    const client = new PgClient({
+      ...to,
+      database: 'postgres',
+      // Every option is given, because pg would take a missing one from the agent's environment.
+      password: () => password ?? '',
+      ssl: isEncrypted === true && { rejectUnauthorized: false },
+      sslnegotiation: 'postgres',
+      replication: as === 'wal-sender' ? 'database' : 'false',
+      application_name: name,
+      options: [...OPTIONS, ...(to.user === 'postgres' ? QUIET : [])].map((option) => `-c ${option}`).join(' '),
+    });
+    const session = new Session(client);
+    await session.#limited(client.connect(), limit).catch((error: unknown) => {
+      session.#destroy();
+      throw error;
+    });
+    return session;
+  }
+
+  get pid(): number {
+    return this.#client.processID;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Returns the rows of the last statement. */
+  async query<Row>(text: string, limit: Limit): Promise<readonly Row[]> {
+    const answer = this.#queue.then(() => this.#client.query(text));
+    this.#queue = answer.catch(() => undefined);
+    return ([await this.#limited(answer, limit)].flat().at(-1)?.rows ?? []) as Row[];
+  }
+
+  async one<Row>(text: string, limit: Limit): Promise<Row> {
+    const [row] = await this.query<Row>(text, limit);
+    if (row === undefined) throw new Error('PostgreSQL returned no row');
+    return row;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#client.end().catch(() => undefined);
+    // A frozen server would never close its side.
+    setImmediate(() => this.#destroy());
+  }
+
+  #destroy(): void {
+    this.#isClosed = true;
+    this.#client.connection.stream.destroy();
+  }
+
+  #limited<Result>(work: Promise<Result>, { signal, withinMs }: Limit): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const giveUp = (why: string): void => {
+        stopWaiting();
+        reject(new NoAnswer(why));
+        this.#destroy();
+      };
+      const timer = answerTimeout(withinMs, () => giveUp(`PostgreSQL did not answer within ${withinMs} ms`));
+      const poll = setInterval(() => signal.aborted && giveUp('the call was cancelled'), ABORT_POLL_MS);
+      const stopWaiting = (): void => {
+        timer.cancel();
+        clearInterval(poll);
+      };
+      work.finally(stopWaiting).then(resolve, reject);
+    });
+  }
+}
+
+export const codeOf = (error: unknown): string | undefined => (error as { code?: string } | undefined)?.code;
+
+const POLL_MS_MAX: Millis = 50;
+
+/** Asks again and again, at first quickly. @returns whether the answer became true in time */
+export async function until(isTrue: () => boolean | Promise<boolean>, { signal, withinMs }: Limit): Promise<boolean> {
+  const deadline = performance.now() + withinMs;
+  for (let pauseMs = 1; !(await isTrue()); pauseMs = Math.min(pauseMs + 1, POLL_MS_MAX)) {
+    if (signal.aborted || performance.now() > deadline) return false;
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
+  return true;
+}

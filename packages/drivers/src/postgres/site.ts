@@ -1,0 +1,49 @@
+// One instance on this machine: its declaration, its files, and the programs for its data.
+import { resolve } from 'node:path';
+import type { Call } from '@reknit/recovery';
+import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { majorOf, removeStaleLock, requireStopped } from './data-directory.js';
+import type { PostgresSettings } from './fields.js';
+import { Layout } from './layout.js';
+import { type Passwords, passwordOf, REPLICATION_USER, SUPERUSER, type User } from './names.js';
+import { endLeftovers, findBinaries, Tools } from './tools.js';
+
+export class Site {
+  readonly instance: ReplicatedInstance<PostgresSettings>;
+  readonly layout: Layout;
+  readonly #bin: string | undefined;
+
+  constructor(instance: ReplicatedInstance<PostgresSettings>) {
+    const { data, bin } = instance.settings;
+    const options = instance.launch();
+    this.instance = instance;
+    this.layout = new Layout(data, options);
+    this.#bin = bin === undefined ? undefined : resolve(options.cwd, bin);
+  }
+
+  /** The env files are read each time, so that a corrected password needs no restart of the agent. */
+  password(user: User): string {
+    return passwordOf(this.instance.launch().env, user);
+  }
+
+  passwords(): Passwords {
+    return { [SUPERUSER]: this.password(SUPERUSER), [REPLICATION_USER]: this.password(REPLICATION_USER) };
+  }
+
+  /** @param major by default that of the data */
+  tools(call: Call, major: number | 'any' = majorOf(this.layout.data)): Tools {
+    return new Tools(findBinaries(this.#bin, major === 'any' ? undefined : major), this.layout, call);
+  }
+
+  /** It comes before all work on stopped data. Afterwards no other process uses them. */
+  async claim(): Promise<void> {
+    const { layout } = this;
+    if ((layout.ids?.uid ?? process.geteuid?.()) === 0)
+      throw new Error('PostgreSQL does not run as root: add  user: postgres  to the component');
+    this.passwords();
+    await endLeftovers(layout);
+    requireStopped(layout);
+    removeStaleLock(layout);
+    layout.makeDirectory(layout.own);
+  }
+}

@@ -1,0 +1,135 @@
+// Points a standby at a primary, detaches it, and promotes it.
+//
+// After a clone or a rewind, a standby may answer no query until it has streamed some WAL. So following and detaching also work
+// without a connection to it.
+import type { Millis } from '@reknit/base';
+import type { Call, Peer } from '@reknit/recovery';
+import { cleanAlterSystem, upstreamOf, writePasswords, writeUpstream } from './configuration.js';
+import { childTitles, readControl, runningPostmaster } from './data-directory.js';
+import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
+import { askSource, type Identity, type Source } from './remote.js';
+import { until } from './session.js';
+import type { Site } from './site.js';
+import { keepSlotsFor } from './slots.js';
+import { contains, deadEnds, markNextTimeline, parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
+import { readControlData } from './tools.js';
+
+const DETACH_MS: Millis = 30_000;
+/** A promotion first replays all WAL that has arrived. */
+const PROMOTE_MS: Millis = 10 * 60_000;
+/** A standby that answers no query, and stays this long in a segment that the primary lacks, will never get further. */
+const STUCK_MS: Millis = 30_000;
+
+export class Standby {
+  readonly #site: Site;
+  readonly #server: LocalServer;
+  #replaying: { readonly segment: string; readonly since: Millis } | undefined;
+
+  constructor(site: Site, server: LocalServer) {
+    this.#site = site;
+    this.#server = server;
+  }
+
+  async follow(primary: Peer, dataset: string, call: Call): Promise<'ok' | 'diverged'> {
+    const site = this.#site;
+    const own = readControl(site.layout.data)?.dataset;
+    if (own !== dataset)
+      throw new Error(`${site.layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
+    const status = await this.#statusIfUp(call);
+    if (status?.isStandby === false) throw new Error('a primary cannot follow another one: it must be restarted first');
+    const identity = status && (await this.#identify(call));
+    const source = await askSource(site, primary, dataset, call);
+    const canStream = status && identity ? this.#canStream(status, identity, source) : await this.#mayStream(source, call);
+    if (!canStream) return 'diverged';
+    writePasswords(site);
+    writeUpstream(site, primary);
+    // A reload without a change disturbs no stream, and ends the pause before the next attempt.
+    if (status?.conninfo !== upstreamOf(site, primary) || !status.hasReceiver) await this.#reload(call);
+    if (status !== undefined) await keepSlotsFor(this.#server, [], call);
+    return 'ok';
+  }
+
+  async detach(call: Call): Promise<void> {
+    const before = await this.#statusIfUp(call);
+    if (before?.isStandby === false) throw new Error('a PostgreSQL primary becomes read-only only by a restart');
+    writeUpstream(this.#site, undefined);
+    await this.#reload(call);
+    // Replay starts the receiver, so it must have loaded the change. It does so after each record and after each pause.
+    const positions = new Set<string | null>();
+    let hasLoaded = false;
+    const isDetached = async (): Promise<boolean> => {
+      const status = await this.#statusIfUp(call);
+      if (status === undefined) return !this.#titles().some((title) => title.includes(': walreceiver'));
+      if (hasLoaded && status.conninfo === '' && !status.hasReceiver) return true;
+      hasLoaded ||= positions.add(status.replayed).size > 2 || isHeldOutsideStreaming(status);
+      return false;
+    };
+    if (!(await until(isDetached, { signal: call.signal, withinMs: DETACH_MS })))
+      throw new Error('the WAL receiver of PostgreSQL has not exited: look at its log and its disk');
+  }
+
+  async promote(call: Call): Promise<void> {
+    const status = await this.#server.status(call);
+    if (!status.isStandby) return;
+    if (status.conninfo !== '' || status.hasReceiver) await this.detach(call);
+    markNextTimeline(this.#site.layout, Number((await this.#identify(call)).timeline));
+    await this.#server
+      .query('select pg_wal_replay_resume(), pg_promote(false) where pg_is_in_recovery()', call)
+      .catch((error) => {
+        // An earlier call has begun the promotion already.
+        if (error?.code !== '55000') throw error;
+      });
+    const isPromoted = async (): Promise<boolean> =>
+      (await this.#server.query('select where not pg_is_in_recovery()', call, DETACH_MS)).length > 0;
+    if (!(await until(isPromoted, { signal: call.signal, withinMs: PROMOTE_MS })))
+      throw new Error('PostgreSQL has not finished its promotion: look at its log');
+  }
+
+  /** What was received may end with a part of a record after the fork. Only what was replayed cannot be taken back. */
+  #canStream(status: Status, { timeline, xlogpos }: Identity, source: Source): boolean {
+    const hasUsedUpWal = status.received !== null || status.replayWait === OUT_OF_WAL;
+    if (hasUsedUpWal && parseLsn(xlogpos) < source.oldest) return false;
+    return this.#isAncestor({ timeline: Number(timeline), offset: parseLsn(status.replayed ?? xlogpos) }, source);
+  }
+
+  /** Judges a standby that answers no query, by pg_control and by the title of the process that replays. */
+  async #mayStream(source: Source, call: Call): Promise<boolean> {
+    const { reached } = await readControlData(this.#site.tools(call), this.#site.layout.data);
+    if (!this.#isAncestor(reached, source)) return false;
+    const segment = /: startup .*([0-9A-F]{24})/.exec(this.#titles().join('\n'))?.[1];
+    if (segment === undefined) return true;
+    if (this.#replaying?.segment !== segment) this.#replaying = { segment, since: performance.now() };
+    return segmentStart(segment, source.segmentBytes) >= source.oldest || performance.now() - this.#replaying.since < STUCK_MS;
+  }
+
+  #isAncestor({ timeline, offset }: { readonly timeline: number; readonly offset: number }, { lineage }: Source): boolean {
+    const { layout } = this.#site;
+    return contains(lineage, tipOf(readLineage(layout, timeline)), offset) && deadEnds(layout, timeline, lineage).length === 0;
+  }
+
+  async #identify(call: Call): Promise<Identity> {
+    return (await this.#server.query<Identity>('IDENTIFY_SYSTEM', call))[0]!;
+  }
+
+  #reload(call: Call): Promise<void> {
+    cleanAlterSystem(this.#site);
+    return this.#server.reload(call);
+  }
+
+  #titles(): readonly string[] {
+    const postmaster = runningPostmaster(this.#site.layout);
+    return postmaster === undefined ? [] : childTitles(postmaster);
+  }
+
+  async #statusIfUp(call: Call): Promise<Status | undefined> {
+    try {
+      return await this.#server.status(call);
+    } catch (error) {
+      if (error instanceof NotUp) return undefined;
+      throw error;
+    }
+  }
+}
+
+const isHeldOutsideStreaming = ({ replayWait }: Status): boolean =>
+  replayWait === OUT_OF_WAL || /^(RecoveryPause|RecoveryConflict|BufferPin|relation)/.test(replayWait ?? '');
