@@ -10,8 +10,6 @@ export interface ReplicatedInstance<Settings> {
   readonly self: Peer;
   /** All peers, including this one. */
   readonly peers: readonly Peer[];
-  /** A driver that is not told assumes `strict`. */
-  readonly mode?: ReplicationMode;
   /** The kind's own fields, with `${port}` and the other variables filled in. */
   readonly settings: Settings;
   /**

@@ -32,7 +32,7 @@ export async function prepareStart(site: Site, call: Call): Promise<void> {
   cleanAlterSystem(site, control);
   writeUpstream(site, undefined);
   // The checkpointer switches the waiting on, and may be late to reload. So a strict server waits from its start.
-  writeSynchronous(layout, (instance.mode ?? 'strict') === 'strict' ? [NOBODY] : []);
+  writeSynchronous(layout, instance.mode === 'strict' ? [NOBODY] : []);
   writeAccess(site);
   writeSettings(site, { data: layout.data, control });
   writeStartScript(layout, tools.directory);

@@ -139,7 +139,7 @@ describe('a file that is wrong', () => {
       '      - { log: "(" }',
       '      - { every: 1s }',
       '  db:',
-      '    driver: postgres',
+      '    driver: oracle',
     ].join('\n');
     expect(mistakes(text)).toEqual([
       '1:1 componets is not known here: did you mean "components"?',
@@ -150,7 +150,7 @@ describe('a file that is wrong', () => {
       '8:49 components.web.detect[0].every is 1: expected a duration with its unit, such as 500ms, 1s or 10m, of at least 50ms',
       expect.stringMatching(/^9:16 components\.web\.detect\[1\]\.log is not a valid regular expression: .*Unterminated group/),
       '10:9 components.web.detect[2] does not say what to check: expected one of http, tcp, grpc, command, metric, log, disk',
-      '12:13 components.db.driver is "postgres": expected process, an installed package, or a path such as ./driver.mjs',
+      '12:13 components.db.driver is "oracle": expected process, postgres, redis, an installed package, or a path such as ./driver.mjs',
     ]);
   });
 
