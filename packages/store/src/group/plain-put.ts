@@ -34,6 +34,10 @@ export function isPlainPut(request: Uint8Array): boolean {
   return keyEnd > 0 && (keyEnd === request.length || fieldEnd(request, keyEnd, VALUE_TAG) === request.length);
 }
 
+/** Returns a view of the key, or undefined unless the request is a plain put. */
+export const plainPutKey = (request: Uint8Array): Uint8Array | undefined =>
+  isPlainPut(request) ? request.subarray(contentAt(request, 0), fieldEnd(request, 0, KEY_TAG)) : undefined;
+
 /** Returns the end of the field at `at`, or -1 unless it has this tag, a length of at most three bytes, and content. */
 function fieldEnd(bytes: Uint8Array, at: number, tag: number): number {
   if (bytes[at] !== tag) return -1;

@@ -14,6 +14,7 @@ import {
 import { type Failure, Status } from '@reknit/grpc';
 import { shardOf, shardOfRange } from '@reknit/hashring';
 import type { KeyRange, KeyUse } from '../../auth/access.js';
+import { plainPutKey } from '../../group/plain-put.js';
 import { type KeyspaceRecord, keyspaceNamed, type ShardTable } from '../../shards/table.js';
 import { noKeyspace } from '../../shards/table-changes.js';
 import { candidatesOf } from '../concurrency/inner-calls.js';
@@ -66,7 +67,7 @@ export const WATCH: string = '/etcdserverpb.Watch/Watch';
 export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/etcdserverpb.KV/Range': RANGE,
   '/etcdserverpb.KV/RangeStream': RANGE,
-  '/etcdserverpb.KV/Put': byKeys((bytes) => creating({ key: decodePutRequest(bytes).key })),
+  '/etcdserverpb.KV/Put': byKeys((bytes) => creating({ key: plainPutKey(bytes) ?? decodePutRequest(bytes).key })),
   '/etcdserverpb.KV/DeleteRange': byKeys((bytes) => ({ ...reading(decodeDeleteRangeRequest(bytes)), use: 'write' })),
   '/etcdserverpb.KV/Txn': byKeys((bytes) => keysOfTxn(decodeTxnRequest(bytes))),
   '/etcdserverpb.KV/Compact': {},
@@ -127,8 +128,13 @@ export function destinationOf({ keyspace, index }: Address, rule: MethodRule, re
   if (keys !== undefined && 'code' in keys) return keys;
   const use = keys?.use ?? rule.use;
   if (index !== undefined) return (keys && foreignKey(keyspace, index, keys)) ?? { index, use };
-  const [first = 0, ...others] = (keys?.touched ?? []).map((range) => shardOfKeys(keyspace, range) ?? -1);
-  return first >= 0 && others.every((other) => other === first) ? { index: first, use } : acrossShards(keyspace);
+  let common: number | undefined;
+  for (const range of keys?.touched ?? []) {
+    const home = shardOfKeys(keyspace, range);
+    if (home === undefined || home !== (common ?? home)) return acrossShards(keyspace);
+    common = home;
+  }
+  return { index: common ?? 0, use };
 }
 
 function keysOf(rule: MethodRule, request: Uint8Array): Keys | Failure | undefined {

@@ -2,7 +2,7 @@
 //
 // open: `u32 shard | string path | bool requires leader | string peer`, followed by the request unless the call is bidirectional
 // end:  `u8 status | string message`
-import { ByteReader, ByteWriter, EMPTY_BYTES } from '@reknit/base';
+import { ByteReader, ByteWriter, copyOf, EMPTY_BYTES, equalBytes, sharedCopyOf, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, type Method, type Services, Status, type StatusCode } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
@@ -18,6 +18,28 @@ const QUEUED_REQUEST_BYTES_MAX = 8 * 1024 * 1024;
 const QUEUED_ANSWER_BYTES_MAX = 128 * 1024 * 1024;
 const SMALL_ANSWER_BYTES_MAX = 64 * 1024;
 
+/** The status of a call that has succeeded. */
+const END_OK = new ByteWriter().u8(Status.ok).string('').copy();
+
+/** Converts a text that is mostly the same as in the call before, because a conversion costs more than a comparison. */
+class RepeatedText {
+  #text = '';
+  #bytes = EMPTY_BYTES;
+
+  encode(text: string): Uint8Array {
+    if (text !== this.#text) [this.#text, this.#bytes] = [text, utf8Encode(text)];
+    return this.#bytes;
+  }
+
+  decode(bytes: Uint8Array): string {
+    if (!equalBytes(bytes, this.#bytes)) [this.#text, this.#bytes] = [utf8Decode(bytes), copyOf(bytes)];
+    return this.#text;
+  }
+}
+
+const sent = { head: new ByteWriter(), path: new RepeatedText(), peer: new RepeatedText() };
+const received = { path: new RepeatedText(), peer: new RepeatedText() };
+
 export interface RelayOutcomes {
   /** A bidirectional call may send its requests from now on. */
   accepted(): void;
@@ -29,6 +51,7 @@ export class OutgoingCall implements ChannelHandlers, Source {
   readonly #channel: Channel;
   readonly #sink: Sink;
   readonly #outcomes: RelayOutcomes;
+  readonly #isUnary: boolean;
   /** A write is never sent again, because it may have been applied. */
   #repeatable: boolean;
 
@@ -36,13 +59,12 @@ export class OutgoingCall implements ChannelHandlers, Source {
     const isBidirectional = method.kind === 'bidirectional';
     this.#sink = sink;
     this.#outcomes = outcomes;
+    this.#isUnary = method.kind === 'unary';
     this.#repeatable = method.kind !== 'unary' || method.undecided === undefined;
     // A write or a snapshot would be given up for a mere suspicion. Reads, watches and keep-alives lose nothing by starting again.
     this.#channel = relay.open(peer, this, this.#repeatable && method.kind !== 'server-stream' ? 'breaks' : 'waits');
-    this.#channel.send(
-      Signal.open,
-      new ByteWriter().u32(call.shard).string(call.path).bool(call.requiresLeader).string(call.peer).view(),
-    );
+    const head = sent.head.reset().u32(call.shard).bytes(sent.path.encode(call.path)).bool(call.requiresLeader);
+    this.#channel.send(Signal.open, sharedCopyOf(head.bytes(sent.peer.encode(call.peer)).view()));
     if (!isBidirectional) this.#channel.sendMessage([call.request]);
   }
 
@@ -56,7 +78,10 @@ export class OutgoingCall implements ChannelHandlers, Source {
     else if (signal === Signal.end) {
       this.#channel.close();
       this.#sink.end(readEnd(payload));
-    } else if (signal === Signal.message && !this.#sink.send(payload, undefined)) this.#channel.pause();
+    } else if (signal === Signal.message) {
+      // The answers of a stream may wait long for a slow client.
+      if (!this.#sink.send(this.#isUnary ? payload : copyOf(payload), undefined)) this.#channel.pause();
+    }
   }
 
   onDrain(): void {}
@@ -85,13 +110,15 @@ export class OutgoingCall implements ChannelHandlers, Source {
   }
 }
 
+type Opened = Omit<ShardRequest, 'request'>;
+
 export class IncomingCall implements ChannelHandlers, Sink {
   readonly #replicas: Pick<Replicas, 'of'>;
   readonly #relay: Pick<Relay, 'queuedBytes'>;
   readonly #methods: Services;
   readonly #channel: () => Channel;
   /** A call that waits for its request. */
-  #opened: ShardRequest | undefined;
+  #opened: Opened | undefined;
   #local: LocalCall | undefined;
 
   constructor(replicas: Pick<Replicas, 'of'>, relay: Pick<Relay, 'queuedBytes'>, methods: Services, channel: () => Channel) {
@@ -104,8 +131,8 @@ export class IncomingCall implements ChannelHandlers, Sink {
   onSignal(signal: number, payload: Uint8Array): void {
     if (signal === Signal.open) this.#onOpen(new ByteReader(payload));
     else if (signal === Signal.halfClose) this.#local?.onEnd();
-    else if (this.#local !== undefined) this.#local.onMessage(payload);
-    else if (this.#opened !== undefined) this.#begin({ ...this.#opened, request: payload });
+    else if (this.#local !== undefined) this.#local.onMessage(copyOf(payload));
+    else if (this.#opened !== undefined) this.#begin(this.#opened, payload);
   }
 
   onDrain(): void {
@@ -126,8 +153,7 @@ export class IncomingCall implements ChannelHandlers, Sink {
   }
 
   end(failure: Failure | undefined): void {
-    const payload = new ByteWriter().u8(failure?.code ?? Status.ok).string(failure?.message ?? '');
-    this.#finish(Signal.end, payload.view());
+    this.#finish(Signal.end, failure === undefined ? END_OK : new ByteWriter().u8(failure.code).string(failure.message).view());
   }
 
   /** A write has been applied, so its failure must not invite a retry. */
@@ -138,17 +164,21 @@ export class IncomingCall implements ChannelHandlers, Sink {
   }
 
   #onOpen(reader: ByteReader): void {
-    const call = { shard: reader.u32(), path: reader.string(), requiresLeader: reader.bool(), peer: reader.string() };
-    this.#opened = { ...call, peer: `${this.#channel().peer} ${call.peer}`, request: EMPTY_BYTES };
-    if (this.#methods.get(call.path)?.kind === 'bidirectional') this.#begin(this.#opened);
+    this.#opened = {
+      shard: reader.u32(),
+      path: received.path.decode(reader.bytesView()),
+      requiresLeader: reader.bool(),
+      peer: `${this.#channel().peer} ${received.peer.decode(reader.bytesView())}`,
+    };
+    if (this.#methods.get(this.#opened.path)?.kind === 'bidirectional') this.#begin(this.#opened, EMPTY_BYTES);
   }
 
-  #begin(call: ShardRequest): void {
-    const replica = this.#replicas.of(call.shard);
-    const method = this.#methods.get(call.path);
+  #begin({ shard, path, requiresLeader, peer }: Opened, request: Uint8Array): void {
+    const replica = this.#replicas.of(shard);
+    const method = this.#methods.get(path);
     if (replica === undefined || !isServing(replica) || method === undefined) return this.#finish(Signal.refused, EMPTY_BYTES);
     if (method.kind === 'bidirectional') this.#channel().send(Signal.accepted);
-    this.#local = new LocalCall(replica, call, this);
+    this.#local = new LocalCall(replica, { shard, path, requiresLeader, peer, request }, this);
     this.#local.begin(method);
   }
 

@@ -14,6 +14,7 @@ import {
 import type { KeyUse } from '../../auth/access.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
+import type { ShardTable } from '../../shards/table.js';
 import { denial, failWhenEnabled, identify } from '../auth/identify.js';
 import { type GuardedMember, mayHaveMissedEnabling } from '../auth/missed-enabling.js';
 import { headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
@@ -52,6 +53,8 @@ export class KeyspaceRouter {
   readonly #methods: Services;
   readonly #watchRequests = { bytes: 0 };
   #rolesTrustedUntil: Millis = Number.NEGATIVE_INFINITY;
+  /** Calls come in runs with the same metadata. */
+  #latest: { readonly table: ShardTable; readonly metadata: string; readonly address: Address | Failure } | undefined;
 
   /** @param services the methods without any guard, which serve the calls of this member's replicas */
   constructor(member: GuardedMember, services: Services) {
@@ -137,7 +140,7 @@ export class KeyspaceRouter {
     if (member.closed) return sink.end(EtcdErrors.stopped);
     if (system === undefined || users === undefined) return sink.end(EtcdErrors.noLeader);
     if (member.shards.isRestoring) return this.#afterRestore(routing);
-    const address = addressOf(member.shards.table, context.metadata(KEYSPACE_METADATA) ?? '');
+    const address = this.#addressOf(context.metadata(KEYSPACE_METADATA) ?? '');
     if ('code' in address) {
       // The keyspace may have been created a moment ago, through another member.
       const mayBeNew = address.code === Status.notFound && !routing.confirmed.includes(system) && !member.isLearner;
@@ -156,6 +159,13 @@ export class KeyspaceRouter {
       routing.onBegun(call, address);
       call.begin();
     }
+  }
+
+  #addressOf(metadata: string): Address | Failure {
+    const { table } = this.#member.shards;
+    if (this.#latest?.table !== table || this.#latest.metadata !== metadata)
+      this.#latest = { table, metadata, address: addressOf(table, metadata) };
+    return this.#latest.address;
   }
 
   /** A refusal is final only after a barrier, because the role may have been granted a moment ago. */

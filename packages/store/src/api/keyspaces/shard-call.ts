@@ -1,6 +1,6 @@
 // Finds a replica for one call: this member's own, or else another's through the relay. It asks the next one only while the call
 // has certainly had no effect, so a write is applied at most once.
-import type { Millis } from '@reknit/base';
+import { copyOf, type Millis, sharedCopyOf } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, type Method, Status } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
@@ -130,7 +130,11 @@ export class ShardCall implements Source, Sink {
 
   /** The request's bytes belong to the connection. */
   #keepRequest(): void {
-    if (!this.#ownsRequest) this.#call = { ...this.#call, request: new Uint8Array(this.#call.request) };
+    if (this.#ownsRequest) return;
     this.#ownsRequest = true;
+    const { shard, path, requiresLeader, peer, request, first } = this.#call;
+    // A lock or a stream may wait for hours, and would keep a whole slab alive.
+    const isBrief = this.#method.kind === 'unary' && path.startsWith('/etcdserverpb.KV/');
+    this.#call = { shard, path, requiresLeader, peer, request: isBrief ? sharedCopyOf(request) : copyOf(request), first };
   }
 }

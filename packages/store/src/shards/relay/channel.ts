@@ -2,7 +2,7 @@
 // nor a slow client holds up the peer link. Nothing is ever sent twice: a part that is lost breaks the call.
 //
 // part: `u8 sender's side | u64 call | u32 sequence | u8 signal | payload`
-import { type ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, type Millis } from '@reknit/base';
+import { type ByteReader, ByteWriter, concatBytes, copyOf, EMPTY_BYTES, type Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { beginPart, endPart, PartKind } from '../../peers/frames.js';
 import type { PeerLinks } from '../../peers/peer-links.js';
@@ -48,7 +48,7 @@ export interface ChannelHost {
 }
 
 export interface ChannelHandlers {
-  /** Gets every signal but pieces, credit and pings. A message is whole. */
+  /** Gets every signal but pieces, credit and pings. A message is whole. It may keep a whole frame in memory. */
   onSignal(signal: number, payload: Uint8Array): void;
   /** Everything that was queued has been sent. */
   onDrain(): void;
@@ -175,10 +175,9 @@ export class Channel {
       this.#credit += reader.u32();
       return this.pump();
     }
-    // The frame's bytes belong to the link.
-    const payload = new Uint8Array(reader.rawView(reader.remaining));
+    const payload = reader.rawView(reader.remaining);
     this.#owed += costOf(payload);
-    if (signal === Signal.piece) this.#pieces.push(payload);
+    if (signal === Signal.piece) this.#pieces.push(copyOf(payload));
     else if (this.#phase === 'open') this.#handlers.onSignal(signal, this.#joined(payload));
     this.#repay();
   }
