@@ -10,6 +10,8 @@ const SLOTS_AT_FIRST = 2;
 const SLOTS_MAX = 2 ** 19;
 /** The table grows by this factor once a quarter of it is used. */
 const GROWTH = 8;
+/** Between these sizes it only doubles, because a member may hold 64 small shards. */
+const DOUBLES = { from: 2 ** 13, below: 2 ** 16 } as const;
 const Slot = { hash: 0, mainLow: 1, rest: 2 } as const;
 const SLOT_WORDS = 3;
 /** `rest` holds the sub revision in its low bits, and the high bits of the main revision above them. */
@@ -63,7 +65,7 @@ export class VersionCache {
   #makeRoom(hash: number): void {
     const old = this.#words;
     if (old[this.#slotOf(hash) + Slot.mainLow] !== 0 || 4 * this.#used++ < this.#slots) return;
-    this.#slots *= GROWTH;
+    this.#slots *= this.#slots >= DOUBLES.from && this.#slots < DOUBLES.below ? 2 : GROWTH;
     this.#words = new Int32Array(this.#slots * SLOT_WORDS);
     for (let from = 0; from < old.length; from += SLOT_WORDS) {
       if (old[from + Slot.mainLow] === 0) continue;
