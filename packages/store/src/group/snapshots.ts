@@ -108,6 +108,7 @@ export class Snapshots {
   readonly #kept = new KeptLog();
   #receiving: Receiving | undefined;
   #nextTransfer = 1;
+  #couldNotStore = false;
   /** Snapshots for this peer keep to the rate. */
   limit: { readonly peer: NodeId; readonly rate: SendRate } | undefined;
 
@@ -119,6 +120,11 @@ export class Snapshots {
   /** Recent receivers of a snapshot need the entries above this index. */
   get keptFrom(): number {
     return this.#kept.from;
+  }
+
+  /** The last snapshot that arrived whole could not be installed, which a full disk causes. */
+  get couldNotStore(): boolean {
+    return this.#couldNotStore;
   }
 
   /** The loaded state is about to become current. Until that has succeeded or failed, anything applied would be lost. */
@@ -371,6 +377,7 @@ export class Snapshots {
       if (this.#receiving !== receiving) return;
       acknowledge();
       this.#receiving = undefined;
+      this.#couldNotStore = error !== undefined;
       if (error === undefined) this.#callbacks.installed(position, receiving.heard);
       else this.#callbacks.failed(error.message);
     });

@@ -4,8 +4,10 @@ import type { Logger } from '@reknit/runtime';
 import type { Cluster } from '../cluster/identity.js';
 import { type Move, replicasAfter, type ShardRecord, type ShardTable, shardsOf, shardWithId } from './table.js';
 
-export function logMoves(log: Logger, { members }: Cluster, before: ShardTable, after: ShardTable): void {
-  const nameOf = (id: NodeId | undefined): string => members.find(({ nodeId }) => nodeId === id)?.name || (id ?? 'none');
+export const nameIn = ({ members }: Cluster, id: NodeId): string => members.find(({ nodeId }) => nodeId === id)?.name || id;
+
+export function logMoves(log: Logger, cluster: Cluster, before: ShardTable, after: ShardTable): void {
+  const nameOf = (id: NodeId | undefined): string => (id === undefined ? 'none' : nameIn(cluster, id));
   for (const { name, shard } of shardsOf(after)) {
     const old = shardWithId(before, shard.id)?.shard;
     if (old?.move?.id === shard.move?.id) continue;

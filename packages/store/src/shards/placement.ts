@@ -34,7 +34,7 @@ export interface WantedMove {
 /** The members that may keep their replicas, and whether each may get more. */
 export interface Candidates {
   readonly usable: readonly NodeId[];
-  accepts(member: NodeId): boolean;
+  accepts(member: NodeId, keyspace: KeyspaceRecord): boolean;
 }
 
 export const placementIn = ({ placements }: ShardTable, id: NodeId): Placement =>
@@ -115,13 +115,16 @@ function holdersOf({ name, shards, replicas }: KeyspaceRecord): ReadonlyMap<stri
 /** @param planned the moves of other keyspaces, which take room too */
 function policyOf(
   table: ShardTable,
-  { replicas }: KeyspaceRecord,
+  keyspace: KeyspaceRecord,
   { accepts }: Candidates,
   planned: readonly WantedMove[],
 ): RebalancePolicy {
   const room = roomIn(table);
   const coming = (member: string): number => planned.filter(({ to }) => to === member).length;
-  return { replicas, room: (member) => (accepts(member as NodeId) ? room(member) - coming(member) : 0) };
+  return {
+    replicas: keyspace.replicas,
+    room: (member) => (accepts(member as NodeId, keyspace) ? room(member) - coming(member) : 0),
+  };
 }
 
 /**

@@ -3,8 +3,18 @@
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Configuration } from '../configuration/record.js';
+import type { CopiesAllowed } from './failed-copies.js';
 import { type Candidates, type ReportOf, type WantedMove, wantedRepairs, wantedShares, withPlacements } from './placement.js';
-import { isSame, type Move, replicasAfter, type ShardRecord, type ShardTable, shardsOf, withShards } from './table.js';
+import {
+  isSame,
+  type KeyspaceRecord,
+  type Move,
+  replicasAfter,
+  type ShardRecord,
+  type ShardTable,
+  shardsOf,
+  withShards,
+} from './table.js';
 import { eligibleMembers, hasMajority, tableOf } from './table-changes.js';
 
 /** A move is cancelled once its target has been unreachable for this long, because it blocks every other move of its shard. */
@@ -16,6 +26,8 @@ export interface RebalancerView {
   /** Returns how long a member has been unreachable, or undefined if it is reachable. */
   silentFor(member: NodeId): Millis | undefined;
   readonly reportOf: ReportOf;
+  /** Without it, no copy has failed. */
+  copiesAllowed?(member: NodeId, keyspace: KeyspaceRecord): CopiesAllowed;
 }
 
 /** Returns the same table if nothing is to be done. */
@@ -41,9 +53,17 @@ export function rebalance(configuration: Configuration, view: RebalancerView): S
 
 export function candidatesOf(configuration: Configuration, view: RebalancerView): Candidates {
   const eligible = eligibleMembers(configuration, tableOf(configuration));
+  const isThere = (member: NodeId): boolean =>
+    configuration.members.some(({ id }) => id === member) && (view.silentFor(member) ?? 0) < view.rebuildAfter;
+  const lacksReplica = ({ shards, replicas: wanted }: KeyspaceRecord): boolean =>
+    shards.some(({ replicas }) => replicas.filter(({ member }) => isThere(member)).length < wanted);
   return {
-    usable: eligible.filter((member) => (view.silentFor(member) ?? 0) < view.rebuildAfter),
-    accepts: (member) => view.silentFor(member) === undefined && view.reportOf(member)?.hasRoom === true,
+    usable: eligible.filter(isThere),
+    accepts: (member, keyspace) => {
+      if (view.silentFor(member) !== undefined || view.reportOf(member)?.hasRoom !== true) return false;
+      const allowed = view.copiesAllowed?.(member, keyspace) ?? 'all';
+      return allowed === 'all' || (allowed === 'repairs' && lacksReplica(keyspace));
+    },
   };
 }
 
@@ -76,7 +96,7 @@ function noteBalance(table: ShardTable, { usable, accepts }: Candidates, shares:
   const keyspaces = table.keyspaces.map((keyspace) => {
     const isQuiet = keyspace.shards.every((shard) => shard.move === undefined && isPlacedOn(shard, usable));
     const isSettled = isQuiet && shares?.every((share) => share.keyspace.id !== keyspace.id) === true;
-    const balancedOver = usable.filter((id) => keyspace.balancedOver.includes(id) || (isSettled && accepts(id)));
+    const balancedOver = usable.filter((id) => keyspace.balancedOver.includes(id) || (isSettled && accepts(id, keyspace)));
     return isSame(balancedOver, keyspace.balancedOver) ? keyspace : { ...keyspace, balancedOver };
   });
   return isSame(keyspaces, table.keyspaces) ? table : { ...table, keyspaces };

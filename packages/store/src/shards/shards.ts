@@ -10,7 +10,8 @@ import type { DiskSpace } from '../health/disk-space.js';
 import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import { awaitsRestoredTable, restoredTable } from '../restore/restored-shards.js';
-import { logMoves } from './move-log.js';
+import { FailedCopies } from './failed-copies.js';
+import { logMoves, nameIn } from './move-log.js';
 import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
@@ -47,6 +48,7 @@ export class Shards implements MonitoredGroup {
   readonly replicas: Replicas;
   readonly relay: Relay;
   readonly #host: ShardsHost;
+  readonly #failedCopies: FailedCopies;
   readonly #suspected = new Set<NodeId>();
   /** The own time since which each unreachable member has been so. */
   readonly #silentSince = new Map<NodeId, Millis>();
@@ -62,6 +64,7 @@ export class Shards implements MonitoredGroup {
     const { shared, links } = host;
     this.#host = host;
     this.replicas = new Replicas({ ...host, introducePeers: (group) => this.#introducePeers(group) });
+    this.#failedCopies = new FailedCopies(shared.runtime.log, (member) => nameIn(host.membership.cluster, member));
     const silentMax = 5000 + 2 * shared.options.electionTimeout;
     this.relay = new Relay({ runtime: shared.runtime, links, silentMax, ownTime: shared.ownTime, wake: host.scheduleTurn });
   }
@@ -96,6 +99,7 @@ export class Shards implements MonitoredGroup {
       rebuildAfter: shared.options.rebuildReplicasAfter ?? REBUILD_AFTER,
       silentFor: (member) => (this.answers(member) ? undefined : own - (this.#silentSince.get(member) ?? own)),
       reportOf: this.reportOf,
+      copiesAllowed: (member, keyspace) => this.#failedCopies.allowed(member, keyspace, own),
     };
   }
 
@@ -127,10 +131,12 @@ export class Shards implements MonitoredGroup {
     this.#beginNextCopy(own);
     for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
     this.#noteSilence(own);
+    this.#failedCopies.observe(this.#followed, this.reportOf, own);
     this.#proposeChanges(own);
   }
 
   onPeerUp(peer: NodeId): void {
+    this.#failedCopies.onPeerUp(peer, this.#host.shared.ownTime());
     this.#suspected.delete(peer);
   }
 
@@ -237,7 +243,8 @@ export class Shards implements MonitoredGroup {
     const shard = replica?.driver.closed(record) ?? record;
     const { move } = shard;
     if (move?.to?.member === this.#host.shared.self) {
-      const to = this.#withDamage(move.to);
+      // A snapshot that fills the disk is deleted at once, so no pulse may ever show that.
+      const to = this.#withDamage(move.to, replica?.group.id === move.to.id && replica.group.snapshots.couldNotStore);
       if (to !== move.to) return { ...shard, move: { ...move, to } };
       return move.opened !== true && replica?.group.id === to.id ? { ...shard, move: { ...move, opened: true } } : shard;
     }
@@ -245,9 +252,9 @@ export class Shards implements MonitoredGroup {
     return isSame(replicas, shard.replicas) ? shard : { ...shard, replicas };
   }
 
-  #withDamage(replica: ReplicaRecord): ReplicaRecord {
+  #withDamage(replica: ReplicaRecord, isUnfit = false): ReplicaRecord {
     if (replica.member !== this.#host.shared.self) return replica;
-    const damaged = this.replicas.damageOf(replica) === undefined ? undefined : true;
+    const damaged = isUnfit || this.replicas.damageOf(replica) !== undefined ? true : undefined;
     return damaged === replica.damaged ? replica : { ...replica, damaged };
   }
 }

@@ -127,6 +127,41 @@ describe('a copy', () => {
     expect(cluster.describe().shards[0]!.keys).toBe(32);
   });
 
+  it('is repeated only after a growing wait if deleting it frees the disk that it has filled', () => {
+    const cluster = load(new ShardedCluster(4, SLOW_COPIES).create(1), 1);
+    const [from, target] = [cluster.holders()[1]!, cluster.outsider()];
+    const { disk } = target.machine;
+    const { capacityBytes } = disk;
+    cluster.must('Drain', { member: from.name });
+    const waits = [0, 1, 2].map(() => {
+      const since = cluster.world.now;
+      cluster.until(() => cluster.replica(target)?.fetchesSnapshot === true, 'a copy begins', 70_000);
+      const waited = cluster.world.now - since;
+      disk.capacityBytes = disk.usedBytes() + 64 * 1024;
+      cluster.until(() => cluster.replica(target) === undefined, 'it is cancelled');
+      disk.capacityBytes = capacityBytes;
+      return Math.round(waited / 10_000) * 10;
+    });
+    expect(waits, 'virtual seconds').toEqual([0, 10, 60]);
+  });
+
+  it('goes to another member when its target cannot write it, though the disk never looks full', () => {
+    const cluster = load(new ShardedCluster(5, SLOW_COPIES).create(1), 1);
+    const from = cluster.holders()[1]!;
+    const outsiders = cluster.up.filter((each) => cluster.replica(each) === undefined);
+    cluster.must('Drain', { member: from.name });
+    cluster.until(() => outsiders.some((each) => cluster.replica(each) !== undefined), 'a target has opened its replica');
+    const [other, target] = outsiders.toSorted((each) => (cluster.replica(each) === undefined ? -1 : 1));
+    cluster.replica(target!)!.space.beginInstall = () => ({
+      add: (_, written) => written?.(),
+      finish: (done) => done(new Error('no space left on device')),
+      abort: () => undefined,
+    });
+    cluster.untilQuiet(() => cluster.replica(from) === undefined);
+    expect(cluster.placement()[0]).toContain(other!.name);
+    cluster.expectNoOrphans();
+  });
+
   it('keeps its rate and shows its progress when its sender hands the leadership over', () => {
     const { cluster, from } = copying();
     const sender = cluster.replica(cluster.named(cluster.describe().shards[0]!.leader!))!;

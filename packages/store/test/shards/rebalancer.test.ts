@@ -2,6 +2,7 @@
 import type { NodeId } from '@reknit/consensus';
 import { describe, expect, it } from 'vitest';
 import type { Configuration, Placement } from '../../src/index.js';
+import { FailedCopies } from '../../src/shards/failed-copies.js';
 import { countDomains, type ReportOf } from '../../src/shards/placement.js';
 import { rebalance } from '../../src/shards/rebalancer.js';
 import { type Move, membersOf, replicasAfter, type ShardTable, shardsOf, withShards } from '../../src/shards/table.js';
@@ -151,6 +152,34 @@ describe('a full target', () => {
       [4, 4, 4, 0],
       [3, 3, 3, 3],
     ]);
+  });
+
+  describe('that is full only while it is sent a copy', () => {
+    /** Lets every copy fail. Returns those of some minutes at which one began. */
+    function tries(now: Configuration, lost: readonly NodeId[], returnsAt?: number): readonly number[] {
+      const failed = new FailedCopies({ log: () => undefined }, String);
+      return [0, 1, 2, 11, 12, 71, 72, 100, 101, 131, 132].filter((minute) => {
+        if (minute === returnsAt) failed.onPeerUp(idOf(3), minute * 60_000);
+        const table = rebalance(now, {
+          rebuildAfter: 1,
+          silentFor: (id) => (lost.includes(id) ? 1 : undefined),
+          reportOf: reports(),
+          copiesAllowed: (member, keyspace) => failed.allowed(member, keyspace, minute * 60_000),
+        });
+        const opened = withShards(table, (shard) => ({ ...shard, move: shard.move && { ...shard.move, opened: true } }));
+        failed.observe(opened, full, minute * 60_000);
+        now = { ...now, shards: withShards(table, (shard) => ({ ...shard, move: undefined })) };
+        return [...shardsOf(table)].some(({ shard }) => shard.move !== undefined);
+      });
+    }
+
+    it('is offered its share four times, and once more when it returns', () => {
+      expect(tries(created(4, 4, full), [], 100)).toEqual([0, 1, 2, 12, 101]);
+    });
+
+    it('is then sent a missing replica once an hour', () => {
+      expect(tries(created(4, 4, full), [idOf(0)])).toEqual([0, 1, 2, 12, 72, 132]);
+    });
   });
 
   it('refuses a keyspace or a drain that needs it', () => {
