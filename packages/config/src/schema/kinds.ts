@@ -48,6 +48,8 @@ export function componentOf<Component>({ builtIn, expand }: Kinds<Component>): S
         }
         return undefined;
       }
+      if (kind.replication !== undefined && given.get('command').isPresent)
+        given.get('command').fail('cannot be set, because a database must start read-only: use  bin:  and  settings:');
       // A mistake in a default is reported at `driver:`.
       const defaults = Object.entries(kind.defaults).map(
         ([name, value]) => [name, given.get('driver').withValue(value)] as const,

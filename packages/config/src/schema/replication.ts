@@ -1,6 +1,7 @@
 // `replication:`, which only the kinds with a primary and replicas have.
 import type { Millis } from '@reknit/base';
 import type { Peer, ReplicationSettings } from '@reknit/recovery';
+import { variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
 import { duration, oneOf, port, size, text, whole } from './scalars.js';
 import { defined, field, map, type Output, type Scope } from './schema.js';
@@ -75,6 +76,8 @@ export function replicationOf(declared: Declared, given: Field, scope: Scope): R
     own.fail(`has port ${routePort} for its route: expected  route:  with a free port`);
   for (const taken of [proxyPort, routePort].filter((each) => peers.some((peer) => peer.port === each)))
     own.fail(`has port ${taken}, which an instance has already: expected ports of its own for the proxy and the route`);
+  if (routePort !== undefined) refuseSharedAddresses(declared.hosts, proxyPort, own, scope);
+  refuseSharedData(declared, given);
   return {
     ...rest,
     mode,
@@ -82,6 +85,21 @@ export function replicationOf(declared: Declared, given: Field, scope: Scope): R
     ...defined({ adopt, proxyPort, routePort }),
     peers,
   };
+}
+
+/** Every host has a proxy, and each host of an instance a route. */
+function refuseSharedAddresses(hosts: readonly string[], proxyPort: number | undefined, own: Field, scope: Scope): void {
+  const all = proxyPort === undefined ? hosts : (scope.fleetHosts ?? []);
+  if (new Set(all.map((host) => scope.fleetAddresses?.[host]?.replace(/:\d+$/, ''))).size < all.length)
+    own.fail('has one port for hosts that share an address: expected an address for each, such as 127.0.0.2');
+}
+
+function refuseSharedData({ hosts, instances }: Declared, given: Field): void {
+  if (hosts.length > 0 || instances < 2) return;
+  const data = given.get('data').source ?? '';
+  const path = data.startsWith('/') ? data : `${given.get('cwd').source ?? ''}/${data}`;
+  if (variablesIn(path).every((name) => name === 'component'))
+    given.get('data').fail(`is the same for all instances: expected a directory for each, such as var/\${subject}`);
 }
 
 /** In a fleet each host has one instance. A single port is that of all of them. */

@@ -1,5 +1,6 @@
 // The values that must not be shown of each instance: those of its `env`, and those that its env files held whenever they were read.
 import { createRedactor, type Redactor } from '@reknit/base';
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ProcessInstance } from './instantiate.js';
 import { envFileEntries } from './launch.js';
 
@@ -30,7 +31,8 @@ export class Secrets {
   }
 
   of(instance: ProcessInstance): readonly string[] {
-    const { subject, env } = instance;
+    const { subject } = instance;
+    const { [ADDRESS_VARIABLE]: _address, ...env } = instance.env;
     // The log of a process that ended before this agent began is read too.
     if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
     return [...Object.values(env), ...(this.#fromFiles.get(subject) ?? [])];

@@ -56,8 +56,8 @@ import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
 import { rotateOwnLogs } from './own-logs.js';
-import { openReplication } from './replication.js';
 import { PrimaryRoutes } from './primary-route.js';
+import { openReplication } from './replication.js';
 import { pendingStop } from './stop-mark.js';
 import { takeGroupStop } from './watchdog.js';
 

@@ -25,7 +25,7 @@ import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
 import { withStore } from './layout.js';
-import { inUse, isListenedOn } from './ports.js';
+import { addressOf, inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
 import { rolloutWarnings } from './rollout-warnings.js';
@@ -276,7 +276,8 @@ function requireStartable(components: readonly ProcessComponent[], { changes, ne
   requireExecutables(started);
   for (const { subject, port } of newPorts) {
     const owner = started.find(({ name }) => subject.slice(0, subject.lastIndexOf('-')) === name);
-    if (owner !== undefined && isFixed(owner) && isListenedOn(port))
-      throw inUse(port, `${subject} needs it: stop that process, or give ${owner.name} other ports`);
+    const address = owner && addressOf(owner);
+    if (owner !== undefined && isFixed(owner) && isListenedOn(port, address && `${address}:${port}`))
+      throw inUse(port, `${subject} needs it: stop that process, or give ${owner.name} other ports`, address);
   }
 }

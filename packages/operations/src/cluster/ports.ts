@@ -1,7 +1,7 @@
 // Checks whether ports are free, and finds the process that holds a port.
 import { readdirSync, readlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
-import type { ProcessComponent } from '@reknit/drivers';
+import { ADDRESS_VARIABLE, instantiate, type ProcessComponent } from '@reknit/drivers';
 import { orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
@@ -42,18 +42,24 @@ export async function requireFreeForComponents(
   isOurs: (pid: number) => boolean,
 ): Promise<void> {
   // It is not known yet which of the movable components will run here.
-  for (const { name, instances, ports } of components.filter(isFixed)) {
+  for (const component of components.filter(isFixed)) {
+    const { name, instances, ports } = component;
     for (const port of ports.slice(0, instances)) {
-      if (await isFree(port)) continue;
-      const holder = holderOf(port);
+      const address = addressOf(component);
+      if (await isFree(port, address)) continue;
+      const holder = holderOf(port, address && `${address}:${port}`);
       if (holder === undefined || !isOurs(holder.pid))
-        throw inUse(port, `${name} needs it: stop that process, or give ${name} other ports`);
+        throw inUse(port, `${name} needs it: stop that process, or give ${name} other ports`, address);
     }
   }
 }
 
-export function inUse(port: number, cure: string): OperationError {
-  const holder = holderOf(port);
+/** It is known only for a database and its proxy. Hosts that share a machine use the same ports at different addresses. */
+export const addressOf = (component: ProcessComponent): string | undefined =>
+  instantiate(component, { instance: 1, port: undefined }).env[ADDRESS_VARIABLE];
+
+export function inUse(port: number, cure: string, host?: string): OperationError {
+  const holder = holderOf(port, host && `${host}:${port}`);
   const by = holder === undefined ? '' : ` by ${holder.name} (pid ${holder.pid})`;
   return new OperationError(`port ${port} is already in use${by}`, cure);
 }
@@ -81,8 +87,10 @@ export interface Holder {
 }
 
 /** Searches /proc as far as this user may read it. Returns undefined if the holder is not visible. */
-export function holderOf(port: number): Holder | undefined {
-  const inodes = new Set(['tcp', 'tcp6'].flatMap((table) => listenersIn(`/proc/net/${table}`, port)));
+export function holderOf(port: number, address?: string): Holder | undefined {
+  const inodes = new Set(
+    ['tcp', 'tcp6'].flatMap((table) => listenersIn(`/proc/net/${table}`, port, table === 'tcp' ? address : undefined)),
+  );
   if (inodes.size === 0) return undefined;
   const pid = listed('/proc')
     .filter((entry) => /^\d+$/.test(entry))

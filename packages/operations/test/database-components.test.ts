@@ -1,0 +1,108 @@
+// What reknit.yaml may say about a Redis component, and the components that each host gets from it.
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { instantiate, KINDS } from '@reknit/drivers';
+import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../../tests/support/ports.js';
+import type { ReplicatedKind } from '../../drivers/src/kinds/replicated-kind.js';
+import { componentsOn, hostIn } from '../src/cluster/fleet-host.js';
+import { requireFreeForComponents } from '../src/cluster/ports.js';
+import { portUsesIn } from '../src/machines/port-uses.js';
+
+const DB = { driver: 'redis', instances: 3, data: `var/\${subject}`, replication: { proxy: 6400 } };
+const HOSTS = { a: '127.0.0.1:7946', b: '127.0.0.2:7946', c: '127.0.0.3:7946' };
+
+const read = (file: object) => parseReknitFile(JSON.stringify(file), '/srv');
+
+function fileOf(file: object): ReknitFile {
+  const result = read(file);
+  if (!result.ok) throw new Error(result.problems.map(({ path, text }) => `${path} ${text}`).join('\n'));
+  return result.file;
+}
+
+const fleetOf = (db: object = {}, hosts: object = HOSTS): ReknitFile =>
+  fileOf({
+    fleet: { hosts, secret: 'secret', store: ['http://127.0.0.1:2379'] },
+    components: { db: { ...DB, instances: undefined, hosts: ['a', 'b'], ...db } },
+  });
+
+const on = (host: string, file: ReknitFile) => componentsOn(hostIn(file.fleet!, undefined, host), file);
+
+describe('reknit.yaml', () => {
+  test.each([
+    ...['replicaof', 'slaveof', 'replica-read-only', 'daemonize', 'port', 'dir', 'rename-command', 'include', 'requirepass'].map(
+      (name) => [{ settings: { [name]: 'x' } }, `settings.${name} is invalid: it cannot be set`] as const,
+    ),
+    [{ settings: { ReplicaOf: 'no one' } }, 'in lower case'],
+    [{ settings: { 'maxmemory 1\nreplicaof': 'no one' } }, 'expected the name of a directive'],
+    [{ settings: { user: ['app on #00', 'default on nopass'] } }, 'a user other than default'],
+    [{ settings: { maxmemory: { of: 1 } } }, 'settings.maxmemory is invalid'],
+    [{ settings: ['maxmemory'] }, 'expected a map'],
+    [{ data: undefined }, 'data is missing'],
+    [{ data: 'var' }, 'data is the same for all instances'],
+    [{ command: 'redis-server' }, 'command cannot be set'],
+    [{ replication: { mode: 'sync' } }, 'async for this driver'],
+  ])('refuses %j', (fields, text) => {
+    expect(() => fileOf({ cluster: {}, components: { db: { ...DB, ...fields } } })).toThrow(text);
+  });
+
+  test.each([
+    ['db-proxy', 8000, 'is the name of the proxy'],
+    ['web', 6400, 'has port 6400, which db has already'],
+    ['web', 6401, 'has port 6401, which db has already'],
+  ])('refuses a component %s on port %d beside the proxy', (name, ports, text) => {
+    expect(() => fileOf({ cluster: {}, components: { db: DB, [name]: { driver: 'process', command: 'x', ports } } })).toThrow(
+      text,
+    );
+  });
+
+  test('refuses a proxy on hosts that share an address', () => {
+    expect(() => fleetOf({}, { ...HOSTS, c: '127.0.0.2:7947' })).toThrow('hosts that share an address');
+  });
+});
+
+test('an instance that other machines can reach is not started without a password', async () => {
+  const self = { name: 'a', subject: 'db-1', address: '0.0.0.0', port: (await freePorts(1))[0]! };
+  const driver = (KINDS.redis as ReplicatedKind<object>).replication.open({
+    component: 'db',
+    mode: 'async',
+    self,
+    peers: [self],
+    settings: { data: '/nonexistent/db', settings: {} },
+    launch: () => ({ cwd: '/', env: {} }),
+  });
+  const call = { signal: new AbortController().signal, onProgress: () => undefined };
+  await expect(driver.prepareStart(call)).rejects.toThrow('so it needs a password; put REDIS_PASSWORD into');
+});
+
+describe('the proxy', () => {
+  test('is a component like one that reknit.yaml declares, and its declaration names no installation', () => {
+    const [, proxy] = componentsOn(undefined, fileOf({ cluster: {}, components: { db: DB } }));
+    const { command, cwd, env } = proxy!;
+    const declared = { driver: 'process', command, cwd, env, ports: 6400, verify: [{ tcp: '127.0.0.1:6400' }] };
+    expect(proxy).toEqual(fileOf({ components: { 'db-proxy': declared } }).components[0]);
+    expect(command.join()).not.toContain('/');
+    expect(instantiate(proxy!, { instance: 1, port: 6400 }).command).toBe(process.execPath);
+  });
+
+  test('runs on every host, also on one without an instance', () => {
+    const file = fleetOf();
+    const subjectsOn = (host: string) => on(host, file).map((each) => instantiate(each, { instance: 1, port: 1 }).subject);
+    expect(['a', 'b', 'c'].map(subjectsOn)).toEqual([['db-1', 'db-proxy-1'], ['db-2', 'db-proxy-2'], ['db-proxy-3']]);
+    expect(portUsesIn(file).filter(({ port }) => port === 6400 || port === 6401)).toMatchObject([
+      { component: 'db-proxy', hosts: ['a', 'b', 'c'] },
+      { component: 'db', hosts: ['a', 'b'] },
+    ]);
+  });
+
+  test('needs its port only at the address of its own host', async () => {
+    const [ports = 0, proxy = 0] = await freePorts(3);
+    const file = fleetOf({ ports, replication: { proxy } });
+    const holder = createServer().listen(proxy, '127.0.0.1');
+    onTestFinished(() => void holder.close());
+    await once(holder, 'listening');
+    await requireFreeForComponents(on('b', file), () => false);
+    await expect(requireFreeForComponents(on('a', file), () => false)).rejects.toThrow('db-proxy needs it');
+  });
+});
