@@ -7,8 +7,9 @@ import { root } from './snippets.js';
 
 const RUN_MS_MAX = 180_000;
 
-/** web-stack needs servers from Debian: tests/waiting/web-stack.test.ts runs it. */
-const EXAMPLES = readdirSync(join(root, 'examples')).filter((name) => name !== 'web-stack');
+/** These need servers from Debian, and tests in tests/waiting and tests/e2e run them. */
+const WITH_SERVERS = ['postgres', 'redis', 'web-stack'];
+const EXAMPLES = readdirSync(join(root, 'examples')).filter((name) => !WITH_SERVERS.includes(name));
 
 test.each(EXAMPLES)('the tests of the example %s pass', (name) => {
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--test'], {

@@ -1,0 +1,120 @@
+// examples/redis under `reknit up`, with real servers.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
+
+const EXAMPLE = readFileSync(new URL('../../examples/redis/reknit.yaml', import.meta.url), 'utf8');
+const PASSWORD = 'a-password-7c41e9';
+const PATIENCE = { timeout: 60_000, interval: 100 };
+const DATA = ['--data', '.reknit/redis'];
+
+interface Status {
+  readonly conditions: readonly { readonly id: string; readonly state: string }[];
+}
+
+async function openSite() {
+  const site = new Workbench();
+  const first = await freePortBlock();
+  /** Moves a port of the example into the block. */
+  const port = (ofExample: number): number => first + ofExample - 7379;
+  const command = (...words: readonly string[]) => site.start(...words).ended();
+  onTestFinished(async () => {
+    await command('down', ...DATA);
+    await site.close();
+  });
+  writeFileSync(site.path('cache.env'), `REDIS_PASSWORD=${PASSWORD}\n`);
+  const declare = (from: string, to: string): void => {
+    const text = `${EXAMPLE.replace(from, to)}    envFile: cache.env\n`;
+    writeFileSync(
+      site.path('reknit.yaml'),
+      text.replace(/\b73\d\d\b/g, (each) => `${port(Number(each))}`),
+    );
+  };
+  const send = async (at: number, name: string, ...args: readonly string[]): Promise<unknown> => {
+    const client = new Redis({ host: '127.0.0.1', port: port(at), password: PASSWORD, protocol: 2, retryStrategy: null });
+    return await client
+      .on('error', () => undefined)
+      .call(name, [...args])
+      .finally(() => client.disconnect());
+  };
+  const condition = async () =>
+    (JSON.parse((await command('status', '--json', ...DATA)).output) as Status).conditions.find(
+      ({ id }) => id === 'component/cache',
+    );
+  const up = async (): Promise<Running> => {
+    const running = site.start('up', '-f', 'reknit.yaml');
+    await running.said(/Ctrl-C stops/);
+    return running;
+  };
+  return { site, port, command, declare, send, condition, up };
+}
+
+test('a primary without persistence that is killed and restarts empty erases nothing, and the proxy follows an apply', async () => {
+  const { port, command, declare, send, condition, up } = await openSite();
+  declare('maxmemory: 256mb', 'appendonly: no, save: ""');
+  const running = await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  await send(7390, 'SET', 'greeting', 'hello');
+  const copies = () => Promise.all([7381, 7382, 7383].map((at) => send(at, 'GET', 'greeting')));
+  await expect.poll(copies, PATIENCE).toEqual(['hello', 'hello', 'hello']);
+  killQuietly(Number(/process_id:(\d+)/.exec(String(await send(7390, 'INFO', 'server')))![1]));
+  await running.said(/a write through the proxy is acknowledged/);
+  expect(await send(7390, 'KEYS', '*')).toEqual(['greeting']);
+  await expect.poll(copies, PATIENCE).toEqual(['hello', 'hello', 'hello']);
+
+  declare('maxmemory: 256mb }\n    replication: { proxy: 7390', 'appendonly: no, save: "" }\n    replication: { proxy: 7395');
+  expect(await command('apply', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
+  expect(await send(7395, 'SET', 'moved', '1')).toBe('OK');
+  await expect(fetch(`http://127.0.0.1:${port(7391)}/primary/cache`)).rejects.toThrow();
+  const logs = await command('logs', ...DATA);
+  expect(logs.output).toMatch(/the primary is 127\.0\.0\.1 port \d+ \(epoch 2\)/);
+  expect(logs.output + running.output).not.toContain(PASSWORD);
+});
+
+test('the snapshot of an existing server is adopted, and data that were not adopted are left alone', async () => {
+  const { site, port, declare, send, condition, up } = await openSite();
+  for (const [at, name] of [
+    [7382, 'cache-2'],
+    [7383, 'cache-3'],
+  ] as const) {
+    const dir = site.path('.reknit/data', name);
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const server = site.startProgram(
+      'redis-server',
+      '--bind',
+      '127.0.0.1',
+      '--port',
+      `${port(at)}`,
+      '--dir',
+      dir,
+      '--requirepass',
+      PASSWORD,
+    );
+    await server.said(/Ready to accept/);
+    await send(at, 'SET', 'owner', name);
+    server.signal('SIGTERM');
+    await server.ended();
+  }
+  const snapshot = readFileSync(site.path('.reknit/data/cache-3/dump.rdb'));
+  declare('proxy: 7390', 'proxy: 7390, adopt: cache-2');
+  await (await up()).said(/cache-2 +is the primary/);
+  await expect
+    .poll(() => Promise.all([7390, 7381].map((at) => send(at, 'GET', 'owner'))), PATIENCE)
+    .toEqual(['cache-2', 'cache-2']);
+  await expect.poll(async () => JSON.stringify(await condition()), PATIENCE).toMatch(/cache-3[^"]* data/);
+  expect(readFileSync(site.path('.reknit/data/cache-3/dump.rdb'))).toEqual(snapshot);
+});
+
+test('missing binaries and a refused setting are named before anything starts', async () => {
+  const { site, command, declare } = await openSite();
+  declare('settings: { maxmemory: 256mb }', 'bin: nowhere');
+  const missing = await command('config', 'check');
+  expect(missing.output + missing.errors).toContain(`there is no program ${site.path('nowhere/redis-server')}`);
+  declare('maxmemory: 256mb', 'replicaof: no one');
+  expect(await command('up', '-f', 'reknit.yaml')).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/reknit\.yaml:\d+:\d+ .*settings\.replicaof .*Reknit decides which instance is the primary/),
+  });
+});
