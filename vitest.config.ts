@@ -49,7 +49,7 @@ const SLOW = [
   'packages/recovery/test/{fleet-restraints,journal,quorum-lost,random-inputs,relocation,restraint,start-retries,starts}.test.ts',
   'packages/recovery/test/health/{keyspaces,pages}.test.ts',
   'packages/runtime/test/{node/tls,simulated/crash}.test.ts',
-  'packages/simulator/test/{cluster/shards,cluster/users-and-defragment,faults/small-clusters,rollout/rollout}.test.ts',
+  'packages/simulator/test/{cluster/shards,cluster/users-and-defragment,failover/failover,faults/small-clusters,rollout/rollout}.test.ts',
   'packages/simulator/test/{browser/browser,checkers/linearizability.property,faults/disks,partial-connectivity}.test.ts',
   'packages/store/test/{api/leases,api/lock-and-election,api/watch,auth/replication,closing,housekeeping,scrubber}.test.ts',
   'packages/store/test/{busy-links,disk-full,group-turns,healed-cut,health/silent-leader,leases/expiry,lost-write}.test.ts',

@@ -41,6 +41,7 @@ const SAMPLE = [
   'needed-revision-compacted',
   'slow-watcher-skips',
   'revoke-by-deposed-leader',
+  'no-deadline',
 ];
 
 /**
@@ -55,9 +56,19 @@ const SEEDS_MAX = {
   watches: 2000,
   simulator: 150,
   shards: 3,
+  failover: 3,
 };
 /** The seeds that each search runs on the unchanged sources. */
-const SEEDS_CLEAN = { walks: 1000, reconfiguration: 40, log: 150, 'key space': 100, watches: 300, simulator: 8, shards: 1 };
+const SEEDS_CLEAN = {
+  walks: 1000,
+  reconfiguration: 40,
+  log: 150,
+  'key space': 100,
+  watches: 300,
+  simulator: 8,
+  shards: 1,
+  failover: 1,
+};
 
 async function bundle(input, file, plugins = []) {
   await build({

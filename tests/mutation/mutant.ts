@@ -2,6 +2,7 @@
 // need no switch for it and the tree stays unchanged.
 import type { ProtocolName } from '@reknit/consensus';
 import type { FaultKind, WorkloadKind } from '@reknit/simulator';
+import type { SCENARIOS as FAILOVER_SCENARIOS } from '../../packages/simulator/test/failover/scenarios.js';
 import type { SCENARIOS } from '../../packages/store/test/shards/rules.js';
 
 export interface Edit {
@@ -29,6 +30,8 @@ export type Search =
     }
   /** Whole members go through one scripted scenario, for races that random faults need too long to meet. */
   | { readonly kind: 'shards'; readonly scenario: keyof typeof SCENARIOS }
+  /** The role machines of a database go through one scripted failure. */
+  | { readonly kind: 'failover'; readonly scenario: keyof typeof FAILOVER_SCENARIOS }
   /** The log alone, against a model, through crashes and rot. */
   | { readonly kind: 'log' }
   /** The key space alone, against a model, through flushes, compactions and crashes. */
@@ -42,7 +45,7 @@ export interface Mutant {
   readonly why: string;
   /** The public issue or paper that describes the bug. */
   readonly reference: { readonly text: string; readonly url: string };
-  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'reconfiguration' | 'the log' | 'mvcc' | 'the store' | 'shards';
+  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'reconfiguration' | 'the log' | 'mvcc' | 'the store' | 'shards' | 'failover';
   readonly search: Search;
   readonly edits: readonly Edit[];
 }
@@ -54,7 +57,8 @@ export const describeSearch = (search: Search): string => {
     case 'simulator':
       return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? [])].join(', ')})`;
     case 'shards':
-      return `shards (${search.scenario})`;
+    case 'failover':
+      return `${search.kind} (${search.scenario})`;
     default:
       return search.kind;
   }

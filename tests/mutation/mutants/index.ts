@@ -1,4 +1,5 @@
 import type { Mutant } from '../mutant.js';
+import { FAILOVER_MUTANTS } from './failover.js';
 import { KEY_SPACE_MUTANTS } from './key-space.js';
 import { LOG_MUTANTS } from './log.js';
 import { PAXOS_MUTANTS } from './paxos.js';
@@ -17,4 +18,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEY_SPACE_MUTANTS,
   ...STORE_MUTANTS,
   ...SHARD_MUTANTS,
+  ...FAILOVER_MUTANTS,
 ];

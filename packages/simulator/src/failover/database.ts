@@ -51,9 +51,9 @@ export class Database {
     return this.#history === undefined ? undefined : { history: this.#history, offset: this.log.length * WRITE_BYTES };
   }
 
-  start(): void {
+  start(startupMs: number): void {
     this.process = this.#newId();
-    this.#readyAt = this.#world.now + 50 + this.#world.random.tail(400);
+    this.#readyAt = this.#world.now + startupMs + this.#world.random.tail(400);
     this.#isCleanlyStopped = false;
     if (this.kind !== 'durable') this.#incarnation = this.process;
   }

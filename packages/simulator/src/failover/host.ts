@@ -48,6 +48,9 @@ export class Host {
   failover: Failover | undefined;
   /** A process that is stuck ignores every signal. */
   isUnkillable = false;
+  hasWatchdog = true;
+  /** The least time that its database needs to start. */
+  startupMs: Millis = 50;
   readonly #site: Site;
   readonly #self: Peer;
   /** The speed of its clock. */
@@ -210,7 +213,7 @@ export class Host {
     agent.isStarting = true;
     void agent.role
       .prepareStart()
-      .then(() => (mayStart() && this.agent === agent ? database.start() : undefined))
+      .then(() => (mayStart() && this.agent === agent ? database.start(this.startupMs) : undefined))
       .catch(() => undefined)
       .finally(() => void (agent.isStarting = false));
   }
@@ -218,6 +221,7 @@ export class Host {
   #runWatchdog(): void {
     const { world } = this.#site;
     world.after(1000, () => this.#runWatchdog());
+    if (!this.hasWatchdog) return;
     if (this.#frozen?.what === 'host' || world.now < (this.#killAt ?? Number.POSITIVE_INFINITY) || this.isUnkillable) return;
     if (this.database.process === undefined) this.#killAt = undefined;
     else world.note(`${this.name}: the fencing watchdog kills its process`);

@@ -35,8 +35,8 @@ export class SimulatedStore {
   }
 
   /** Returns the function that restores this state, with later revisions and without leases. */
-  backUp(): () => void {
-    const saved = [...this.#keys].filter(([, { lease }]) => lease === undefined);
+  backUp(content: 'all' | 'nothing' = 'all'): () => void {
+    const saved = [...this.#keys].filter(([, { lease }]) => lease === undefined && content === 'all');
     return () => {
       this.#keys = new Map(saved);
       this.#leases.clear();

@@ -1,0 +1,156 @@
+// One mutant or more for each numbered rule of packages/recovery/src/replication/machine.ts.
+import type { Mutant, Search } from '../mutant.js';
+
+const LEASES = { text: 'Gray and Cheriton, Leases, SOSP 1989', url: 'https://dl.acm.org/doi/10.1145/74850.74870' };
+const WATCHDOG = { text: 'the watchdog of Patroni', url: 'https://patroni.readthedocs.io/en/latest/watchdog.html' };
+const FAILSAFE = { text: 'the failsafe mode of Patroni', url: 'https://patroni.readthedocs.io/en/latest/dcs_failsafe_mode.html' };
+const MODES = {
+  text: 'the replication modes of Patroni',
+  url: 'https://patroni.readthedocs.io/en/latest/replication_modes.html',
+};
+const REDIS = { text: 'Redis issue 1297', url: 'https://github.com/redis/redis/issues/1297' };
+
+type Scenario = Extract<Search, { kind: 'failover' }>['scenario'];
+
+const edit = (file: string, find: string, replace: string): Mutant['edits'][number] => ({
+  file: `packages/recovery/src/replication/${file}`,
+  find,
+  replace,
+});
+
+const mutant = (
+  name: string,
+  scenario: Scenario,
+  why: string,
+  reference: Mutant['reference'],
+  ...edits: Mutant['edits']
+): Mutant => ({ name, why, reference, part: 'failover', search: { kind: 'failover', scenario }, edits });
+
+export const FAILOVER_MUTANTS: readonly Mutant[] = [
+  mutant(
+    'no-deadline',
+    'the agent fences an isolated primary even without its watchdog',
+    'The agent lets its primary run after the lease has run out.',
+    LEASES,
+    edit('term.ts', 'const AGENT_KILLS_AT = 0.7;', 'const AGENT_KILLS_AT = 7;'),
+  ),
+  mutant(
+    'late-watchdog',
+    'the watchdog fences the primary of a frozen agent',
+    'The fencing watchdog comes after the takeover.',
+    WATCHDOG,
+    edit('term.ts', 'const WATCHDOG_KILLS_AT = 0.85;', 'const WATCHDOG_KILLS_AT = 1.5;'),
+  ),
+  mutant(
+    'majority-of-promises',
+    'the promise of one replica does not keep a primary',
+    'One promise counts as a complete round.',
+    FAILSAFE,
+    edit('term.ts', 'Math.min(term.ask.at, ...promisedAt)', 'Math.max(...promisedAt)'),
+  ),
+  mutant(
+    'promise-not-kept',
+    'a primary that only lacks the store stays the only one',
+    'An agent starts an election although it has promised not to.',
+    FAILSAFE,
+    edit('election.ts', '    self.promisedAt = step.now;\n', ''),
+  ),
+  mutant(
+    'promise-forgotten',
+    'a restarted agent keeps the promises of the last one',
+    'A new agent assumes that the last one has promised nothing.',
+    FAILSAFE,
+    edit('state.ts', '  promisedAt: now,', '  promisedAt: NEVER,'),
+  ),
+  mutant(
+    'released-before-gone',
+    'a primary that cannot be killed is not replaced',
+    'The primary is released as soon as it is told to end.',
+    LEASES,
+    edit('term.ts', '  } else if (!isGone) {', '  } else if (!isGone && ending.since === step.now) {'),
+  ),
+  mutant(
+    'any-replica-is-lossless',
+    'a stale replica that returns first needs an approval',
+    'A replica that is not the synchronous one is promoted.',
+    MODES,
+    edit(
+      'eligibility.ts',
+      'synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation)',
+      "mode !== 'async'",
+    ),
+  ),
+  mutant(
+    'incarnation-ignored',
+    'a synchronous replica whose data were replaced is not promoted',
+    'A replica is known by its name alone.',
+    MODES,
+    edit('eligibility.ts', 'copy.name === name && copy.incarnation === observation.incarnation', 'copy.name === name'),
+  ),
+  mutant(
+    'recorded-before-caught-up',
+    'a replica is recorded only once it has every commit',
+    'A replica is recorded as soon as the primary waits for it.',
+    MODES,
+    edit('synchronous.ts', 'lagBehind({ position: joining.from }, position) !== 0', 'position === undefined'),
+  ),
+  mutant(
+    'configured-before-recorded',
+    'a synchronous replica is dropped from the record first',
+    'The primary stops waiting for a replica that the record still names.',
+    MODES,
+    edit(
+      'synchronous.ts',
+      "  if (term.lease === undefined || step.self.busy.get('store')?.command.kind === 'write') return;",
+      '  if (term.lease === undefined || term.hasLostStore) return configureReplicas(step, term, []);',
+    ),
+  ),
+  mutant(
+    'max-lag-ignored',
+    'replicas beyond maxLag need an approval that states the loss',
+    'An asynchronous replica is promoted however far it is behind.',
+    MODES,
+    edit('eligibility.ts', 'lag <= maxLagBytes', 'lag >= 0'),
+  ),
+  mutant(
+    'old-position-trusted',
+    'an old position of the primary does not bound the loss',
+    'The lag is measured against a position of any age.',
+    MODES,
+    edit('election.ts', 'fencedAt - heard.at > 2 * record.leaseMs', 'fencedAt < heard.at'),
+  ),
+  mutant(
+    'lossy-switchover',
+    'a switchover to a replica that does not catch up loses nothing',
+    'A switchover may lose as much as a failover.',
+    MODES,
+    edit('eligibility.ts', "  if (election?.cause === 'switchover')", '  if (election === undefined)'),
+  ),
+  mutant(
+    'empty-primary-returns',
+    'a primary that restarts empty erases nothing',
+    'The last primary is promoted again although it has lost its data.',
+    REDIS,
+    edit('eligibility.ts', 'dataset === undefined && name === record?.primary', 'name === record?.primary'),
+  ),
+  mutant(
+    'restored-record-trusted',
+    'a restored record promotes no earlier primary',
+    'A record from a backup counts although later epochs are known.',
+    LEASES,
+    edit(
+      'machine.ts',
+      '  if (record !== undefined && record.epoch > self.memory.epoch)',
+      '  if (record !== undefined && record.epoch !== self.memory.epoch)',
+    ),
+    edit('machine.ts', 'record.epoch >= highestEpoch', 'highestEpoch >= 0'),
+    edit('machine.ts', 'report.epoch > self.memory.epoch', 'report.epoch < 0'),
+  ),
+  mutant(
+    'foreign-data-follow',
+    'the data of another database are left alone',
+    'An instance follows the primary whatever data it has.',
+    REDIS,
+    edit('replica.ts', 'isForeign(current, dataset) || ', ''),
+  ),
+];
