@@ -32,7 +32,7 @@ export const replication = map('a map such as { mode: sync, proxy: 6432 }', {
     as: 'leaseMs',
     default: '10s',
   }),
-  budget: field(whole(0, 10_000), 'The number of failovers within ten minutes after which the next one needs an approval.', {
+  budget: field(whole(1, 10_000), 'The number of failovers within ten minutes after which the next one needs an approval.', {
     as: 'failoversMax',
     default: 5,
   }),

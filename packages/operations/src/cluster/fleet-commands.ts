@@ -41,15 +41,19 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
       'the hosts of this fleet take no commands from each other',
       'type it on each, or set  fleet.remoteCommands: true  and restart Reknit on each',
     );
-  const hosts = host !== undefined ? [host] : isAsked ? all : await hostsOf(config, target!, all);
+  const hosts = host !== undefined ? [host] : await hostsOf(config, isAsked ? undefined : target, all);
   if (hosts.every((each) => each === own)) return undefined;
   return { own, hosts, run: (name, command) => runOn(config, name, addresses.get(name)!, command) };
 }
 
-async function hostsOf({ dataDir }: AgentConfig, target: string, all: readonly string[]): Promise<readonly string[]> {
+/** The hosts of primaries come last, so that a database changes its primary only once. */
+async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all: readonly string[]): Promise<readonly string[]> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
-  const found = hostsIn(answer?.evidence?.hosts ?? [], target);
-  return all.filter((host) => found.includes(host));
+  const { hosts = [] } = answer?.evidence ?? {};
+  const found = target === undefined ? all : hostsIn(hosts, target);
+  const hasPrimary = (host: string): number =>
+    Number(hosts.some(({ name, report }) => name === host && report?.replicas?.some(({ term }) => term !== undefined)));
+  return all.filter((host) => found.includes(host)).toSorted((left, right) => hasPrimary(left) - hasPrimary(right));
 }
 
 /** A host that has never reported is found by what the others say of the places. */

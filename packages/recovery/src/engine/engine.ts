@@ -118,9 +118,10 @@ export class Engine {
   }
 
   status(): EngineStatus {
-    const subjects = [...this.#host.supervisors.values()].map((each) =>
-      subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
-    );
+    const subjects = [...this.#host.supervisors.values()].map((each) => ({
+      ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
+      ...(this.#replication?.isPrimary(each.subject) && { isPrimary: true as const }),
+    }));
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();

@@ -27,6 +27,8 @@ export interface SubjectStatus {
   readonly next?: string;
   /** Describes a probe that answers well but slowly. Nothing is done about that. */
   readonly slow?: string;
+  /** It is the serving primary of a database. */
+  readonly isPrimary?: true;
   /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */

@@ -19,7 +19,7 @@ export function detach(step: Step, { role, upstream }: Observation): void {
 }
 
 export function follow(step: Step, record: RoleRecord, current: Observation): void {
-  const { self, view, now } = step;
+  const { self, now } = step;
   const { dataset, epoch } = record;
   const report = step.freshReport(record.primary);
   // The primary knows its own address even if this host's file does not.
@@ -33,14 +33,15 @@ export function follow(step: Step, record: RoleRecord, current: Observation): vo
   if (self.resync !== undefined)
     return isServing ? resync(step, { kind: 'resync', from: primary, dataset, how: self.resync }, current) : undefined;
   if (!isReadOnly(current.role)) return;
-  const key = keyOf(epoch, view.process, primary);
+  const key = keyOf(step, primary);
   const isAttached = self.following?.key === key && current.upstream === primary.name;
   if (isAttached && current.isStreaming === true) return streams(step);
   if (self.following?.key !== key || now - self.following.at >= FOLLOW_AGAIN_MS) step.call({ kind: 'follow', primary, dataset });
 }
 
-const keyOf = (epoch: number | undefined, process: string | undefined, { address, port }: Peer): string =>
-  [epoch, process, address, port].join();
+/** Only a server that has finished starting can tell whether it has diverged, so it is told again then. */
+const keyOf = ({ record, view, self }: Step, { address, port }: Peer): string =>
+  [record?.epoch, view.process, self.observed?.observation.role, address, port].join();
 
 function streams(step: Step): void {
   step.self.wasRewound = false;
@@ -63,7 +64,7 @@ export function whyNoResync({ view: { restraint } }: Step, data: Observation['da
 export function followed(step: Step, primary: Peer, result: Results['follow']): void {
   const { self, record } = step;
   const isCurrent = record?.primary === primary.name && record.phase !== 'electing';
-  const key = isCurrent ? keyOf(record.epoch, step.view.process, primary) : '';
+  const key = isCurrent ? keyOf(step, primary) : '';
   if (self.following?.key !== key) step.hurry();
   self.following = { key, at: step.now };
   if (result === 'diverged' && isCurrent) self.resync = self.wasRewound ? 'clone' : 'rewind';

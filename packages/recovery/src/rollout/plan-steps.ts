@@ -12,13 +12,16 @@ export interface Situation {
   readonly unwell: ReadonlySet<string>;
   /** The instance at which an earlier plan was given up. It may have been out a moment ago, so it goes before those that serve. */
   readonly interrupted?: string | undefined;
+  /** The primary of a database goes last, so that it changes only once. */
+  readonly primaries?: ReadonlySet<string>;
   /** Instances that are verified even if nothing about them changes. */
   readonly unverified?: ReadonlySet<string>;
 }
 
 export function planSteps(rules: ComponentRules, situation: Situation): readonly Step[] {
-  const { before, after, changes, drift, unwell, interrupted, unverified } = situation;
-  const urgency = (subject: string): number => 2 * Number(unwell.has(subject)) + Number(subject === interrupted);
+  const { before, after, changes, drift, unwell, interrupted, unverified, primaries } = situation;
+  const urgency = (subject: string): number =>
+    primaries?.has(subject) === true ? -1 : 2 * Number(unwell.has(subject)) + Number(subject === interrupted);
   const wantedPorts = new Set(drift.flatMap(({ nextPort }) => nextPort ?? []));
   const oldOrder = dependenciesFirst(before).flatMap((each) => rules.subjectsOf(each));
   const removals = drift

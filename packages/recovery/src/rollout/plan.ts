@@ -57,7 +57,8 @@ export function plan(
     ...(scope === 'everything' ? [...unfinishedJobs(view, after, changes), ...failingSiblings(unwell, changes, drift)] : []),
   ]);
   const interrupted = leftOver[0]?.subject;
-  const situation = { before: before.components, after: after.components, changes, drift, interrupted, unverified };
+  const primaries = new Set(subjects.filter(({ isPrimary }) => isPrimary).map(({ subject }) => subject));
+  const situation = { primaries, before: before.components, after: after.components, changes, drift, interrupted, unverified };
   return {
     changes,
     drift,
@@ -161,8 +162,9 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
   const restraint = restraintOn(view.status(), subjects);
   if (restraint !== undefined) return { refusal: restraint };
   const inherited = inheritedFrom(record.rollout, record.declaration.components, view.rules);
-  const serves = ({ subject, state, incident }: SubjectStatus): number =>
-    Number(state === 'living' && incident === undefined && inherited.drained?.includes(subject) !== true);
+  const serves = ({ subject, state, incident, isPrimary }: SubjectStatus): number =>
+    Number(state === 'living' && incident === undefined && inherited.drained?.includes(subject) !== true) +
+    2 * Number(isPrimary === true);
   const steps = view
     .status()
     .subjects.filter(({ subject }) => subjects.includes(subject))

@@ -121,6 +121,10 @@ export class Replication implements RoleControl {
     return [...this.#instances.values()].map((instance) => instance.report());
   }
 
+  isPrimary(subject: string): boolean {
+    return this.#instances.get(subject)?.role.servingEpoch() !== undefined;
+  }
+
   primaryOf(component: string): Primary | undefined {
     for (const { role, self } of this.#of(component)) {
       const epoch = role.servingEpoch();

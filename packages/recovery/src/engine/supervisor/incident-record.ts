@@ -259,7 +259,7 @@ function momentsProvenBy({ view, now }: Step, check: Check): NonNullable<Amendme
   const checks = view.checks();
   const isProof = checks?.has('redundancy') === false && PROOFS.find((proof) => checks.has(proof)) === check;
   const isWhole = check === 'redundancy' || (isProof && view.peers().every(({ isWell }) => isWell));
-  const isServed = check === 'canary' || (check === 'probe' && !view.role.servesStore);
+  const isServed = check === 'canary' || (check === 'probe' && !view.role.servesStore && view.policy.replication === undefined);
   return { ...(isServed ? { servedAgain: now } : {}), ...(isWhole ? { redundancyRestored: now } : {}) };
 }
 
@@ -318,7 +318,8 @@ function create(step: Step, opening: OwnOpening): void {
 
 /** The store's clients tell when its members serve. A component serves if another instance does, or once its probes are good. */
 function measureService(step: Step): void {
-  if (step.incident.moments.servedAgain !== undefined) return;
+  // The clients of a database need its primary, so only the incident of a failover knows when they are served.
+  if (step.incident.moments.servedAgain !== undefined || step.policy.replication !== undefined) return;
   if (step.view.role.servesStore) step.send({ kind: 'await-service' }, ['incident']);
   else if (step.view.peers().some(({ isWell }) => isWell)) change(step, { moments: { servedAgain: step.now } });
 }
