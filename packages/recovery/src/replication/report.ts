@@ -1,4 +1,5 @@
 // Describes an instance for the other instances and for people.
+import type { Millis } from '@reknit/base';
 import type { RoleReport, TermReport } from './contract.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { NEVER, type Term } from './state.js';
@@ -6,6 +7,9 @@ import { formatBytes, type Step } from './step.js';
 import { whyNotUnasked } from './switchover.js';
 import { successors } from './synchronous.js';
 import { serves } from './term.js';
+
+/** A store that starts with the agent needs some seconds to elect its leader, and a new one to reach its level. */
+const STORE_STARTS_WITHIN_MS: Millis = 30_000;
 
 export const expectedDataset = ({ self, record }: Step): string | undefined => record?.dataset ?? self.memory.dataset;
 
@@ -44,7 +48,7 @@ export function reportOf(step: Step): RoleReport {
     term: term && termReport(step, term),
     problem,
     activity: isWorking ? [self.hold, self.progress].filter(Boolean).join(': ') : undefined,
-    whyNotPromoted: self.whyNotPromoted,
+    whyNotPromoted: self.known === undefined ? 'it waits for the store' : self.whyNotPromoted,
     restraint: view.restraint,
     promised: self.promised,
     request: self.request,
@@ -63,7 +67,8 @@ function problemOf(step: Step): string | undefined {
     observed !== undefined && step.record?.dataset !== undefined && isForeign(observed.observation, step.record.dataset)
       ? self.hold
       : undefined;
-  const ofStore = known === undefined && storeFailure !== undefined ? `its role is unknown: ${storeFailure}` : undefined;
+  const isStoreLate = known === undefined && step.now - self.startedAt > STORE_STARTS_WITHIN_MS;
+  const ofStore = isStoreLate && storeFailure !== undefined ? `its role is unknown: ${storeFailure}` : undefined;
   const ofLook = view.process === undefined || self.lookedAt !== NEVER ? observeFailure : undefined;
   return (
     ofLook ??

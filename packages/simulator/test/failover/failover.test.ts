@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { searchSize } from '../../../../tests/support/search-size.js';
-import { runFailover } from '../../src/index.js';
+import { FailoverSite, runFailover } from '../../src/index.js';
 import { SCENARIOS } from './scenarios.js';
 
 test.each(Object.entries(SCENARIOS))('%s', async (_, run) => {
@@ -20,4 +20,14 @@ test('random faults never give two primaries or an undeclared loss, and the data
 
 test('a seed gives the same run twice', async () => {
   expect(await runFailover(3, 30_000)).toEqual(await runFailover(3, 30_000));
+});
+
+test('a store that is missing at the start is a problem only after a while', async () => {
+  const site = new FailoverSite({ seed: 1, kind: 'durable' });
+  site.heal();
+  site.store.isUp = false;
+  await site.world.run(10_000);
+  expect(site.primary.agent?.role.report()).toMatchObject({ problem: undefined, whyNotPromoted: 'it waits for the store' });
+  await site.world.run(30_000);
+  expect(site.primary.agent?.role.report().problem).toMatch(/its role is unknown/);
 });
