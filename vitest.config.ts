@@ -64,7 +64,14 @@ const SLOW = [
 const SMOKE = 'tests/e2e/{demo,pipes,simulate}.test.ts';
 
 /** These judge how a busy cluster reacts to faults, or load both processors, so no other file runs beside them. */
-const E2E_ALONE = 'tests/e2e/{apply,drill,operating,reconfiguration,shards,soak,watch-flood}.test.ts';
+const E2E_ALONE = 'tests/e2e/{apply,drill,reconfiguration,shards}.test.ts';
+
+/** Each of these takes minutes, so `npm run test:release` runs them in place of the gate. */
+const RELEASE_ALONE = 'tests/e2e/{operating,soak,watch-flood}.test.ts';
+const RELEASE_WAITING = [
+  'tests/e2e/tarball.test.ts',
+  'tests/waiting/{backup-agent,damage,log-rotation,machines,move-to-tls,patroni}.test.ts',
+];
 
 /** A test with real processes mostly waits for one process at a time. Each worker has its own ports (tests/support/ports.ts). */
 const REAL_AT_ONCE = 2;
@@ -81,7 +88,7 @@ const patternOf = (glob: string): RegExp =>
 /** A long file that starts last keeps one processor busy while the others idle. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const patterns = [...SWEEPS, ...SLOW, 'tests/e2e/{install,tarball}.test.ts', '*'].map(patternOf);
+    const patterns = [...SWEEPS, ...SLOW, 'tests/e2e/install.test.ts', '*'].map(patternOf);
     const rank = ({ moduleId }: TestSpecification): number => patterns.findIndex((pattern) => pattern.test(moduleId));
     return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right));
   }
@@ -129,14 +136,23 @@ const suites: Readonly<Record<string, () => Options>> = {
         test: {
           name: 'paired',
           include: ['tests/e2e/**/*.test.ts'],
-          exclude: [SMOKE, E2E_ALONE],
+          exclude: [SMOKE, E2E_ALONE, RELEASE_ALONE, ...RELEASE_WAITING],
           maxWorkers: REAL_AT_ONCE,
           sequence: { groupOrder: 2 },
         },
       },
     ],
   }),
-  waiting: () => ({ include: ['tests/waiting/**/*.test.ts'], maxWorkers: WAITING_AT_ONCE }),
+  waiting: () => ({ include: ['tests/waiting/**/*.test.ts'], exclude: RELEASE_WAITING, maxWorkers: WAITING_AT_ONCE }),
+  release: () => ({
+    projects: [
+      {
+        extends: true,
+        test: { name: 'waiting', include: RELEASE_WAITING, maxWorkers: WAITING_AT_ONCE, sequence: { groupOrder: 1 } },
+      },
+      { extends: true, test: { name: 'alone', include: [RELEASE_ALONE], maxWorkers: 1, sequence: { groupOrder: 2 } } },
+    ],
+  }),
   truth: () => ({ include: ['tests/truth/real/*.test.ts'] }),
   peers: () => ({ include: ['tests/peers/**/*.test.ts'], maxWorkers: REAL_AT_ONCE }),
   systemd: () => ({ include: ['tests/systemd/*.test.ts'], bail: 1 }),

@@ -33,6 +33,7 @@ const STAND_INS = {
   tsc: 'call build',
   biome: 'call lint',
   knip: '',
+  reknit: '',
   dpkg: 'exit 1',
   'apt-get': 'call "apt-get $1"',
   rclone: 'echo --auth-key',
@@ -44,7 +45,7 @@ interface Run {
   readonly calls: readonly string[];
 }
 
-function runGate(failing: string = ''): Run {
+function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
   const home = mkdtempSync(join(tmpdir(), 'reknit-gate-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true }));
   for (const path of ['.ci/run', 'package.json', 'scripts/sum-results.mjs']) cpSync(join(ROOT, path), join(home, path));
@@ -52,7 +53,7 @@ function runGate(failing: string = ''): Run {
   for (const [name, text] of Object.entries(STAND_INS))
     writeFileSync(join(home, 'bin', name), `#!/bin/sh${STEPS}\n${text}\n`, { mode: 0o755 });
   const env = { PATH: `${home}/bin:${process.env.PATH}`, FAILING: failing };
-  const { status, stdout } = spawnSync('bash', [join(home, '.ci/run')], { env, encoding: 'utf8' });
+  const { status, stdout } = spawnSync('sh', ['-c', command], { cwd: home, env, encoding: 'utf8' });
   const lines = (text: string): string[] => text.trimEnd().split('\n');
   return { status, lastLine: lines(stdout).at(-1), calls: lines(readFileSync(join(home, 'calls'), 'utf8')) };
 }
@@ -68,10 +69,10 @@ async function filesOf(mode: string): Promise<string[]> {
   }
 }
 
-test('the gate calls npm cit without install scripts, and runs every test file and mutant exactly once', async () => {
+test('the gate calls npm cit without install scripts, and with test:release it runs every test file and mutant exactly once', async () => {
   const run = runGate();
-  const steps = testSteps(run);
-  expect(run).toMatchObject({ status: 0, lastLine: `${steps.length} passed, 0 failed` });
+  const steps = [...testSteps(run), ...testSteps(runGate('', 'npm run test:release'))];
+  expect(run).toMatchObject({ status: 0, lastLine: `${testSteps(run).length} passed, 0 failed` });
   expect(run.calls).toEqual(expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'apt-get install']));
 
   const files: string[] = [];
