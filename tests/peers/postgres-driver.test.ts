@@ -230,6 +230,26 @@ test('an absent replica loses its slot, gets a new one, and needs a clone', asyn
   expect(await c.resync(b, 'rewind')).toBe('needs-clone');
 });
 
+test('a server that crashed among many subtransactions answers no query, and can still be promoted', async () => {
+  await a.stop();
+  b.mode = 'sync';
+  await b.waitFor([]);
+  const client = await connect(b.self.port);
+  await client.query(`begin; ${'savepoint s; insert into t values (-3);'.repeat(70)}`);
+  await b.sql('checkpoint');
+  await b.sql('insert into t values (4)');
+  const before = (await b.observe()).position!;
+  await b.stop('SIGKILL');
+  b.reopen();
+  await b.start();
+  const { position } = await b.reaches({ role: 'replica' });
+  await expect(connect(b.self.port)).rejects.toThrow(/not yet accepting|starting up/);
+  expect(position!.offset).toBeGreaterThanOrEqual(before.offset);
+  await b.promote();
+  expect((await b.observe()).forkedFrom).toEqual(position);
+  expect(await rows(b)).toEqual([1, 2, 3, 4]);
+});
+
 test('no log holds a password or a verifier', () => {
   for (const { log, data } of [a, b, c]) {
     for (const secret of [...Object.values(PASSWORDS), 'sup3r', 'r3pl', 'SCRAM-SHA-256$']) expect(log).not.toContain(secret);

@@ -1,13 +1,13 @@
 // Real PostgreSQL servers whose driver is called directly. `Instance` stands in for the process driver and the role machine.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { Call, Observation, Peer, ReplicationDriver, ReplicationMode } from '@reknit/recovery';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import type { PostgresSettings } from '../../packages/drivers/src/postgres/fields.js';
 import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
 import { resolveAccount } from '../../packages/drivers/src/process/accounts.js';
@@ -37,7 +37,9 @@ export async function connect(port: number, password: string = PASSWORDS.POSTGRE
   return client;
 }
 
-export const eventually = <Value>(read: () => Value) => expect.poll(read, { interval: 20, timeout: 60_000 });
+const POLLING = { interval: 20, timeout: 60_000 };
+
+export const eventually = <Value>(read: () => Value) => expect.poll(read, POLLING);
 
 export class Instance {
   readonly self: Peer;
@@ -84,7 +86,7 @@ export class Instance {
   }
 
   async reaches(expected: Partial<Observation>): Promise<Observation> {
-    await eventually(() => this.observe()).toMatchObject(expected);
+    await vi.waitFor(async () => expect(await this.observe()).toMatchObject(expected), POLLING);
     return this.observe();
   }
 
@@ -179,8 +181,14 @@ export interface Servers {
   remove(): Promise<void>;
 }
 
+/** Each creation, clone and recovery syncs a thousand files, so memory is used if there is a gigabyte of it. */
+function scratch(): string {
+  const memory = attempt(() => statfsSync('/dev/shm'));
+  return memory !== undefined && memory.bavail * memory.bsize > 2 ** 30 ? '/dev/shm' : tmpdir();
+}
+
 export async function createServers(): Promise<Servers> {
-  const directory = mkdtempSync(join(tmpdir(), 'reknit-pg-'));
+  const directory = mkdtempSync(join(scratch(), 'reknit-pg-'));
   chmodSync(directory, 0o755);
   const peers = (await freePorts(3)).map((port, at) => ({
     name: `db-${at + 1}`,

@@ -161,6 +161,9 @@ export function writeUpstream(site: Site, primary: Peer | undefined): void {
   site.layout.write(site.layout.inOwn('upstream.conf'), settingsText(Object.entries(values ?? {})));
 }
 
+export const readUpstream = (layout: Layout): string | undefined =>
+  readSettings(layout.inOwn('upstream.conf')).get('primary_conninfo');
+
 export const standbyNames = (names: readonly string[]): string =>
   names.length === 0 ? '' : `FIRST ${names.length} (${names.map((name) => `"${name}"`).join(', ')})`;
 

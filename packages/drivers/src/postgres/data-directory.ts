@@ -76,13 +76,15 @@ export interface Postmaster {
   readonly port: number;
   /** Whether it takes connections. */
   readonly isReady: boolean;
+  readonly isStarting: boolean;
 }
 
 /** Reads postmaster.pid, which a killed server leaves behind. A server in single-user mode is no postmaster. */
 export function readPostmaster(layout: Layout): Postmaster | undefined {
   const lines = readText(layout.inData('postmaster.pid')).split('\n');
   const pid = Number(lines[0]);
-  return pid > 0 ? { pid, port: Number(lines[3]), isReady: lines[7]?.trim() === 'ready' } : undefined;
+  const state = lines[7]?.trim();
+  return pid > 0 ? { pid, port: Number(lines[3]), isReady: state === 'ready', isStarting: state === 'starting' } : undefined;
 }
 
 /** Every process of a server has the data as its working directory. That of another user cannot be read. */

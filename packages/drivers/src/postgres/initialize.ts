@@ -1,14 +1,15 @@
-// Creates the first copy of a cluster, or adopts an existing one. Roles are set up in single-user mode, in which nobody can connect.
+// Creates the first copy of a cluster, or adopts an existing one.
 import fs from 'node:fs';
 import { join } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
-import { configFile, writeSettings } from './configuration.js';
-import { managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
-import { type Layout, MB, removeTree, renameDurably, sizeText, spaceAt } from './layout.js';
+import { writeSettings } from './configuration.js';
+import { managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation } from './data-directory.js';
+import { MB } from './layout.js';
+import { replaceData } from './replace-data.js';
+import { runSingleUser } from './single-user.js';
 import { matchesVerifier, type Passwords, REPLICATION_USER, SUPERUSER, scramVerifier, sqlText } from './names.js';
 import type { Site } from './site.js';
-import type { Tools } from './tools.js';
 
 /** A new cluster takes 40 MB, and needs room for more WAL. */
 const NEW_CLUSTER_BYTES: number = 80 * MB;
@@ -25,39 +26,19 @@ export async function initialize(site: Site, call: Call): Promise<void> {
   await (dataset === undefined ? create(site, call) : adopt(site, dataset, call));
 }
 
-export function requireSpace(layout: Layout, bytes: number, purpose: string): void {
-  const { freeBytes } = spaceAt(layout.staging);
-  if (freeBytes < bytes)
-    throw new Error(
-      `${purpose} needs ${sizeText(bytes)}, and the disk of ${layout.data} has ${sizeText(freeBytes)} free: free some space`,
-    );
-}
-
-/** Puts the finished copy in the place of the data. An interruption leaves the old data, none, or the new data. */
-export function installStaging(layout: Layout): void {
-  renewIncarnation(layout);
-  noteManaged(layout, readControl(layout.staging)?.dataset ?? '');
-  if (fs.existsSync(layout.data) && fs.readdirSync(layout.data).length > 0) renameDurably(layout.data, layout.newAside());
-  layout.remove(rewindMark(layout));
-  renameDurably(layout.staging, layout.data);
-}
-
 async function create(site: Site, call: Call): Promise<void> {
   const { layout, instance } = site;
-  const { staging } = layout;
   const tools = site.tools(call, 'any');
-  await removeTree(staging);
-  requireSpace(layout, NEW_CLUSTER_BYTES, 'a new cluster');
-  layout.makeDirectory(staging);
-  call.onProgress('creating the cluster');
   // The agent's own locale may differ from host to host, so only the component's counts.
   const locale = Object.entries(instance.launch().env).filter(([name]) => /^(LANG|LC_[A-Z]+|TZ)$/.test(name));
   const options = ['--username', SUPERUSER, '--encoding=UTF8', '--data-checksums', '--auth=reject'];
-  await tools.run('initdb', ['-D', staging, ...options], { env: { LANG: 'C.UTF-8', ...Object.fromEntries(locale) } });
-  layout.write(join(staging, 'pg_hba.conf'), ACCESS);
-  writeSettings(site, { data: staging });
-  await runSingleUser(tools, layout, { data: staging, statements: roleStatements(site.passwords()) });
-  installStaging(layout);
+  await replaceData(layout, { bytes: NEW_CLUSTER_BYTES, purpose: 'a new cluster' }, async (staging) => {
+    call.onProgress('creating the cluster');
+    await tools.run('initdb', ['-D', staging, ...options], { env: { LANG: 'C.UTF-8', ...Object.fromEntries(locale) } });
+    layout.write(join(staging, 'pg_hba.conf'), ACCESS);
+    writeSettings(site, { data: staging });
+    await runSingleUser(tools, layout, { data: staging, statements: roleStatements(site.passwords()) });
+  });
 }
 
 async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
@@ -94,29 +75,3 @@ function roleStatements(passwords: Passwords): readonly string[] {
   ];
 }
 
-interface SingleUser {
-  readonly data: string;
-  readonly statements: readonly string[];
-  readonly settings?: readonly string[];
-}
-
-/** No statement reaches a log, and the first error ends the run. */
-const SINGLE_USER = [
-  'exit_on_error=on',
-  'synchronous_commit=local',
-  'default_transaction_read_only=off',
-  'log_statement=none',
-  'log_min_error_statement=panic',
-  'log_min_duration_statement=-1',
-  'log_destination=stderr',
-  'log_line_prefix=',
-  'shared_preload_libraries=',
-];
-
-/** Runs crash recovery if the data need it, then the statements, and shuts down cleanly. */
-export function runSingleUser(tools: Tools, layout: Layout, { data, statements, settings = [] }: SingleUser): Promise<string> {
-  const all = [`config_file=${configFile(layout)}`, ...SINGLE_USER, ...settings].flatMap((setting) => ['-c', setting]);
-  return tools.run('postgres', ['--single', '-D', data, ...all, 'postgres'], {
-    input: statements.map((each) => `${each}\n`).join(''),
-  });
-}

@@ -11,6 +11,7 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
   fields: FIELDS,
   process: ({ data }) => ({
     command: ['/bin/sh', `${data}${OWN_SUFFIX}/${START_SCRIPT}`],
+    ports: 5432,
     // SIGINT is the fast shutdown. It ends with a checkpoint, which may have to write all shared buffers.
     stop: { signal: 'SIGINT', grace: '2m' },
     // The port opens before recovery begins, so this does not limit the time of a recovery.

@@ -6,6 +6,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { Launch } from '../process/launch.js';
 import { listDirectory } from '../process/proc-table.js';
+import { isClosedTo, withAncestors } from '../process/start-obstacle.js';
 
 export const OWN_SUFFIX = '.reknit';
 export const START_SCRIPT = 'start';
@@ -51,6 +52,17 @@ export class Layout {
   asides(): readonly string[] {
     const [parent, prefix] = [dirname(this.data), `${basename(this.data)}${OWN_SUFFIX}-old-`];
     return listDirectory(parent).flatMap((name) => (name.startsWith(prefix) ? [join(parent, name)] : []));
+  }
+
+  /** @throws if it is certain that the server's user cannot get to the data, or does not own them */
+  requireReachable(): void {
+    const uid = this.ids?.uid ?? process.geteuid?.() ?? 0;
+    const statOf = (path: string): fs.Stats | undefined => attempt(() => fs.statSync(path));
+    const closed = withAncestors(dirname(this.data)).find((each) => isClosedTo(uid, statOf(each)));
+    if (closed !== undefined)
+      throw new Error(`the server's user (uid ${uid}) may not enter ${closed}: name a directory that it can reach in  data:`);
+    const owner = statOf(this.inData('PG_VERSION'))?.uid ?? uid;
+    if (owner !== uid) throw new Error(`${this.data} belongs to uid ${owner}, not ${uid}: name its owner in  user:`);
   }
 
   /** Creates a directory that only the server's user can enter. Missing parents can be entered by all. */

@@ -74,8 +74,14 @@ export class LocalServer {
     }
   }
 
-  async status(call: Call): Promise<Status> {
-    return (await this.query<Status>(STATUS, call))[0]!;
+  /** Returns undefined while it takes no connections. */
+  async statusIfUp(call: Call, withinMs: Millis = ANSWER_MS): Promise<Status | undefined> {
+    try {
+      return (await this.query<Status>(STATUS, call, withinMs))[0];
+    } catch (error) {
+      if (error instanceof NotUp) return undefined;
+      throw error;
+    }
   }
 
   /** Opens a further session, which the caller closes. @throws NotUp */

@@ -1,9 +1,10 @@
 // Says what an instance is and how far it has got.
 import fs from 'node:fs';
 import type { Millis } from '@reknit/base';
-import type { Call, Observation } from '@reknit/recovery';
+import type { Call, Observation, Peer } from '@reknit/recovery';
 import { askTcp } from '../probes/ask-tcp.js';
-import { upstreamOf } from './configuration.js';
+import type { ClosedStandby } from './closed-standby.js';
+import { readUpstream, upstreamOf } from './configuration.js';
 import { type Control, incarnationOf, readControl, rewindMark, runningPostmaster } from './data-directory.js';
 import { MB, sizeText, spaceAt } from './layout.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
@@ -19,16 +20,20 @@ const FREE_BYTES_MIN: number = 32 * MB;
 const CHECKPOINT_BYTES = 114;
 const PORT_MS: Millis = 250;
 
+const UNKNOWN = 'an unknown server';
+
 type Process = Omit<Observation, 'data'>;
 
 export class Observer {
   readonly #site: Site;
   readonly #server: LocalServer;
   readonly #synchronous: SynchronousSet;
+  readonly #closed: ClosedStandby;
   /** The start of the postmaster that was seen to have replayed all its own WAL. */
   #recovered: string | undefined;
 
-  constructor(site: Site, server: LocalServer, synchronous: SynchronousSet) {
+  constructor(site: Site, server: LocalServer, synchronous: SynchronousSet, closed: ClosedStandby) {
+    this.#closed = closed;
     this.#site = site;
     this.#server = server;
     this.#synchronous = synchronous;
@@ -66,12 +71,28 @@ export class Observer {
 
   async #running(call: Call): Promise<Process> {
     try {
-      const status = await this.#server.status(call);
+      const status = await this.#server.statusIfUp(call);
+      if (status === undefined) return await this.#withoutQueries(call);
       return await (status.isStandby ? this.#replica(status, call) : this.#primary(status, call));
     } catch (error) {
-      if (error instanceof NotUp) return { role: 'starting' };
+      if (error instanceof NotUp) return this.#starting();
       throw error;
     }
+  }
+
+  async #withoutQueries(call: Call): Promise<Process> {
+    const starting = this.#starting();
+    const position = starting.upstream === undefined ? await this.#closed.position(call) : undefined;
+    return position === undefined ? starting : { role: 'replica', position, isStreaming: false };
+  }
+
+  #starting(): Process {
+    const conninfo = readUpstream(this.#site.layout);
+    return { role: 'starting', upstream: conninfo && (this.#peerAt(conninfo)?.name ?? UNKNOWN) };
+  }
+
+  #peerAt(conninfo: string): Peer | undefined {
+    return this.#site.instance.peers.find((peer) => upstreamOf(this.#site, peer) === conninfo);
   }
 
   async #primary(status: Status, call: Call): Promise<Process> {
@@ -89,15 +110,15 @@ export class Observer {
   async #replica(status: Status, call: Call): Promise<Process> {
     // A standby answers queries before it has replayed all its own WAL, and until then its position is too low.
     if (status.received !== null || status.replayWait === OUT_OF_WAL) this.#recovered = status.started;
-    if (this.#recovered !== status.started) return { role: 'starting' };
+    if (this.#recovered !== status.started) return this.#starting();
     const { receiver, conninfo, hasReceiver } = status;
     const { peers } = this.#site.instance;
-    const followed = peers.find((peer) => upstreamOf(this.#site, peer) === conninfo);
+    const followed = this.#peerAt(conninfo);
     const connected = peers.find(({ address, port }) => address === receiver?.host && port === receiver.port);
     return {
       role: 'replica',
       position: (await this.#positions(call)).position,
-      upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? 'an unknown server'),
+      upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? UNKNOWN),
       isStreaming: receiver?.status === 'streaming' && followed !== undefined && followed === connected,
     };
   }

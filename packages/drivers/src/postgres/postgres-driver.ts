@@ -2,6 +2,7 @@
 import type { Millis } from '@reknit/base';
 import type { Call, Observation, Peer, ReplicaSet, ReplicationDriver } from '@reknit/recovery';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { ClosedStandby } from './closed-standby.js';
 import type { PostgresSettings } from './fields.js';
 import { initialize } from './initialize.js';
 import { removeTree } from './layout.js';
@@ -40,8 +41,9 @@ export class PostgresDriver implements ReplicationDriver {
     const site = new Site(this.#instance);
     const server = new LocalServer(site.layout);
     const synchronous = new SynchronousSet(site, server);
-    const observer = new Observer(site, server, synchronous);
-    return (this.#opened = { site, server, synchronous, observer, standby: new Standby(site, server) });
+    const closed = new ClosedStandby(site);
+    const observer = new Observer(site, server, synchronous, closed);
+    return (this.#opened = { site, server, synchronous, observer, standby: new Standby(site, server, closed) });
   }
 
   async observe(isRunning: boolean, call: Call): Promise<Observation> {
@@ -66,7 +68,8 @@ export class PostgresDriver implements ReplicationDriver {
 
   async setReplicas(replicas: ReplicaSet, call: Call): Promise<void> {
     await this.#parts.synchronous.set(replicas, call);
-    await keepSlotsFor(this.#parts.server, replicas.all, call);
+    // A standby that answers no query gets its slots at the next call, when it is the primary and its replicas are missing.
+    if ((await this.#parts.server.statusIfUp(call)) !== undefined) await keepSlotsFor(this.#parts.server, replicas.all, call);
   }
 
   async promote(call: Call): Promise<void> {
@@ -89,7 +92,7 @@ export class PostgresDriver implements ReplicationDriver {
   async discardOldData(call: Call): Promise<void> {
     const { site, server } = this.#parts;
     // A former primary that answered no query when it began to follow still has its slots.
-    if ((await server.status(call)).isStandby) await keepSlotsFor(server, [], call);
+    if ((await server.statusIfUp(call))?.isStandby === true) await keepSlotsFor(server, [], call);
     for (const aside of site.layout.asides()) await removeTree(aside);
   }
 

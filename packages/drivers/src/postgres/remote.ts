@@ -16,17 +16,18 @@ type Address = Pick<Peer, 'address' | 'port'>;
 export interface Login extends Pick<SessionOptions, 'as' | 'name'> {
   readonly user: User;
   readonly call: Call;
+  readonly withinMs?: Millis;
 }
 
 /** Runs the work in a session of its own. */
 export async function withRemote<Result>(
   site: Site,
   { address, port }: Address,
-  { call, ...login }: Login,
+  { call, withinMs = ANSWER_MS, ...login }: Login,
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
   const options = { ...login, host: address, port, password: site.password(login.user), isEncrypted: usesTls(site) };
-  const session = await Session.open(options, { signal: call.signal, withinMs: ANSWER_MS }).catch((cause: unknown) => {
+  const session = await Session.open(options, { signal: call.signal, withinMs }).catch((cause: unknown) => {
     throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user), { cause }), { code: codeOf(cause) });
   });
   try {
@@ -57,9 +58,9 @@ const FACTS = `select pg_is_in_recovery() as "isStandby", current_setting('serve
   (select min(substr(name, 9) collate "C") from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$') as oldest`;
 
 /** @throws unless the peer is a primary of this dataset */
-export function askSource(site: Site, peer: Peer, dataset: string, call: Call): Promise<Source> {
-  const limit = { signal: call.signal, withinMs: ANSWER_MS };
-  return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call }, async (session) => {
+export function askSource(site: Site, peer: Peer, dataset: string, call: Call, withinMs: Millis = ANSWER_MS): Promise<Source> {
+  const limit = { signal: call.signal, withinMs };
+  return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call, withinMs }, async (session) => {
     const facts = await session.one<{ isStandby: boolean; major: number; segmentBytes: number; oldest: string }>(FACTS, limit);
     const { systemid, timeline, xlogpos } = await session.one<Identity>('IDENTIFY_SYSTEM', limit);
     if (systemid !== dataset)

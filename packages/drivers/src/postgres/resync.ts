@@ -6,8 +6,9 @@ import type { Call, Peer } from '@reknit/recovery';
 import { listDirectory, readText } from '../process/proc-table.js';
 import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
 import { majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
-import { installStaging, requireSpace, runSingleUser } from './initialize.js';
-import { type Layout, MB, removeTree, sizeText } from './layout.js';
+import { replaceData, requireSpace } from './replace-data.js';
+import { runSingleUser } from './single-user.js';
+import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, SUPERUSER, type User } from './names.js';
 import { askSource, type Source, withRemote } from './remote.js';
 import type { Site } from './site.js';
@@ -75,28 +76,18 @@ export async function clone(resync: Resync): Promise<void> {
   const { layout } = site;
   const source = await begin(resync);
   const tools = site.tools(call, source.major);
-  await removeTree(layout.staging);
   const { bytes } = await withRemote(site, from, { user: REPLICATION_USER, as: 'wal-sender', call }, (session) =>
     session.one<{ bytes: number }>('select sum(pg_database_size(oid))::float8 as bytes from pg_database', {
       ...call,
       withinMs: MEASURE_MS,
     }),
   );
-  requireSpace(layout, bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes, `a clone of ${from.name}`);
-  layout.makeDirectory(layout.staging);
+  const need = { bytes: bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes, purpose: `a clone of ${from.name}` };
   const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress'];
-  try {
-    await tools.run(
-      'pg_basebackup',
-      ['-D', layout.staging, '-d', loginAs(REPLICATION_USER, resync), ...options],
-      reportingTo(call),
-    );
-    if (readControl(layout.staging)?.dataset !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
-  } catch (error) {
-    await removeTree(layout.staging);
-    throw error;
-  }
-  installStaging(layout);
+  await replaceData(layout, need, async (staging) => {
+    await tools.run('pg_basebackup', ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options], reportingTo(call));
+    if (readControl(staging)?.dataset !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
+  });
 }
 
 export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
@@ -189,7 +180,7 @@ async function saveWal(
   );
   const saved = layout.inOwn('rewound-wal');
   await removeTree(saved);
-  requireSpace(layout, names.length * segmentBytes + 16 * MB, 'saving the WAL before a rewind');
+  requireSpace(layout, { bytes: (names.length + 1) * segmentBytes, purpose: 'saving the WAL before a rewind' });
   layout.makeDirectory(saved);
   for (const name of names) await fs.promises.copyFile(join(layout.wal, name), join(saved, name), fs.constants.COPYFILE_EXCL);
 }

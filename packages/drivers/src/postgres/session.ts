@@ -1,6 +1,7 @@
 // One connection to a server. Every statement has a time limit, after which the connection is closed.
 import type { Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
+import type Client from 'pg/lib/client.js';
 import { answerTimeout } from '../answer-timeout.js';
 
 export interface SessionOptions {
@@ -18,15 +19,6 @@ export interface SessionOptions {
 export interface Limit {
   readonly signal: Call['signal'];
   readonly withinMs: Millis;
-}
-
-interface Client {
-  readonly processID: number;
-  readonly connection: { readonly stream: { destroy(): void } };
-  connect(): Promise<void>;
-  query(text: string): Promise<{ rows: unknown[] } | { rows: unknown[] }[]>;
-  end(): Promise<void>;
-  on(event: 'error' | 'end', listener: () => void): void;
 }
 
 /** These override what the server or the role is set to. Only a statement that asks for it waits for a replica. */

@@ -41,6 +41,7 @@ export class Site {
     if ((layout.ids?.uid ?? process.geteuid?.()) === 0)
       throw new Error('PostgreSQL does not run as root: add  user: postgres  to the component');
     this.passwords();
+    layout.requireReachable();
     await endLeftovers(layout);
     requireStopped(layout);
     removeStaleLock(layout);

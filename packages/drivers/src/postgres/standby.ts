@@ -4,28 +4,35 @@
 // without a connection to it.
 import type { Millis } from '@reknit/base';
 import type { Call, Peer } from '@reknit/recovery';
+import type { ClosedStandby } from './closed-standby.js';
 import { cleanAlterSystem, upstreamOf, writePasswords, writeUpstream } from './configuration.js';
 import { childTitles, readControl, runningPostmaster } from './data-directory.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
 import { askSource, type Identity, type Source } from './remote.js';
-import { until } from './session.js';
+import { codeOf, until } from './session.js';
 import type { Site } from './site.js';
 import { keepSlotsFor } from './slots.js';
 import { contains, deadEnds, markNextTimeline, parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
 import { readControlData } from './tools.js';
 
+/** An election waits for this call, which may be asking a primary whose host is lost. */
+const ASK_MS: Millis = 2000;
 const DETACH_MS: Millis = 30_000;
 /** A promotion first replays all WAL that has arrived. */
 const PROMOTE_MS: Millis = 10 * 60_000;
 /** A standby that answers no query, and stays this long in a segment that the primary lacks, will never get further. */
 const STUCK_MS: Millis = 30_000;
 
+const NOT_IN_RECOVERY = '55000';
+
 export class Standby {
   readonly #site: Site;
   readonly #server: LocalServer;
-  #replaying: { readonly segment: string; readonly since: Millis } | undefined;
+  readonly #closed: ClosedStandby;
+  #lacking: { readonly segment: string; readonly since: Millis } | undefined;
 
-  constructor(site: Site, server: LocalServer) {
+  constructor(site: Site, server: LocalServer, closed: ClosedStandby) {
+    this.#closed = closed;
     this.#site = site;
     this.#server = server;
   }
@@ -35,12 +42,13 @@ export class Standby {
     const own = readControl(site.layout.data)?.dataset;
     if (own !== dataset)
       throw new Error(`${site.layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
-    const status = await this.#statusIfUp(call);
+    const status = await this.#server.statusIfUp(call);
     if (status?.isStandby === false) throw new Error('a primary cannot follow another one: it must be restarted first');
     const identity = status && (await this.#identify(call));
-    const source = await askSource(site, primary, dataset, call);
+    const source = await askSource(site, primary, dataset, call, ASK_MS);
     const canStream = status && identity ? this.#canStream(status, identity, source) : await this.#mayStream(source, call);
     if (!canStream) return 'diverged';
+    this.#closed.forgetPosition();
     writePasswords(site);
     writeUpstream(site, primary);
     // A reload without a change disturbs no stream, and ends the pause before the next attempt.
@@ -50,7 +58,7 @@ export class Standby {
   }
 
   async detach(call: Call): Promise<void> {
-    const before = await this.#statusIfUp(call);
+    const before = await this.#server.statusIfUp(call);
     if (before?.isStandby === false) throw new Error('a PostgreSQL primary becomes read-only only by a restart');
     writeUpstream(this.#site, undefined);
     await this.#reload(call);
@@ -58,7 +66,7 @@ export class Standby {
     const positions = new Set<string | null>();
     let hasLoaded = false;
     const isDetached = async (): Promise<boolean> => {
-      const status = await this.#statusIfUp(call);
+      const status = await this.#server.statusIfUp(call);
       if (status === undefined) return !this.#titles().some((title) => title.includes(': walreceiver'));
       if (hasLoaded && status.conninfo === '' && !status.hasReceiver) return true;
       hasLoaded ||= positions.add(status.replayed).size > 2 || isHeldOutsideStreaming(status);
@@ -69,20 +77,39 @@ export class Standby {
   }
 
   async promote(call: Call): Promise<void> {
-    const status = await this.#server.status(call);
-    if (!status.isStandby) return;
-    if (status.conninfo !== '' || status.hasReceiver) await this.detach(call);
-    markNextTimeline(this.#site.layout, Number((await this.#identify(call)).timeline));
-    await this.#server
-      .query('select pg_wal_replay_resume(), pg_promote(false) where pg_is_in_recovery()', call)
-      .catch((error) => {
-        // An earlier call has begun the promotion already.
-        if (error?.code !== '55000') throw error;
-      });
-    const isPromoted = async (): Promise<boolean> =>
-      (await this.#server.query('select where not pg_is_in_recovery()', call, DETACH_MS)).length > 0;
+    const { layout } = this.#site;
+    const status = await this.#server.statusIfUp(call);
+    if (status?.isStandby === false) return;
+    if (status === undefined || status.conninfo !== '' || status.hasReceiver) await this.detach(call);
+    const timeline = status ? (await this.#identify(call)).timeline : (await readControlData(this.#site.tools(call), layout.data)).reached.timeline;
+    markNextTimeline(layout, Number(timeline));
+    if (status === undefined) this.#promoteBySignal();
+    else await this.#promoteByQuery(call);
+    const isPromoted = async (): Promise<boolean> => {
+      const now = await this.#server.statusIfUp(call, DETACH_MS);
+      if (now === undefined && runningPostmaster(layout) === undefined) throw new Error('PostgreSQL has exited during its promotion');
+      return now?.isStandby === false;
+    };
     if (!(await until(isPromoted, { signal: call.signal, withinMs: PROMOTE_MS })))
       throw new Error('PostgreSQL has not finished its promotion: look at its log');
+  }
+
+  async #promoteByQuery(call: Call): Promise<void> {
+    try {
+      await this.#server.query('select pg_promote(false) where pg_is_in_recovery()', call);
+    } catch (error) {
+      // The promotion that an earlier call began has just ended.
+      if (codeOf(error) !== NOT_IN_RECOVERY) throw error;
+    }
+  }
+
+  /** This is what pg_ctl does. */
+  #promoteBySignal(): void {
+    const { layout } = this.#site;
+    const postmaster = runningPostmaster(layout);
+    if (postmaster === undefined) throw new NotUp('PostgreSQL does not run');
+    layout.write(layout.inData('promote'), '');
+    process.kill(postmaster.pid, 'SIGUSR1');
   }
 
   /** What was received may end with a part of a record after the fork. Only what was replayed cannot be taken back. */
@@ -96,10 +123,11 @@ export class Standby {
   async #mayStream(source: Source, call: Call): Promise<boolean> {
     const { reached } = await readControlData(this.#site.tools(call), this.#site.layout.data);
     if (!this.#isAncestor(reached, source)) return false;
-    const segment = /: startup .*([0-9A-F]{24})/.exec(this.#titles().join('\n'))?.[1];
-    if (segment === undefined) return true;
-    if (this.#replaying?.segment !== segment) this.#replaying = { segment, since: performance.now() };
-    return segmentStart(segment, source.segmentBytes) >= source.oldest || performance.now() - this.#replaying.since < STUCK_MS;
+    const replay = this.#closed.look();
+    if (replay === undefined || segmentStart(replay.segment, source.segmentBytes) >= source.oldest) return true;
+    const waiting = this.#lacking?.segment === replay.segment ? this.#lacking : replay;
+    this.#lacking = waiting;
+    return performance.now() - waiting.since < STUCK_MS;
   }
 
   #isAncestor({ timeline, offset }: { readonly timeline: number; readonly offset: number }, { lineage }: Source): boolean {
@@ -119,15 +147,6 @@ export class Standby {
   #titles(): readonly string[] {
     const postmaster = runningPostmaster(this.#site.layout);
     return postmaster === undefined ? [] : childTitles(postmaster);
-  }
-
-  async #statusIfUp(call: Call): Promise<Status | undefined> {
-    try {
-      return await this.#server.status(call);
-    } catch (error) {
-      if (error instanceof NotUp) return undefined;
-      throw error;
-    }
   }
 }
 

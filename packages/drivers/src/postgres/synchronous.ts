@@ -7,14 +7,14 @@ import type { Call, ReplicaSet } from '@reknit/recovery';
 import { cleanAlterSystem, NOBODY, parseStandbyNames, standbyNames, writeSynchronous } from './configuration.js';
 import { ANSWER_MS, type LocalServer, type Status } from './local-server.js';
 import { slotOf } from './names.js';
-import { until } from './session.js';
+import { type Session, until } from './session.js';
 import type { Site } from './site.js';
 
 const PROOF_MS: Millis = 250;
 
 /** It writes WAL and so must wait like any commit, but it changes no data. */
 const EMPTY_COMMIT = "set synchronous_commit = on; select pg_logical_emit_message(true, 'reknit', '')";
-const WAITING = "select from pg_stat_get_activity(null) where wait_event = 'SyncRep' limit 1";
+const WAITING = "select pid from pg_stat_get_activity(null) where wait_event = 'SyncRep'";
 
 export class SynchronousSet {
   readonly #site: Site;
@@ -28,9 +28,9 @@ export class SynchronousSet {
   }
 
   async set({ synchronous, isStrict }: ReplicaSet, call: Call): Promise<void> {
-    const current = (await this.#server.status(call)).standbyNames;
+    const current = (await this.#server.statusIfUp(call))?.standbyNames;
     const wanted = synchronous.length === 0 && isStrict ? [NOBODY] : synchronous.map(slotOf);
-    const kept = parseStandbyNames(current).filter((name) => wanted.includes(name));
+    const kept = parseStandbyNames(current ?? '').filter((name) => wanted.includes(name));
     // New names come first. That changes the priority of the others, which shows when their senders have reloaded.
     const names = [...wanted.filter((name) => !kept.includes(name)), ...kept];
     writeSynchronous(this.#site.layout, names);
@@ -38,7 +38,8 @@ export class SynchronousSet {
     this.#proven = undefined;
     cleanAlterSystem(this.#site);
     await this.#server.reload(call);
-    const isLoaded = async (): Promise<boolean> => (await this.#server.status(call)).standbyNames === standbyNames(names);
+    if (current === undefined) return;
+    const isLoaded = async (): Promise<boolean> => (await this.#server.statusIfUp(call))?.standbyNames === standbyNames(names);
     if (!(await until(isLoaded, { signal: call.signal, withinMs: ANSWER_MS })))
       throw new Error('PostgreSQL has not loaded synchronous_standby_names: look for an error in its log');
   }
@@ -58,25 +59,27 @@ export class SynchronousSet {
   async #seesWaitingCommit(call: Call): Promise<boolean> {
     const isWaiting = async (): Promise<boolean> => (await this.#server.query(WAITING, call)).length > 0;
     if (await isWaiting()) return true;
-    const limit = { signal: call.signal, withinMs: ANSWER_MS };
-    const session = await this.#server.open(limit);
-    let isOver = false;
-    const commit = async (): Promise<void> => {
-      while (!isOver) await session.query(EMPTY_COMMIT, limit);
-    };
-    const committing = commit().then(
-      () => true,
-      () => false,
-    );
+    const session = await this.#server.open({ signal: call.signal, withinMs: ANSWER_MS });
+    const proof = new AbortController();
+    this.#commitUntil(proof.signal, session).catch(() => undefined);
     try {
       const deadline = performance.now() + PROOF_MS;
       while (performance.now() < deadline) if (await isWaiting()) return true;
       return false;
     } finally {
-      isOver = true;
-      const hasEnded = await Promise.race([committing, new Promise((resolve) => setTimeout(resolve, 20, false))]);
+      proof.abort();
+    }
+  }
+
+  async #commitUntil(over: AbortSignal, session: Session): Promise<void> {
+    const limit = { signal: new AbortController().signal, withinMs: ANSWER_MS };
+    try {
+      while (!over.aborted) await session.query(EMPTY_COMMIT, limit);
+    } catch {
       // A backend that waits for a replica does not notice that its client is gone.
-      if (!hasEnded) await this.#server.query(`select pg_terminate_backend(${session.pid})`, call).catch(() => undefined);
+      const other = await this.#server.open(limit);
+      await other.query(`select pg_terminate_backend(pid) from (${WAITING}) w where pid = ${session.pid}`, limit).finally(() => other.close());
+    } finally {
       session.close();
     }
   }

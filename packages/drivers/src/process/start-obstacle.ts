@@ -65,10 +65,10 @@ function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): Mi
 }
 
 /** A bit for the group may stand for an access control list, so only a file without one is certain to be closed. */
-const isClosedTo = (uid: number, stats: Stats | undefined): boolean =>
+export const isClosedTo = (uid: number, stats: Stats | undefined): boolean =>
   uid !== 0 && stats !== undefined && (stats.mode & (stats.uid === uid ? 0o100 : 0o011)) === 0;
 
-const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
+export const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
 
 function interpreterOf(file: string): string | undefined {
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);

@@ -46,7 +46,7 @@ describe('the configuration of an agent', () => {
     [{ ...whole, nodes: {} }, /nodes is not a list/],
     [
       { ...whole, components: [{ driver: 'systemd' }] },
-      /components\[0\]\.driver is "systemd": expected process or an absolute path/,
+      /components\[0\]\.driver is "systemd": expected process, postgres, redis or an absolute path/,
     ],
     [{ ...whole, components: [{ driver: 'process', name: 'web' }] }, /components\[0\]\.instances is missing/],
     [{ ...whole, nodes: [{ ...node('n1', 1), command: undefined }] }, /nodes\[0\]\.command is missing/],

@@ -1,0 +1,35 @@
+// Builds a new copy beside the data directory, and puts it in its place. An interruption leaves the old data, none, or the new data.
+import fs from 'node:fs';
+import { noteManaged, readControl, renewIncarnation, rewindMark } from './data-directory.js';
+import { type Layout, removeTree, renameDurably, sizeText, spaceAt } from './layout.js';
+
+export interface Need {
+  readonly bytes: number;
+  /** What needs the space, such as `a new cluster`. */
+  readonly purpose: string;
+}
+
+export function requireSpace(layout: Layout, { bytes, purpose }: Need): void {
+  const { freeBytes } = spaceAt(layout.staging);
+  if (freeBytes < bytes)
+    throw new Error(`${purpose} needs ${sizeText(bytes)}, and the disk of ${layout.data} has ${sizeText(freeBytes)} free: free some space`);
+}
+
+/** @param build fills the empty directory, and syncs it */
+export async function replaceData(layout: Layout, need: Need, build: (staging: string) => Promise<void>): Promise<void> {
+  const { staging, data } = layout;
+  await removeTree(staging);
+  requireSpace(layout, need);
+  layout.makeDirectory(staging);
+  try {
+    await build(staging);
+  } catch (error) {
+    await removeTree(staging);
+    throw error;
+  }
+  renewIncarnation(layout);
+  noteManaged(layout, readControl(staging)?.dataset ?? '');
+  if (fs.existsSync(data) && fs.readdirSync(data).length > 0) renameDurably(data, layout.newAside());
+  layout.remove(rewindMark(layout));
+  renameDurably(staging, data);
+}
