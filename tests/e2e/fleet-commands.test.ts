@@ -1,8 +1,10 @@
 // Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
 import { randomBytes } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Site } from '../support/apply-site.js';
+import { requireShape } from '../support/json-shapes.js';
 import type { Ended, Running } from '../support/reknit-command.js';
 
 let site: Site;
@@ -15,6 +17,7 @@ function declare(version: string, fleet: object = {}): void {
     { web: site.web(version, { rollout: { pause: '1s' } }), note },
     {
       tls: 'certs/member',
+      pages: [{ command: ['sh', '-c', 'cat >> paged'] }],
       fleet: { hosts, secret: 'secret', store: `127.0.0.1:${site.port + 6}`, remoteCommands: true, ...fleet },
     },
   );
@@ -69,6 +72,21 @@ test('a command goes to the hosts that have its target', async () => {
   expect(await onA('status', '--host', 'c')).toMatchObject({ code: 2, errors: expect.stringMatching(/there are a, b/) });
 });
 
+test('another host sends its bundle here, and a test page through its own agent', async () => {
+  const fetched = await onA('bundle', '--host', 'b', '--json');
+  expect(fetched).toMatchObject({ code: 0, errors: '' });
+  const bundle = JSON.parse(fetched.output);
+  requireShape('bundle', bundle);
+  expect(bundle.file).toMatch(/reknit-bundle-\d+-\d+-b\.tar\.gz$/);
+  expect(gunzipSync(readFileSync(bundle.file)).toString()).toContain('only on b\n');
+  expect(await onA('bundle', '--host', 'b', '--output', bundle.file)).toMatchObject({ code: 2 });
+  for (const file of [[], ['-f', 'reknit.yaml']])
+    expect(await onA('pages', 'test', '--host', 'b', ...file)).toMatchObject({
+      code: 0,
+      output: expect.stringContaining(`Sent by the agent in ${site.path('b')}`),
+    });
+});
+
 test('apply --fleet goes host by host, and stops at the first failure', async () => {
   declare('v2');
   expect(await apply()).toMatchObject({ code: 0 });
@@ -93,9 +111,11 @@ test('a host refuses a file that differs from that of the caller', async () => {
   expect(await site.versions()).toEqual(['v3', 'v2']);
 });
 
-test('a host that is down, or has not allowed it, takes no command', async () => {
-  hostB.signal('SIGINT');
-  await hostB.ended();
+test('a host is stopped from another, and takes no command while it is down or has not allowed it', async () => {
+  const stopped = await onA('down', '--host', 'b');
+  expect(stopped).toMatchObject({ code: 0, output: expect.stringMatching(/Stopped.*reknit up +on that host/s) });
+  expect(await hostB.ended()).toMatchObject({ code: 0, output: expect.stringContaining('stopped by another command') });
+  await expect.poll(() => site.processes(site.path('b/agent'))).toEqual([]);
   expect(await onA('history', '--host', 'b')).toMatchObject({
     code: 3,
     errors: expect.stringMatching(/host b .*does not answer/),

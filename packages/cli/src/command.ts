@@ -65,7 +65,7 @@ export class ReknitCommand extends Command {
     const isNearest = !this.#locators.has('data');
     const data = flags.data ?? (flags.file === undefined ? undefined : await directoryOfFile(flags.file));
     return await (await import('./commands/on-hosts.js')).runOnHosts({
-      words: this.parent!.args,
+      words: (this.parent!.parent ?? this.parent!).args,
       target,
       data,
       isNearest,

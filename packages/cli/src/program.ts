@@ -30,6 +30,7 @@ import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, notOneOf, oneOf, whole } from './flag-values.js';
 import { groupCommands } from './help-groups.js';
 import { sanitize } from './output/sanitize.js';
+import { spellingHint } from './spelling-hints.js';
 import { ownVersion } from './version.js';
 
 const EXIT_CODES = `
@@ -113,7 +114,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
 
 /** Overrides what commands inherit: an error names the help of its own command, and surplus arguments are refused. */
 function configureErrors(command: Command, words: string): void {
-  command.configureOutput({ outputError: (text, write) => write(sanitize(oneLine(text, words))) });
+  command.configureOutput({ outputError: (text, write) => write(sanitize(oneLine(text, words, spellingHint(command, text)))) });
   for (const child of command.commands) {
     child.allowExcessArguments(child.name() === 'node');
     configureErrors(child, `${words} ${child.name()}`);
@@ -121,11 +122,12 @@ function configureErrors(command: Command, words: string): void {
 }
 
 /** Rewrites commander's `error: …` into the form that every error of this command has. */
-function oneLine(text: string, words: string): string {
+function oneLine(text: string, words: string, hint: string | undefined): string {
   const line = text
     .trim()
     .replace(/^error: /, '')
     .replaceAll('\n', ' ');
+  if (hint !== undefined) return `reknit: ${line.replace(/ \(Did you mean .*/, '')}; ${hint}\n`;
   return `reknit: ${line}${line.endsWith('?') || line.endsWith('?)') ? '' : `; see  ${words} --help`}\n`;
 }
 
@@ -323,7 +325,8 @@ function addBundle(program: ReknitCommand): void {
     .option('--endpoints <list>', ENDPOINTS)
     .locates()
     .option('--json', 'print the contents as JSON (see schemas/bundle.schema.json)')
-    .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz')
+    .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz', 'bundle --host b')
+    .routes()
     .runs(async (options) => (await import('./commands/bundle.js')).bundle(options));
 }
 

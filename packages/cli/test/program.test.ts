@@ -91,6 +91,17 @@ test.each([
   expect(errors).toContain(`; see  ${command} --help\n`);
 });
 
+test.each([
+  ['scale web=3', 'write  reknit scale web 3'],
+  ['scale web --replicas=3', 'as in  reknit scale web 3'],
+  ['logs --tail 20 web', 'use  -n N'],
+  ['logs --tail=20', 'use  -n N'],
+  ['logs -u web', 'as in  reknit logs web'],
+])('the spelling of other tools in  %s  gets a hint', async (words, hint) => {
+  expect(await runProgram(words.split(' '))).toBe(2);
+  expect(errors).toContain(hint);
+});
+
 test('the version is printed', async () => {
   expect(await runProgram(['--version'])).toBe(0);
   expect(output).toMatch(/^\d+\.\d+\.\d+\n$/);

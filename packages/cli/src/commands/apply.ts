@@ -13,13 +13,14 @@ import {
 } from '@reknit/operations/apply';
 import { readAgentConfig } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
-import { digestOfFile, pauseAfter } from '@reknit/operations/fleet';
+import { pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js';
 import { terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
+import { requireCallersFile } from './on-hosts.js';
 
 export interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun'> {
   readonly json?: boolean | undefined;
@@ -32,13 +33,7 @@ export function apply({
 }: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
   if (file === undefined) throw new OperationError('no file was given', 'use  reknit apply -f reknit.yaml', 'invalid');
-  const digest = originIn(process.env)?.digest;
-  if (digest !== undefined && digest !== digestOfFile(file))
-    throw new OperationError(
-      `this host has another ${file}`,
-      'copy the file to every host, and run the command again',
-      'invalid',
-    );
+  requireCallersFile(file);
   return show(flags, (options) => applyFile(file, options));
 }
 

@@ -120,6 +120,7 @@ function addDown(program: ReknitCommand): void {
     .option('--data <dir>', NEAREST_DATA)
     .locates()
     .json('down')
-    .examples('down', 'down --data /srv/shop --json')
+    .examples('down', 'down --data /srv/shop --json', 'down --host b')
+    .routes()
     .runs(async (options) => (await import('./down.js')).down(options));
 }

@@ -20,6 +20,7 @@ export function addPages(program: ReknitCommand): void {
 Examples:
   $ reknit pages test
   $ reknit pages test -f reknit.yaml --json
+  $ reknit pages test --host b
 
 Exit codes:
   0  every channel and heartbeat succeeded
@@ -27,5 +28,6 @@ Exit codes:
   2  the command line or the file is wrong
   3  no agent answers, and no file is named`,
     )
+    .routes()
     .runs(async (options) => (await import('./pages.js')).pagesTest(options));
 }

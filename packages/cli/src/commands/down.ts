@@ -1,4 +1,5 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
+import { originIn } from '@reknit/host/agent';
 import { takeSystemd } from '@reknit/host/systemd';
 import { announceStopping, deploymentIn, nearestDirectory, SupervisedCluster } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
@@ -14,6 +15,7 @@ export async function down({ data, json = false }: { readonly data?: string; rea
   await announceStopping(takeSystemd(process.env), dataDir);
   const wasRunning = await SupervisedCluster.shutDown(deployment, `reknit down (${userName()})`, (text) => note(terminal, text));
   terminal.line(wasRunning ? `  Stopped. The data is in ${dataDir}.` : `  Nothing runs in ${dataDir}.`);
+  if (originIn(process.env) !== undefined) terminal.line('  To start it again, run  reknit up  on that host.');
   if (json) jsonDocument({ format: 1, dataDir, wasRunning });
   return EXIT.ok;
 }

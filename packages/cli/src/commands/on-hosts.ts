@@ -1,7 +1,8 @@
 // Runs a command on the hosts of the fleet that it is about, one after the other, and stops at the first failure.
 import { resolve } from 'node:path';
+import { originIn } from '@reknit/host/agent';
 import { findCluster, nearestDirectory } from '@reknit/operations/cluster';
-import { orElse } from '@reknit/operations/common';
+import { invalidError, orElse } from '@reknit/operations/common';
 import { digestOfFile, type Route, routeOf } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { createTerminal } from '../output/terminal.js';
@@ -21,6 +22,7 @@ export interface Typed {
     readonly file?: string;
     readonly follow?: boolean;
     readonly json?: boolean;
+    readonly output?: string;
   };
 }
 
@@ -30,11 +32,12 @@ export async function runOnHosts({ words, target, data, isNearest, flags }: Type
   const route = await routeOf(dataDir, { ...flags, target });
   if (route === undefined) return undefined;
   // Each host reads its own copy, which `reknit up` reads again at its next start.
-  const file = words[0] === 'apply' && flags.file !== undefined ? resolve(flags.file) : undefined;
+  const file = (words[0] === 'apply' || words[0] === 'pages') && flags.file !== undefined ? resolve(flags.file) : undefined;
   const sent = file === undefined ? words : [...words, `--file=${file}`];
   const origin = { by: `${userName()}@${route.own}`, digest: file && digestOfFile(file) };
   const run = (host: string, isFollowed: boolean): Promise<number> =>
     route.run(host, { words: sent, origin: { ...origin, isFollowed }, onOutput: linePrinter() });
+  if (words[0] === 'bundle') return await (await import('./bundle.js')).fetchBundle(route, origin, flags);
   if (words[0] === 'logs') return await showLogs(route, flags.follow === true, (host) => run(host, false));
   const { line, paint } = createTerminal(flags.json === true ? process.stderr : process.stdout);
   for (const [at, host] of route.hosts.entries()) {
@@ -49,6 +52,13 @@ export async function runOnHosts({ words, target, data, isNearest, flags }: Type
     if (code !== EXIT.ok) return code;
   }
   return EXIT.ok;
+}
+
+/** A command from another host reads this host's copy of the caller's file. @throws OperationError */
+export function requireCallersFile(file: string): void {
+  const digest = originIn(process.env)?.digest;
+  if (digest !== undefined && digest !== digestOfFile(file))
+    throw invalidError(`this host has another ${file}`, 'copy the file to every host, and run the command again');
 }
 
 /** A host that cannot be reached does not hide the logs of the others. */

@@ -6,6 +6,7 @@ import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
+import { requireCallersFile } from './on-hosts.js';
 
 const NO_CHANNEL =
   'no webhook or command is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
@@ -14,6 +15,7 @@ export async function pagesTest({
   json = false,
   ...flags
 }: JsonFlag & { readonly file?: string; readonly data?: string }): Promise<number> {
+  if (flags.file !== undefined) requireCallersFile(flags.file);
   const outcome = await sendTestPages({ ...flags, by: userName() });
   const { sentBy, isApplied, channels } = outcome;
   const problem = channels.every(({ kind }) => kind === 'heartbeat') ? NO_CHANNEL : undefined;

@@ -25,7 +25,7 @@ import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
-import { commandServer } from './remote/serve-commands.js';
+import { type CommandServer, commandServer } from './remote/serve-commands.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -37,6 +37,8 @@ export interface AgentDriver {
   readonly gossip: Gossip | undefined;
   /** Ends the singletons if this agent is unable to. */
   readonly fencingWatchdog: FencingWatchdog;
+  /** Calls `exit` once no other host waits for the outcome of its `down`. */
+  readonly afterDown: CommandServer['afterDown'];
   /** Stops watching the components. They keep running. */
   end(): void;
 }
@@ -83,7 +85,9 @@ export async function createAgentDriver(
   const surplus = leavingSubjects(config.rollout);
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
+  const commands = serveCommands(config, { runtime, secret });
   const gossip = createGossip(config, {
+    onCommand: commands?.accept,
     runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
     instruments: tls === undefined ? instruments : { ...instruments, ask: askWithCertificate(tls) },
     secret,
@@ -96,6 +100,7 @@ export async function createAgentDriver(
     processDriver,
     keyspaces: () => nodeDrivers[0]?.keyspaces() ?? [],
     gossip,
+    afterDown: commands?.afterDown ?? ((exit) => exit()),
     fencingWatchdog: createFencingWatchdog({ runtime, directory, markOf: (subject) => ownerMark(subject, directory) }),
     end: () => {
       gossip?.stop();
@@ -109,15 +114,22 @@ export async function createAgentDriver(
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
-type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
+type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'owns' | 'report' | 'onCommand'>;
 
-function createGossip({ gossip, observer, dataDir }: AgentConfig, context: GossipContext): Gossip | undefined {
+function createGossip({ gossip, observer }: AgentConfig, context: GossipContext): Gossip | undefined {
   if (gossip === undefined) return undefined;
   const { listen, host = hostname(), seeds, names } = gossip;
+  return new Gossip({ ...context, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
+}
+
+function serveCommands(
+  { gossip, dataDir }: AgentConfig,
+  context: Pick<AgentDriverContext, 'runtime' | 'secret'>,
+): CommandServer | undefined {
+  if (gossip?.remoteCommands !== true) return undefined;
   // The agent is `reknit agent`, so its script is the command's.
   const reknit = [process.execPath, ...process.argv.slice(1, 2)] as const;
-  const onCommand = gossip.remoteCommands === true ? commandServer({ ...context, dataDir, host, reknit }) : undefined;
-  return new Gossip({ ...context, onCommand, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
+  return commandServer({ ...context, dataDir, host: gossip.host ?? hostname(), reknit });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

@@ -218,7 +218,7 @@ export async function runAgent(
         specification,
         useStore,
         dashboard,
-        stop: () => agent.stop(),
+        stop: () => instruments.afterDown(agent.stop),
       });
       if (command.kind === 'why' && gossip !== undefined)
         return withVotes(engine.why(command.subject, command.answers), gossip, driver.subjects);

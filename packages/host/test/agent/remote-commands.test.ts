@@ -23,7 +23,13 @@ async function listen(takesCommands = true): Promise<{ readonly address: string;
   const script = join(directory, 'reknit.cjs');
   const address = `unix:${directory}/socket`;
   writeFileSync(script, SCRIPT);
-  const onCommand = commandServer({ runtime, secret, dataDir: '/data', host: 'b', reknit: [process.execPath, script] });
+  const { accept: onCommand } = commandServer({
+    runtime,
+    secret,
+    dataDir: '/data',
+    host: 'b',
+    reknit: [process.execPath, script],
+  });
   const sessions = new PeerSessions({
     runtime,
     secret,

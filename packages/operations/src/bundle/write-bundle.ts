@@ -31,11 +31,27 @@ interface Manifest {
 
 export type Bundle = Manifest & { readonly file: string; readonly bytes: number };
 
-export async function writeBundle(options: BundleOptions, version: string, onProgress: (path: string) => void): Promise<Bundle> {
-  const at = new Date();
-  const name = `reknit-bundle-${at.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`;
-  const file = resolve(options.output ?? `${name}.tar.gz`);
+export interface PackedBundle {
+  readonly manifest: Manifest;
+  readonly archive: Buffer;
+}
+
+const nameAt = (at: Date): string => `reknit-bundle-${at.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`;
+
+/** Returns the path of the archive. @param host is part of the default name @throws OperationError if it exists */
+export function bundleFile(output: string | undefined, host?: string): string {
+  const file = resolve(output ?? `${nameAt(new Date())}${host === undefined ? '' : `-${host}`}.tar.gz`);
   if (existsSync(file)) throw invalidError(`${file} already exists`, 'name another with --output');
+  return file;
+}
+
+export async function packBundle(
+  options: ClusterFlags,
+  version: string,
+  onProgress: (path: string) => void,
+): Promise<PackedBundle> {
+  const at = new Date();
+  const name = nameAt(at);
   const { collection, redact } = await collectBundle(clusterOf(options), version, onProgress);
   const pieces = collection.pieces.map((piece) => ({ ...piece, path: fittingPath(name, piece.path) }));
   const entries = pieces.map(({ path, text, tailOf }) => ({
@@ -47,6 +63,11 @@ export async function writeBundle(options: BundleOptions, version: string, onPro
   const { missing } = collection;
   const manifest: Manifest = { format: 1, version, at: at.toISOString(), entries, missing, leftOut: redact.taken() };
   const archive = archiveOf(name, [{ path: 'manifest.json', text: `${JSON.stringify(manifest, null, 2)}\n` }, ...pieces], at);
+  return { manifest, archive };
+}
+
+/** @throws OperationError */
+export function saveBundle(file: string, { manifest, archive }: PackedBundle): Bundle {
   try {
     replaceNodeFile(file, archive, { durability: 'cached' });
   } catch (error) {

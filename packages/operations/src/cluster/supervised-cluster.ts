@@ -10,6 +10,7 @@ import {
   type AgentStatus,
   followSecretFile,
   markStopping,
+  originIn,
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
@@ -331,10 +332,12 @@ export class SupervisedCluster {
   async #stopAll(by: string): Promise<readonly ProcessIdentity[]> {
     const connection = await this.#launcher.lastConnection();
     try {
-      const { process, subjects } = await connection.status();
+      const { process: agent, subjects } = await connection.status();
       await connection.stopAll(by);
       markStopping(this.dataDir);
-      return [process, ...subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])))];
+      const own = subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])));
+      // An agent that runs this command for another host exits only after it.
+      return originIn(process.env) === undefined ? [agent, ...own] : own;
     } finally {
       connection.close();
     }

@@ -16,11 +16,18 @@ export interface CommandServerOptions {
   readonly reknit: readonly [string, ...string[]];
 }
 
+export interface CommandServer {
+  /** Takes a session over after its first frame. */
+  readonly accept: (session: Session, opening: Uint8Array) => SessionHandlers;
+  /** The outcome of a `down` reaches its caller only through this agent, so the agent exits after that. */
+  readonly afterDown: (exit: () => void) => void;
+}
+
 /** These ask or direct the agent. Commands that start agents, or that write or restore data, are only run where they are typed. */
 const SERVED: ReadonlySet<string> = new Set([
-  ...['status', 'why', 'incidents', 'incident', 'logs', 'history'],
+  ...['status', 'why', 'incidents', 'incident', 'logs', 'history', 'bundle', 'pages'],
   ...['apply', 'scale', 'rollback', 'restart', 'reload', 'repair', 'recreate', 'replace', 'stop', 'start'],
-  ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack'],
+  ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack', 'down'],
 ]);
 /** Each is a process, and this is enough for the operators of a fleet. */
 const RUNNING_MAX = 16;
@@ -28,27 +35,45 @@ const REQUEST_WITHIN_MS = 5000;
 /** With more output on its way, the command waits for the caller. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 const DRAIN_POLL_MS = 50;
+/** A `down` that was typed on this host at the same time waits 30 s for the agent to exit. */
+const DOWN_TOLD_WITHIN_MS = 20_000;
 
-/** @returns what takes a session over after its first frame */
-export function commandServer(options: CommandServerOptions): (session: Session, opening: Uint8Array) => SessionHandlers {
+export function commandServer(options: CommandServerOptions): CommandServer {
+  const { clock } = options.runtime;
   const running = new Set<ChildProcess>();
-  return (session, opening) => new CommandSession(options, running, session, opening.slice(0, NONCE_BYTES));
+  const downs = new Set<Session>();
+  const afterDown = (exit: () => void, deadline: number): void => {
+    if (downs.size === 0 || clock.now() >= deadline) exit();
+    else clock.after(DRAIN_POLL_MS, () => afterDown(exit, deadline));
+  };
+  return {
+    accept: (session, opening) => new CommandSession(options, { running, downs }, session, opening.slice(0, NONCE_BYTES)),
+    afterDown: (exit) => afterDown(exit, clock.now() + DOWN_TOLD_WITHIN_MS),
+  };
+}
+
+interface UnderWay {
+  readonly running: Set<ChildProcess>;
+  /** The open sessions whose command is `down`. */
+  readonly downs: Set<Session>;
 }
 
 class CommandSession implements SessionHandlers {
   readonly #options: CommandServerOptions;
   readonly #running: Set<ChildProcess>;
+  readonly #downs: Set<Session>;
   readonly #session: Session;
   readonly #channel: Channel;
   readonly #deadline: Timer;
   #child: ChildProcess | undefined;
   #isClosed = false;
 
-  constructor(options: CommandServerOptions, running: Set<ChildProcess>, session: Session, dialler: Uint8Array) {
+  constructor(options: CommandServerOptions, { running, downs }: UnderWay, session: Session, dialler: Uint8Array) {
     const { clock, random } = options.runtime;
     const listener = random.bytes(NONCE_BYTES);
     this.#options = options;
     this.#running = running;
+    this.#downs = downs;
     this.#session = session;
     this.#channel = new Channel(session, { clock, secret: options.secret }, { dialler, listener }, 'listener');
     this.#deadline = clock.after(REQUEST_WITHIN_MS, () => session.close());
@@ -65,6 +90,7 @@ class CommandSession implements SessionHandlers {
   /** Like Ctrl-C, this ends only the command. The agent goes on with what it was asked to do. */
   onClose(): void {
     this.#isClosed = true;
+    this.#downs.delete(this.#session);
     this.#deadline.cancel();
     this.#channel.end();
     this.#child?.kill();
@@ -77,6 +103,7 @@ class CommandSession implements SessionHandlers {
     if (!SERVED.has(name)) return this.#refuse(`${host} does not run "${name}" for another host; type it there`);
     if (this.#running.size >= RUNNING_MAX) return this.#refuse(`${host} runs ${RUNNING_MAX} commands already; try again later`);
     runtime.log.log('info', `runs "reknit ${name}" for ${origin.by}`, { from: this.#session.remoteAddress });
+    if (name === 'down') this.#downs.add(this.#session);
     try {
       const env = { ...process.env, [ORIGIN_VARIABLE]: JSON.stringify(origin) };
       const args = [...reknit.slice(1), ...words, `--data=${dataDir}`, `--host=${host}`];
