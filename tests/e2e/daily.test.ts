@@ -47,10 +47,16 @@ describe.concurrent('an operator', () => {
     const up = await site.begin();
     expect(outcomes(await answer(site, 'instances', 'stop', 'web-2'))).toEqual(['stopped']);
     expect(await site.versions()).toEqual(['v1', undefined]);
+    expect((await site.command('status')).output).toMatch(/next: +reknit start web-2\n/);
     expect(outcomes(await answer(site, 'instances', 'stop', 'web'))).toEqual(['stopped', 'unchanged']);
     process.kill(site.agent(), 'SIGKILL');
     await up.said(/the agent is back/);
-    expect(await site.command('status')).toMatchObject({ code: 1, output: expect.stringMatching(/web-1 +stopped on purpose/) });
+    const stopped = await site.command('status');
+    expect(stopped).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/next: +reknit start web\n.*web-1 +stopped on purpose/s),
+    });
+    expect(stopped.output).not.toContain('reknit restart');
     expect(await site.versions()).toEqual([undefined, undefined]);
 
     expect(outcomes(await answer(site, 'instances', 'start', 'web-1'))).toEqual(['started']);
@@ -266,7 +272,8 @@ describe.concurrent('an operator', () => {
   test('does not run the old version of a job after the new one has failed, unless it is forced', async ({ site, expect }) => {
     const job = (script: string): object => ({ driver: 'process', oneShot: true, command: ['sh', '-c', script] });
     const web = site.web('v1');
-    site.declare({ job: job('echo old >> ran'), web });
+    const old = 'echo old >> ran; test ! -e fail';
+    site.declare({ job: job(old), web });
     await site.begin();
     expect(await site.apply({ job: job('exit 1'), web })).toMatchObject({ code: 1 });
     const advice = (await site.command('status')).output;
@@ -285,6 +292,44 @@ describe.concurrent('an operator', () => {
     expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\n');
     expect(await site.command('restart', 'job-1', '--force')).toMatchObject({ code: 0 });
     expect(readFileSync(site.path('ran'), 'utf8')).toBe('old\nold\n');
+    site.write('fail');
+    expect(await site.command('restart', 'job-1', '--force')).toMatchObject({ code: 1 });
+    site.declare({ job: job(old), web });
+    expect((await site.command('apply', '-f', 'reknit.yaml')).errors).toMatch(/job-1 does not run.*see +reknit logs job-1\n/);
+  });
+
+  test('can follow the advice for a job that has never succeeded, also after a change of it has failed', async ({
+    site,
+    expect,
+  }) => {
+    const job = (script: string): object => ({
+      job: { driver: 'process', oneShot: true, command: ['sh', '-c', script], restart: 'never' },
+      web: site.web('v1', { instances: 1 }),
+    });
+    site.declare(job('test -e mended'));
+    await site.begin();
+    expect(await site.apply(job('exit 1'))).toMatchObject({ code: 1, outcome: 'restored' });
+    await expect.poll(async () => (await site.command('status')).output).toMatch(/next: +reknit restart job-1\n/);
+    site.write('mended');
+    expect(await site.command('restart', 'job-1')).toMatchObject({ code: 0, errors: '' });
+  });
+
+  test('sees a dependant wait for its turn, and restarts it although its repair waits for an approval', async ({
+    site,
+    expect,
+  }) => {
+    const job = { driver: 'process', oneShot: true, command: 'true' };
+    site.declare({ job, web: site.web('v1', { recover: { mode: 'passive', dependsOn: ['job'] } }) });
+    const up = await site.begin();
+    expect(up.output).toMatch(/web-1 +waits to start: it depends on job/);
+    expect(up.output).not.toContain('is down');
+    process.kill((await site.served())[1]!.pid, 'SIGKILL');
+    await up.said(/web-2 +is down and not started: mode passive/);
+    expect(await site.command('restart', 'web')).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/web-2 +restarted and verified.*web-1 +restarted and verified/s),
+    });
+    expect(await site.versions()).toEqual(['v1', 'v1']);
   });
 
   test('is warned of a rollback to a revision whose job has failed', async ({ site, expect }) => {

@@ -302,6 +302,17 @@ describe('a subject at the end of its life', () => {
     expect(now(agent, 'n3')).toContain('its member was removed');
   });
 
+  it('is not reported as stopped while everything is stopped', async () => {
+    const world = new World({ hasHealth: true });
+    const agent = await world.healthy();
+    world.retired.set('n3', 'its member was removed');
+    world.kill('n3');
+    await world.clock.until(() => agent.stateOf('n3') === 'retired');
+    void agent.engine.stopAll('ada');
+    await world.clock.until(() => agent.stateOf('n1') === 'parked');
+    expect(agent.engine.hostReport()?.subjects.map(({ subject }) => subject)).toEqual(['n1', 'n2']);
+  });
+
   it('is not started by who asks for it, with the reason', async () => {
     const world = new World();
     const agent = await world.healthy();

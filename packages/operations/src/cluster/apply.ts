@@ -220,7 +220,7 @@ export async function restartComponent(
   options: ChangeOptions & { readonly wait?: boolean },
 ): Promise<ChangeResult> {
   instancesNamed(dataDir, name);
-  refuseUndoneJob(dataDir, name);
+  await refuseUndoneJob(dataDir, name);
   const { revision, changes, rollout } = await requestRollout(dataDir, (agent) => agent.restartComponent(name, options.by));
   options.onPlanned({ dataDir, revision, changes }, []);
   const isFollowed = rollout !== undefined && options.wait !== false;
@@ -260,7 +260,9 @@ async function requireRunning(dataDir: string, components: readonly ProcessCompo
   if (down === undefined) return;
   throw new OperationError(
     `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,
-    `correct that, and start it with  reknit restart ${down.subject}`,
+    down.next === `reknit logs ${down.subject}`
+      ? `see  ${down.next}`
+      : `correct that, and start it with  reknit restart ${down.subject}`,
   );
 }
 

@@ -40,7 +40,7 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
 export function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
   const { wait = true, force = false, endpoints, by } = options;
   return askAgent(endpoints, target, async (agent) => {
-    if (kind === 'restart' && !force) refuseUndoneJob(findCluster(endpoints).dataDir, target);
+    if (kind === 'restart' && !force) await refuseUndoneJob(findCluster(endpoints).dataDir, target);
     if (kind !== 'reload' && !force) await keepWorkingCertificate(agent, target, endpoints);
     const follower = wait ? await IncidentFollower.on(agent, options.onEvent) : undefined;
     const begun = await send(agent, kind, target, { by, force });

@@ -1,13 +1,14 @@
 // A failed rollout restores the previous declaration of a job, but not what its new version has done. Running the older one after
-// that, a migration for example, is rarely what the operator means.
+// that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
 import { subjectsOf } from '@reknit/drivers';
 import { agentConfigPath, type Revision, readHistory } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import { queryAgent } from './query-agent.js';
 import { areSameComponents } from './same-components.js';
 
 /** @param target the name of a component or of an instance @throws OperationError */
-export function refuseUndoneJob(dataDir: string | undefined, target: string): void {
+export async function refuseUndoneJob(dataDir: string | undefined, target: string): Promise<void> {
   const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir)?.components) ?? [];
   const job = components.find((each) => each.name === target || subjectsOf(each).includes(target));
   if (dataDir === undefined || job?.policy.oneShot !== true) return;
@@ -16,7 +17,10 @@ export function refuseUndoneJob(dataDir: string | undefined, target: string): vo
     revision.components.some((each) => each.name === job.name && !areSameComponents([each], [job]));
   const other = history.findLast(declaresOtherwise);
   if (other === undefined || !history.some(({ undoes }) => undoes === other.revision)) return;
-  const instance = target === job.name ? `${target}-1` : target;
+  const named = target === job.name ? subjectsOf(job) : [target];
+  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  const instance = named.find((name) => !status?.subjects.some(({ subject, isPendingJob }) => subject === name && isPendingJob));
+  if (instance === undefined) return;
   throw new OperationError(
     `revision ${other.revision} changed ${job.name} and was undone, so this would run the earlier version of the job`,
     `run the new version with  reknit apply -f FILE , or the earlier one with  reknit restart ${instance} --force`,

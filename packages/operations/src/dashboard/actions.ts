@@ -2,14 +2,13 @@
 import { unreachable } from '@reknit/base';
 import type { DashboardSources } from '@reknit/host/agent';
 import * as v from 'valibot';
-import { askAgent, changeRestraints, instancesNamed } from '../cluster/agent-request.js';
+import { askAgent, changeRestraints } from '../cluster/agent-request.js';
 import { type ChangeOptions, cancelRollout, directoryOfComponent, restartComponent, rollBack } from '../cluster/apply.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { approvePlan, giveOrder } from '../cluster/orders.js';
 import type { Action, ActionResult } from './api.js';
 import { causeFault } from './demo-faults.js';
 import { forwardAction } from './forward-action.js';
-import { componentRestartResult } from './restart-message.js';
 
 /** It may become a word of a command on another host, so it must not look like a flag. */
 export const NAME: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^\w[\w./@:-]{0,255}$/));
@@ -62,7 +61,7 @@ export async function carryOut(action: Action, { sources, cluster, by }: Actor):
       if (directoryOfComponent(action.target, cluster) === undefined)
         return { message, incident: (await giveOrder('restart', action.target, order)).incident.id };
       await restartComponent(change.data, action.target, { ...change, wait: false });
-      return componentRestartResult(action.target, instancesNamed(change.data, action.target), sources.engine.status().open);
+      return { message };
     }
     case 'pause':
     case 'resume': {

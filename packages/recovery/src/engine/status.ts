@@ -29,6 +29,8 @@ export interface SubjectStatus {
   readonly slow?: string;
   /** It is the serving primary of a database. */
   readonly isPrimary?: true;
+  /** It is a job that has not finished yet, so the engine runs it as it is declared now. */
+  readonly isPendingJob?: true;
   /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */
@@ -65,6 +67,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   const reason = whyDown(host, supervisor, reasons);
   const slow = state.kind === 'living' ? describeSlowness(host.signals(subject)) : undefined;
   const next = reasons[0]?.next;
+  const isPendingJob = view.policy.oneShot === true && view.hostView(state, view.memory).isRepeatedJob !== true;
   return {
     subject,
     endpoint: host.driver.endpoint(subject),
@@ -78,6 +81,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...('until' in state && state.until !== undefined ? { until: state.until + host.skewMs() } : {}),
     ...(next === undefined ? {} : { next }),
     ...(slow === undefined ? {} : { slow }),
+    ...(isPendingJob ? { isPendingJob } : {}),
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
   };

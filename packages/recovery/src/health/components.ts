@@ -69,13 +69,20 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
           : 'down',
     reason: `${isJob ? 'it has not finished' : count}; ${describeInstances(leading, hosts.length > 1)}`,
     evidenceAt,
-    next: first?.next,
+    next: commandForAll(instances) ?? first?.next,
     nextOn: first?.nextOn,
     outage: serving === 0 && !isJob,
     expected: unexpected.length === 0,
     // An instance that fails by itself is a cause of its own.
     causedBy: causes.includes(undefined) ? undefined : causes[0],
   };
+}
+
+/** One command undoes `reknit stop` of a component. Across hosts it would need `fleet.remoteCommands`. */
+function commandForAll(instances: readonly KnownSubject[]): string | undefined {
+  const { component, host } = instances[0]!;
+  const isStopped = instances.every((each) => each.host === host && each.next === `reknit start ${each.subject}`);
+  return isStopped ? `reknit start ${component}` : undefined;
 }
 
 function describeInstances(instances: readonly KnownSubject[], hasFleet: boolean): string {

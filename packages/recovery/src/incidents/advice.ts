@@ -14,7 +14,7 @@ export function nextCommand(incident: Incident): string | undefined {
 export const JOB_NOT_RETRIED = 'a changed job is not retried; correct it, and apply the file again';
 
 /** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
-export const commandAfter = (reason: string, subject: string): string =>
+const commandAfter = (reason: string, subject: string): string =>
   reason.includes(JOB_NOT_RETRIED) ? `reknit logs ${subject}` : `reknit restart ${subject}`;
 
 /** Where the runbook says to look before acting, the command only looks. */

@@ -7,7 +7,7 @@ import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { computes } from '../faults/shared/silence.js';
-import { commandAfter, JOB_NOT_RETRIED } from '../incidents/advice.js';
+import { JOB_NOT_RETRIED } from '../incidents/advice.js';
 import type { Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
 import type { Action, Policy } from './actions.js';
@@ -203,8 +203,16 @@ const needsStart = (action: Intent, { view }: WhyNotQuestion): boolean =>
 function plannedStop(_action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (view.plannedStop === undefined) return [];
   const { by, until } = view.plannedStop;
-  return [{ kind: 'planned-stop', text: `stopped on purpose by ${by}`, until, next: `reknit restart ${subject}` }];
+  return [{ kind: 'planned-stop', text: `stopped on purpose by ${by}`, until, next: commandAfterStop(subject, view) }];
 }
+
+/** A job that has finished before may have an undone change, and then its start is refused. Its log comes first. */
+const startCommand = (subject: string, { isRepeatedJob }: HostView, verb: 'start' | 'restart' = 'restart'): string =>
+  `reknit ${isRepeatedJob === true ? 'logs' : verb} ${subject}`;
+
+/** `start` is the counterpart of `stop`, which takes no members. */
+export const commandAfterStop = (subject: string, view: HostView): string =>
+  startCommand(subject, view, view.policy.voters === true ? 'restart' : 'start');
 
 function maintenance(_action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   return view.restraints
@@ -251,7 +259,7 @@ function approval(action: Intent, question: WhyNotQuestion): readonly Reason[] {
     return reasonIf(
       'approval',
       'mode passive: it would need an approval',
-      action === 'start' ? `reknit restart ${subject}` : next,
+      action === 'start' ? startCommand(subject, view) : next,
     );
   const command = approveCommand(incident);
   return reasonIf('approval', `mode passive: its plan waits for an approval, ${command}`, command);
@@ -344,22 +352,22 @@ function brakes(action: Intent, question: WhyNotQuestion): readonly Reason[] {
 function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (action === 'start') return [];
   const { policy, at, restarts } = view;
-  const next = `reknit restart ${subject}`;
+  const next = startCommand(subject, view);
   const repairs = reasonIf('repair-budget', spentBudget({ policy, at, past: view.brakes?.past ?? [] }), next);
   if (action === 'restart' && policy.restart === 'never')
     return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
   if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
-    return [...repairs, { kind: 'repair-budget', text: JOB_NOT_RETRIED, next: `reknit logs ${subject}` }];
+    return [...repairs, { kind: 'repair-budget', text: JOB_NOT_RETRIED, next }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a stable run is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];
 }
 
-function backOff(action: Intent, { subject, view: { halt, retryAt, at } }: WhyNotQuestion): readonly Reason[] {
+function backOff(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (action !== 'start') return [];
-  const next = `reknit restart ${subject}`;
-  if (halt !== undefined && halt.retries !== true)
-    return reasonIf('given-up', 'it stays down until an operator starts it', commandAfter(halt.reason, subject));
+  const { halt, retryAt, at } = view;
+  const next = startCommand(subject, view);
+  if (halt !== undefined && halt.retries !== true) return reasonIf('given-up', 'it stays down until an operator starts it', next);
   if (retryAt === undefined || retryAt <= at) return [];
   return [{ kind: 'back-off', text: `the next start comes in ${seconds(retryAt - at)} (back-off)`, until: retryAt, next }];
 }

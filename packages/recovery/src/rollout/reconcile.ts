@@ -71,7 +71,8 @@ export function reconcile(step: Step, view: StepView): Decision {
 /** Returns undefined if there is nothing to order. */
 function order(step: Step, view: StepView): Decision | undefined {
   const { state, reason, isOutdated, hasOpenIncident, ageMs } = view;
-  if (state === 'parked' && step.replaces !== undefined) return RESTART;
+  // A rolling restart is an operator's order for each instance, so it starts one that is stopped or waits for an approval.
+  if ((state === 'held' || state === 'parked') && step.replaces !== undefined) return RESTART;
   if (state === 'held' || state === 'parked')
     return ageMs < HELD_FOR_MS ? WAIT : skipped(`it is held back (${reason ?? state}), and takes the change when it starts`);
   if (state === 'finished') return orderFinished(step);

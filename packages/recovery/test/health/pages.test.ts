@@ -70,6 +70,21 @@ async function linkedFleet(policy: Partial<Policy> = {}, channel: Partial<PageCh
   };
 }
 
+it('a host that stops everything does not report the instances of other hosts as stopped', async () => {
+  const { world, agents } = await linkedFleet();
+  const { engine } = agents.get('b');
+  const elsewhere = () =>
+    engine
+      .hostReport()
+      ?.subjects.filter(({ activity }) => activity === 'elsewhere')
+      .map(({ subject }) => subject);
+  const before = elsewhere();
+  void engine.stopAll('ada');
+  await world.clock.until(() => engine.status().subjects.every(({ state }) => state === 'parked'));
+  expect(before).not.toEqual([]);
+  expect(elsewhere()).toEqual(expect.arrayContaining(before ?? []));
+});
+
 describe('a lost store', () => {
   it('is one page for the fleet and for the service that it ends, and one more when it is back', async () => {
     const { world, agents, within, loseStore, healthOn, pages } = await linkedFleet();

@@ -6,6 +6,7 @@ import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
 import type { Incident } from '../../incidents/incident.js';
 import { EVERYTHING } from '../../journal/entries.js';
+import { commandAfterStop } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { HostContext } from '../host-context.js';
 import { subjectStatus } from '../status.js';
@@ -32,9 +33,11 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
   const { host, supervisor, view } = sources;
   const { subject, state } = supervisor;
   if (state.kind === 'retired' || state.kind === 'released') return undefined;
+  // A stop of everything also parks what was not going to run here.
+  if (state.kind === 'parked' && view.retired() !== undefined) return undefined;
   const { problem, ...finding } = state.kind === 'living' ? whileLiving(sources, state) : whileNotLiving(sources);
   // The maintenance of this host does not excuse what runs on another.
-  const scopes = state.kind === 'elsewhere' ? [subject] : [subject, EVERYTHING];
+  const scopes = finding.activity === 'elsewhere' ? [subject] : [subject, EVERYTHING];
   return {
     subject,
     component: view.role.condition === 'member' ? undefined : view.policy.group,
@@ -106,9 +109,12 @@ function whileNotLiving(sources: SubjectSources): Finding {
   const { host, supervisor, view } = sources;
   const { subject, state } = supervisor;
   if (state.kind === 'finished') return { activity: 'finished' };
+  const where = state.kind === 'parked' && view.memory.mark?.endsWithAgent === true ? view.elsewhere() : undefined;
+  if (where !== undefined)
+    return { activity: 'elsewhere', problem: { text: `it ${where}` }, placedOn: host.places.hostOf?.(subject) };
   if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) {
     const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
-    return { activity: 'stopped', problem: { text, next: `reknit restart ${subject}` } };
+    return { activity: 'stopped', problem: { text, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
   }
   const { reason, heldBy, next } = subjectStatus(host, supervisor, view);
   if (state.kind === 'elsewhere') {

@@ -4,6 +4,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../../detect/facts.js';
 import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
+import { JOB_NOT_RETRIED } from '../../incidents/advice.js';
 import {
   type Amendment,
   amend,
@@ -288,8 +289,11 @@ export function resolve(step: Step): void {
 }
 
 /** Pages before it records the escalation, because the next agent assumes that a recorded one was paged. */
-export function escalate(step: Step, reason: string): void {
+export function escalate(step: Step, cause: string): void {
   const { incident } = step;
+  // The command that a page or a record advises follows from this text.
+  const isRepeatedJob = step.policy.oneShot === true && step.view.hostView(step.state, step.memory).isRepeatedJob === true;
+  const reason = isRepeatedJob && !cause.includes(JOB_NOT_RETRIED) ? `${cause}; ${JOB_NOT_RETRIED}` : cause;
   step.emit({ kind: 'page', incident, text: reason, turn: `${incident.attempt}` });
   close(step, { kind: 'escalated', at: step.now, reason }, `escalated to a human: ${reason}`);
 }

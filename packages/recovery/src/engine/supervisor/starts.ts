@@ -12,7 +12,7 @@ import type { Halt } from '../../journal/entries.js';
 import type { Action } from '../../recover/actions.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
 import { underWay } from '../../recover/ladder.js';
-import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf } from '../../recover/why-not.js';
+import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
@@ -229,7 +229,10 @@ function holdBack(step: Step, reasons: readonly Reason[]): void {
     record.endRun(step, 'interrupted', text);
     return giveUp(step, whyOrderFailed(step, reasons));
   }
-  step.tell(`is down and not started: ${text}`);
+  // A first start that only waits for its turn, is no failure.
+  const isFirst = !step.self.hasBeenReady && (step.open ?? step.handedOver ?? step.memory.halt) === undefined;
+  const isInLine = isFirst && reasonsBut(reasons, 'dependency', 'unconfirmed').length === 0;
+  step.tell(`${isInLine ? 'waits to start' : 'is down and not started'}: ${text}`);
   stayDown(step, { kind: 'held', reason: text });
 }
 
