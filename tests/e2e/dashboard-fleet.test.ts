@@ -1,4 +1,4 @@
-// The dashboard of a fleet with TLS, and that of the demo. Two agents on this machine stand for two hosts.
+// The dashboard of a fleet with TLS. Two agents on this machine stand for two hosts.
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createClient } from '@reknit/client';
@@ -77,26 +77,4 @@ describe('a fleet with TLS', () => {
       for (const route of ['GET /api/keys', 'GET /api/keys/watch'])
         expect(await viewer.outcome(route), route).toBe('403 store-login');
   });
-});
-
-test('the demo prints no token into a pipe, and its buttons cut off, freeze and kill a member', async ({ onTestFinished }) => {
-  const bench = new Workbench();
-  onTestFinished(() => bench.close());
-  const demo = bench.start('demo', '--seconds', '1', '--data', bench.path('demo'));
-  await demo.said(/Ctrl-C stops/);
-  const page = new DashboardClient(bench.json<Login>('dashboard'));
-  expect(demo.output).toContain(page.login.url);
-  expect(demo.output).not.toContain('token=');
-  const isWell = async (): Promise<boolean> => (await page.ask('GET /api/overview')).health === 'healthy';
-  const stateOf = async (member: string) =>
-    (await page.ask('GET /api/overview')).conditions.find(({ name }) => name === member)?.state;
-  for (const [fault, member] of [
-    ['kill', 'n1'],
-    ['freeze', 'n2'],
-    ['cut-off', 'n3'],
-  ] as const) {
-    await expect.poll(isWell, WITHIN).toBe(true);
-    await page.act({ kind: 'fault', fault, member });
-    await expect.poll(() => stateOf(member), WITHIN).not.toBe('ok');
-  }
 });

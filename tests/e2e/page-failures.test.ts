@@ -1,20 +1,21 @@
 // What the dashboard shows while things fail, in Chromium, on the demo's cluster.
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { launchBrowser } from '../support/browser.js';
 import { button, card, expectAccessible, go, heading, logInLink, visit } from '../support/dashboard-page.js';
-import { Workbench } from '../support/reknit-command.js';
+import { type Running, Workbench } from '../support/reknit-command.js';
 
 const bench = new Workbench();
 let browser: Browser;
 let link: string;
+let demo: Running;
 
 beforeAll(async () => {
   // The watchdog would replace a stopped agent, and its tokens with it.
   bench.environment = { REKNIT_WATCHDOG: 'off' };
-  const running = bench.start('demo', '--data', 'd', '--seconds', '1');
+  demo = bench.start('demo', '--data', 'd', '--seconds', '1');
   browser = await launchBrowser();
-  await running.said(/linearizable +yes/);
+  await demo.said(/linearizable +yes.*Ctrl-C stops/s);
   link = logInLink(bench);
 });
 
@@ -35,6 +36,31 @@ const leaderOn = (page: Page): Promise<string> =>
     .filter({ hasText: 'Leader' })
     .getByRole('link')
     .innerText();
+
+test('the demo prints the address into a pipe, but no token', () => {
+  expect(demo.output).toContain(link.split('#')[0]);
+  expect(demo.output).not.toContain('token=');
+});
+
+test('the buttons of the demo freeze and cut off a member, and it comes back', async () => {
+  const page = await openHealthy();
+  const stateOf = (member: string): Locator =>
+    card(page, /^Host /)
+      .getByRole('listitem')
+      .filter({ hasText: member })
+      .locator('.badge');
+  // One member has both faults, so that the store keeps its quorum.
+  await button(page, 'Freeze n3').click();
+  await page
+    .getByRole('status')
+    .getByText(/n3 \(pid \d+\) is frozen/)
+    .waitFor();
+  await card(page, 'Earlier incidents').getByRole('link', { name: 'n3 · hang' }).waitFor();
+  await heading(page, 'All is well').waitFor();
+  await button(page, 'Cut off n3').click();
+  await page.getByRole('status').getByText('n3 is cut off').waitFor();
+  await stateOf('n3').filter({ hasNotText: 'Serving' }).waitFor();
+});
 
 // In passive mode a member stays down, so that no state passes before the test has seen it.
 test('a failover is seen live, its plan is approved by keyboard, and the incident tells the whole repair', async () => {
@@ -97,7 +123,7 @@ test('a silent agent is announced, nothing stays green or can be pressed, and th
   expect(await colour()).toBe(green);
 });
 
-test('without a quorum the page says that the store is down, and a plan can still be rejected', async () => {
+test('without a quorum the page says that the store is down, and a plan can still be rejected and acknowledged', async () => {
   const page = await openHealthy();
   await button(page, 'Kill n1').click();
   await button(page, 'Kill n2').click();
@@ -111,6 +137,9 @@ test('without a quorum the page says that the store is down, and a plan can stil
   await go(page, 'Overview');
   await card(page, 'Open incidents').getByRole('listitem').filter({ hasText: 'Rejected' }).getByRole('link').click();
   await page.getByText('<b>not now</b>').first().waitFor();
+  await button(page, 'Acknowledge').click();
+  await page.getByText(/· acknowledged by .*dashboard/).waitFor();
+  expect(await button(page, 'Acknowledge').count()).toBe(0);
   await go(page, 'Keys');
   await page.getByText('The store does not answer').waitFor();
 });

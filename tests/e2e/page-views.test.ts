@@ -18,14 +18,14 @@ let clientPort: number;
 let link: string;
 
 /** The greeting is short, because a longer value of `env` is redacted as a secret. */
-function declare(greeting: string): void {
+function declare(greeting: string, soak = '200ms'): void {
   const program = `console.log(${JSON.stringify(MARKUP)}, process.env.GREETING); setInterval(() => {}, 60_000);`;
   writeFileSync(bench.path('web.cjs'), program);
   const web = {
     driver: 'process',
     command: [process.execPath, bench.path('web.cjs')],
     env: { GREETING: greeting },
-    verify: [{ soak: '200ms' }],
+    verify: [{ soak }],
   };
   const file = {
     data: 'c',
@@ -128,7 +128,7 @@ test('the key browser pages, follows changes and shows history, and markup stays
   await expectAccessible(page);
 });
 
-test('a component is paused, rolled back and restarted, its log follows as text, and each action is recorded', async () => {
+test('a component is paused, rolled back and restarted, a rollout is stopped, the log follows as text, and each action is recorded', async () => {
   const page = await open();
   await go(page, 'web');
   const started = (greeting: string): Promise<number> => card(page, 'Log').getByText(`${MARKUP} ${greeting}`).count();
@@ -152,11 +152,25 @@ test('a component is paused, rolled back and restarted, its log follows as text,
   await expect.poll(() => started('one')).toBe(2);
   await confirm(page, 'Restart');
   await expect.poll(() => started('one')).toBe(3);
+  await applied(4);
+
+  declare('six', '10m');
+  const applying = bench.start('apply', '-f', 'reknit.yaml');
+  await expect.poll(() => started('six')).toBe(1);
+  await confirm(page, 'Stop the rollout');
+  expect(await applying.ended()).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/cancelled by .*dashboard.*is restored/),
+  });
+  await card(page, /^Rollout of/)
+    .getByText('Rolled back')
+    .waitFor();
+  await expect.poll(() => started('one')).toBe(4);
 
   await go(page, 'Action log');
   await expect
     .poll(() => page.locator('main li strong').allTextContents())
-    .toEqual(['restart web', 'rollback 1', 'resume web', 'pause web']);
+    .toEqual(['cancel-rollout', 'restart web', 'rollback 1', 'resume web', 'pause web']);
   await expectAccessible(page);
 });
 

@@ -46,5 +46,18 @@ export function incidentOf({ open, hosts }: Overview, { id, kind, name }: Health
     .map(({ subject }) => subject);
   if (kind === 'member') subjects.push(name);
   if (kind === 'keyspace') subjects.push('shards');
-  return open.find(({ subject }) => subjects.includes(subject)) ?? open.find(({ subject }) => subject === id);
+  const repairs = open.filter(({ subject }) => subjects.includes(subject));
+  return (
+    repairs.find(({ phase }) => phase.kind === 'awaiting-approval') ?? repairs[0] ?? open.find(({ subject }) => subject === id)
+  );
+}
+
+/** The incident of a condition only pages, so it is always escalated. Returns the incident that holds its repair, if there is one. */
+export function repairOf(
+  overview: Overview,
+  { subject, phase }: Pick<IncidentRow, 'subject' | 'phase'>,
+): IncidentRow | undefined {
+  const condition = phase.kind === 'escalated' ? overview.conditions.find((each) => each.id === subject) : undefined;
+  const repair = condition && incidentOf(overview, condition);
+  return repair?.subject === subject ? undefined : repair;
 }

@@ -11,6 +11,7 @@ import { incidentLink } from '../route.js';
 import { dateAndClock, duration } from '../text/format.js';
 import { PHASES, WORK } from '../text/states.js';
 import { t } from '../text/translate.js';
+import { repairOf } from '../verdict.js';
 import { Evidence } from './evidence.js';
 import { TimeLine } from './time-line.js';
 
@@ -75,11 +76,20 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
   );
 }
 
-function Now({ incident: { phase, subject }, next }: { incident: Incident; next: string | undefined }): JSX.Element {
+function Now({ incident, next }: { incident: Incident; next: string | undefined }): JSX.Element {
+  const { phase, subject } = incident;
+  const repair = repairOf(useFleet().overview, incident);
   return (
     <Notice tone={PHASES[phase.kind][0]}>
       <span>
-        <strong>{t(WORK[phase.kind], { name: subject })}</strong> {'reason' in phase && `· ${phase.reason}`}
+        <strong>
+          {repair === undefined ? (
+            t(WORK[phase.kind], { name: subject })
+          ) : (
+            <a href={incidentLink(repair.id)}>{t(WORK[repair.phase.kind], { name: repair.subject })}</a>
+          )}
+        </strong>{' '}
+        {'reason' in phase && `· ${phase.reason}`}
       </span>
       {next !== undefined && <Command text={next} />}
     </Notice>

@@ -1,0 +1,29 @@
+// Which incident says what is being done about a condition.
+import type { IncidentRow, Overview } from '@reknit/operations/dashboard-api';
+import { expect, test, vi } from 'vitest';
+import { incidentOf, repairOf } from '../src/verdict.js';
+
+// Node.js 20 has no `navigator`.
+vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
+
+const row = (subject: string, kind: string) => ({ id: `${subject}-id`, subject, phase: { kind } }) as IncidentRow;
+
+const withOpen = (...open: readonly IncidentRow[]) =>
+  ({
+    open,
+    conditions: [{ id: 'store', kind: 'store', name: 'store' }],
+    hosts: [{ subjects: [{ subject: 'n1' }, { subject: 'n2' }] }],
+  }) as unknown as Overview;
+
+const [PAGED, GIVEN_UP, WAITING] = [row('store', 'escalated'), row('n1', 'escalated'), row('n2', 'awaiting-approval')];
+
+test('a plan that waits for approval speaks for its condition, and for the incident that has paged it', () => {
+  const overview = withOpen(PAGED, GIVEN_UP, WAITING);
+  expect(incidentOf(overview, overview.conditions[0]!)).toBe(WAITING);
+  expect(repairOf(overview, PAGED)).toBe(WAITING);
+});
+
+test('an incident without another repair speaks for itself', () => {
+  expect(repairOf(withOpen(PAGED), PAGED)).toBeUndefined();
+  expect(repairOf(withOpen(GIVEN_UP, WAITING), GIVEN_UP)).toBeUndefined();
+});
