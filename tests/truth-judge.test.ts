@@ -213,13 +213,15 @@ describe('plans', () => {
   test('a seed always gives the same plan, and the seeds together give every step', () => {
     expect(drawPlan(7, 600_000)).toEqual(plans[7]);
     expect(new Set(plans.flatMap(({ steps }) => steps.map(({ step }) => step.kind))).size).toBe(25);
+    const during = plans.flatMap(({ steps }) => steps.flatMap((each) => each.during?.step.kind ?? []));
+    expect(new Set(during)).toEqual(new Set(['lose-hosts', 'break-program']));
   });
 
   test('a plan keeps to its duration, leaves one host running, and can be mended', () => {
     for (const { steps } of plans) {
       expect(steps.reduce((sum, { holdMs }) => sum + holdMs, 0)).toBeLessThanOrEqual(600_000);
       let faults: Faults = NO_FAULTS;
-      for (const { step } of steps) {
+      for (const step of steps.flatMap((each) => (each.during === undefined ? [each.step] : [each.step, each.during.step]))) {
         faults = faultsAfter(faults, step);
         expect(faults.lost.length + faults.stopped.length).toBeLessThan(3);
       }

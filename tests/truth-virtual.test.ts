@@ -55,6 +55,15 @@ test('every command does what it reports, and none is paged', async () => {
   expect(textsOf({ samples })).toMatch(/web-2 served another version than v2.*orders-1 served afterwards/s);
 });
 
+test('a rollout succeeds on the other hosts while one is lost, and that one takes the version at its next start', async () => {
+  const during = { step: { kind: 'lose-hosts', hosts: ['b'] }, afterMs: 4000 } as const;
+  const steps = [{ step: { kind: 'apply', component: 'web', version: 'v2' }, holdMs: 3000, during }] as const;
+  const history = await expectTruth({ seed: 1, store: 'external', steps });
+  const [loss, apply] = history.steps;
+  expect(apply!.to - loss!.to).toBeGreaterThan(0);
+  expect(history.samples.at(-1)!.versions).toMatchObject({ 'web-1': 'v2', 'web-2': 'v2', 'web-3': 'v2' });
+});
+
 // Seed 12 has a trial restore, 85 starts two hosts that have not heard the third yet, and 128 swaps the place before a verification.
 test.each([12, 85, 128])('the drawn plan of seed %i is reported truly', async (seed) => {
   const { statuses } = await expectTruth(drawPlan(seed, 150_000, 'faults only'));

@@ -33,9 +33,10 @@ function judgeCommand({ steps, samples }: History, commands: readonly Made[], ma
     return running.length === 0 ? texts : [...texts, `${running.join(', ')} served afterwards`];
   }
   const [first] = until(later[0]);
-  // `scale` on one host does not wait for the instances that others start.
+  // `scale` on one host does not wait for the instances that others start, and no command for those of a lost host.
   const missing = instances.filter((instance) => first !== undefined && !(instance in first.serving));
-  if (missing.length > 0 && kind !== 'scale-back') texts.push(`${missing.join(', ')} did not serve afterwards`);
+  if (missing.length > 0 && kind !== 'scale-back' && made.hasLostHost !== true)
+    texts.push(`${missing.join(', ')} did not serve afterwards`);
   const declared = own.slice(0, own.indexOf(made) + 1).flatMap(({ step }) => ('version' in step ? [step.version] : []));
   const version = declared.at(-1) ?? FIRST_VERSIONS[component];
   const hasOther = (instance: string): boolean =>

@@ -166,7 +166,9 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
       moment.faults.every(({ inMaintenance }) => inMaintenance.includes(host)));
   if (id === 'store') return false;
   if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));
-  if (isCommanded(timeline, id, moment)) return true;
+  // A host may be lost while a rollout runs.
+  const isUndisturbed = moment.faults.every((faults) => faults.lost.length === 0 || isOff(faults, componentOf(id)));
+  if (isCommanded(timeline, id, moment) && isUndisturbed) return true;
   const component = componentOf(id);
   const missing = instancesOf(component).filter((instance) => !(instance in moment.serving));
   const mayHaveMoved = recent.some(({ broken, lost }) => [...broken[component], ...lost].some((host) => !isPlannedOn(host)));

@@ -17,14 +17,24 @@ const CANCEL_AFTER_MS = 5000;
 export class Operator {
   readonly #world: World;
   #versions: Versions = FIRST_VERSIONS;
+  /** The hosts that were lost during the present step. */
+  #lost: readonly Host[] = [];
+  #onLost = (): void => undefined;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** Returns whether Reknit has reported a success on every host. */
+  /** The present step neither waits for these hosts any longer, nor is it typed on them. */
+  giveUp(hosts: readonly Host[]): void {
+    this.#lost = hosts;
+    this.#onLost();
+  }
+
+  /** Returns whether Reknit has reported a success on every host that was not lost. */
   async carryOut(step: CommandStep): Promise<boolean> {
     const { component } = step;
+    this.#lost = [];
     switch (step.kind) {
       case 'stop':
       case 'start':
@@ -48,8 +58,16 @@ export class Operator {
 
   async #everywhere(command: Command): Promise<boolean> {
     let hasSucceeded = true;
-    for (const host of HOSTS) hasSucceeded = (await this.#world.command(host, command)) && hasSucceeded;
+    for (const host of HOSTS)
+      hasSucceeded = (this.#lost.includes(host) || (await this.#unlessLost(host, command))) && hasSucceeded;
     return hasSucceeded;
+  }
+
+  #unlessLost(host: Host, command: Command): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.#onLost = () => void (this.#lost.includes(host) && resolve(true));
+      this.#world.command(host, command).then(resolve, reject);
+    });
   }
 
   /** It stops at the first failure. A host without an instance has accepted the version before that, and is rolled back. */

@@ -5,6 +5,7 @@ import {
   COMPONENTS,
   type CommandStep,
   type Component,
+  type FaultStep,
   FIRST_VERSIONS,
   HOSTS,
   isCommand,
@@ -16,6 +17,8 @@ export interface PlannedStep {
   readonly step: Step;
   /** How long the checker watches before the next step. */
   readonly holdMs: number;
+  /** A fault that is made while the step's rollout runs. */
+  readonly during?: { readonly step: FaultStep; readonly afterMs: number };
 }
 
 /** The run mends whatever is still broken after the last step. */
@@ -35,6 +38,9 @@ const COMMAND_SHARE = 0.55;
 /** What a command leaves behind shows at once. */
 const COMMAND_HOLDS_MS = [3000, 35_000];
 
+/** This share of the sound rollouts meet a fault, within about the time that three hosts take. */
+const DISTURBED = { share: 0.5, withinMs: 10_000 };
+
 const pick = <Item>(random: Prng, items: readonly Item[]): Item => items[random.below(items.length)]!;
 
 /** The holds add up to `durationMs` at most. Commands take their own time on top. */
@@ -49,11 +55,26 @@ export function drawPlan(seed: number, durationMs: number, kinds: 'all' | 'fault
     const isMending = random.next() < mends.length / FAULTS_AT_ONCE_MAX + (mends.length > 0 ? 0.15 : 0);
     const commands = kinds === 'all' && !isMending && random.next() < COMMAND_SHARE ? drawCommands(random, faults, steps) : [];
     const step = pick(random, isMending ? possible : commands.length > 0 ? commands : drawFaults(random, faults, store));
-    const fitting = holdsAfter(step).filter((ms) => ms <= leftMs);
-    steps.push({ step, holdMs: fitting.length === 0 ? leftMs : pick(random, fitting) });
-    faults = faultsAfter(faults, step);
+    const during = drawDisturbance(random, faults, step);
+    const fitting = holdsAfter(during?.step ?? step).filter((ms) => ms <= leftMs);
+    steps.push({ step, holdMs: fitting.length === 0 ? leftMs : pick(random, fitting), ...(during && { during }) });
+    faults = faultsAfter(faultsAfter(faults, step), during?.step ?? { kind: 'nothing' });
   }
   return { seed, store, steps };
+}
+
+/** Neither fault excuses a failure of the command on a host that still runs. */
+function drawDisturbance(random: Prng, faults: Faults, step: Step): PlannedStep['during'] {
+  if ((step.kind !== 'apply' && step.kind !== 'restart') || faults.scaledDown.length > 0 || !random.chance(DISTURBED.share))
+    return undefined;
+  const other = COMPONENTS.find((name) => name !== step.component)!;
+  const hosts = [pick(random, HOSTS)];
+  const canBreak = faults.broken[other].length === 0 && !isOff(faults, other);
+  const fault: FaultStep =
+    canBreak && random.chance(0.3)
+      ? { kind: 'break-program', component: other, hosts, how: 'crash' }
+      : { kind: 'lose-hosts', hosts };
+  return { step: fault, afterMs: random.below(DISTURBED.withinMs) };
 }
 
 function holdsAfter(step: Step): readonly number[] {
@@ -77,7 +98,9 @@ function drawCommands(random: Prng, faults: Faults, earlier: readonly PlannedSte
   // The file would bring back a component that is scaled to 0.
   if (faults.scaledDown.length > 0) return simple;
   const last = given.findLast(({ kind }) => !['stop', 'start', 'restart'].includes(kind));
-  if (last?.kind === 'apply' && last.component === component && random.chance(0.6))
+  // A host that was lost during an `apply` has another history.
+  const isEverywhere = earlier.findLast(({ step }) => step === last)?.during === undefined;
+  if (last?.kind === 'apply' && last.component === component && isEverywhere && random.chance(0.6))
     return [{ kind: 'rollback', component, version: other(component) }];
   return [
     ...simple,

@@ -1,7 +1,7 @@
 // Carries out a plan in a world, and records what was true, what was reported and what was paged.
 import { type Faults, faultsAfter, isOff, isRunning, mendsOf, NO_FAULTS } from './faults.js';
 import { Operator } from './operator.js';
-import type { Plan } from './plan.js';
+import type { Plan, PlannedStep } from './plan.js';
 import { instancesOf, isWhole, openPages } from './timeline.js';
 import { type CommandStep, type History, HOSTS, isCommand, type Span, type Step, type World } from './world.js';
 
@@ -27,7 +27,7 @@ export async function runPlan(world: World, plan: Plan): Promise<History> {
     if (!(await run.settle())) throw new Error(`the fleet did not become healthy: ${run.describeLatest()}`);
     run.forgetStart();
     await run.inspect();
-    for (const { step, holdMs } of plan.steps) await run.hold(step, holdMs);
+    for (const { step, holdMs, during } of plan.steps) await run.hold(step, holdMs, during);
     for (const step of mendsOf(run.faults)) await run.hold(step, 0);
     await run.settle();
     await run.inspect();
@@ -75,12 +75,12 @@ class Run {
     }
   }
 
-  async hold(step: Step, holdMs: number): Promise<void> {
+  async hold(step: Step, holdMs: number, during?: PlannedStep['during']): Promise<void> {
     const world = this.#world;
     if (isCommand(step)) await this.#awaitCalm(step);
-    const make = async () => (isCommand(step) ? await this.#command(step) : void (await world.apply(step)));
+    const make = async () => (isCommand(step) ? await this.#command(step, during) : void (await world.apply(step)));
     const { from, to, result: succeeded } = await this.#timed(make);
-    this.recording.steps.push({ from, to, step, succeeded });
+    this.recording.steps.push({ from, to, step, succeeded, ...(during?.step.kind === 'lose-hosts' && { hasLostHost: true }) });
     const isBackupStep = faultsAfter(this.faults, step).backup !== this.faults.backup;
     this.faults = faultsAfter(this.faults, step);
     if (holdMs < INSPECT_FIRST_MS) return world.wait(holdMs);
@@ -128,8 +128,17 @@ class Run {
     }
   }
 
-  async #command(step: CommandStep): Promise<boolean> {
+  async #disturb({ step, afterMs }: NonNullable<PlannedStep['during']>): Promise<void> {
+    await this.#world.wait(afterMs);
+    if (step.kind === 'lose-hosts') this.#operator.giveUp(step.hosts);
+    const { from, to } = await this.#timed(() => this.#world.apply(step));
+    this.recording.steps.push({ from, to, step });
+    this.faults = faultsAfter(this.faults, step);
+  }
+
+  async #command(step: CommandStep, during: PlannedStep['during']): Promise<boolean> {
     const outcome = this.#operator.carryOut(step);
+    if (during !== undefined) await this.#disturb(during);
     const isOver = outcome.then(() => true);
     while (!(await Promise.race([isOver, this.#world.wait(ASK_DURING_COMMAND_MS)]))) await this.#askHosts();
     return await outcome;

@@ -177,8 +177,12 @@ export interface Sample extends Span, Reality {
 
 export interface History {
   readonly store: StoreKind;
-  /** `succeeded` is what a command has reported. */
-  readonly steps: readonly (Span & { readonly step: Step; readonly succeeded?: boolean | undefined })[];
+  /** They are in the order of their ends. `succeeded` is what a command has reported, and `hasLostHost` that one was lost during it. */
+  readonly steps: readonly (Span & {
+    readonly step: Step;
+    readonly succeeded?: boolean | undefined;
+    readonly hasLostHost?: boolean;
+  })[];
   readonly samples: readonly Sample[];
   readonly statuses: readonly (Span & { readonly host: Host; readonly status: Status })[];
   readonly restores: readonly (Span & { readonly restored: Restored })[];
