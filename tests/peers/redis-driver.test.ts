@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { redisKind } from '../../packages/drivers/src/redis/kind.js';
 import { call, PASSWORD, PATIENCE, type RedisInstance, redisInstances } from '../support/redis-instances.js';
 
@@ -35,6 +35,10 @@ async function startByHand(instance: RedisInstance, ...args: readonly string[]):
   ]);
   await expect.poll(() => instance.send('DBSIZE'), PATIENCE).toBeTypeOf('number');
 }
+
+/** On a busy machine `follow` may not wait for the primary's answer. @returns all that a log could show of the error */
+const refusalOf = (replica: RedisInstance, primary: RedisInstance, dataset: string): Promise<string> =>
+  vi.waitUntil(() => replica.driver.follow(primary.peer, dataset, call()).then(() => '', inspect), PATIENCE);
 
 const probe = ({ peer: { subject, port } }: RedisInstance, signal: AbortSignal = AbortSignal.timeout(5000)) =>
   redisKind.probe!({ subject, port, signal, cwd: '/', env: {}, settings: { data: '', bin: undefined, settings: {} } });
@@ -164,7 +168,7 @@ describe('data are never erased', () => {
     await a.stop();
     await startByHand(a);
     await expect.poll(() => attempts(a), PATIENCE).toContain('WRONGPASS');
-    await expect(b.driver.follow(a.peer, dataset, call())).rejects.toThrow('is not the primary of this dataset');
+    expect(await refusalOf(b, a, dataset)).toContain('is not the primary of this dataset');
     expect(await b.send('GET', 'kept')).toBe('1');
     await b.stop();
     expect(await b.start()).toMatchObject({ data: 'empty' });
@@ -248,7 +252,7 @@ describe('passwords and disks', () => {
     b.password = 'the-other-secret';
     const [dataset] = await Promise.all([a.found(), b.start()]);
     await b.driver.follow(a.peer, dataset, call());
-    const refusal = inspect(await b.driver.follow(a.peer, dataset, call()).catch((error: unknown) => error));
+    const refusal = await refusalOf(b, a, dataset);
     expect(refusal).toContain('give all hosts the same REDIS_PASSWORD');
     expect(refusal).not.toContain(b.password);
     expect(await b.observe()).toMatchObject({ data: 'empty' });

@@ -31,6 +31,8 @@ import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenc
 
 const OBSERVE_MS_MAX: Millis = 2000;
 const CHANGE_MS_MAX: Millis = 5000;
+/** The primary's host may be lost, and the detach of a failover waits for this. */
+const EXPLAIN_MS_MAX: Millis = 300;
 /** Files are synced, which takes long on a busy disk. */
 const FILES_MS_MAX: Millis = 30_000;
 /** The contract asks for a minute. */
@@ -306,7 +308,7 @@ export class RedisDriver implements ReplicationDriver {
   /** A replica only logs that its primary refuses it. Any other failure passes, and shows as a missing stream. */
   async #explainRefusal(primary: Peer, login: Login, call: Call): Promise<void> {
     const connection = new Connection(primary, () => [login]);
-    const failure = await this.#within(OBSERVE_MS_MAX, call, () => connection.send(['PING'])).catch((error: unknown) => error);
+    const failure = await this.#within(EXPLAIN_MS_MAX, call, () => connection.send(['PING'])).catch((error: unknown) => error);
     connection.close();
     if (!failedWith(failure, 'password')) return;
     throw new Error(
