@@ -135,16 +135,11 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'restored-record-trusted',
-    'a restored record promotes no earlier primary',
-    'A record from a backup counts although later epochs are known.',
+    'a record that is restored within its epoch promotes no former synchronous replica',
+    'A record from a backup counts although later versions are known.',
     LEASES,
-    edit(
-      'machine.ts',
-      '  if (record !== undefined && record.epoch > self.memory.epoch)',
-      '  if (record !== undefined && record.epoch !== self.memory.epoch)',
-    ),
-    edit('machine.ts', 'record.epoch >= highestEpoch', 'highestEpoch >= 0'),
-    edit('machine.ts', 'report.epoch > self.memory.epoch', 'report.epoch < 0'),
+    edit('machine.ts', 'record.version >= highest.version', 'highest.version >= 0'),
+    edit('machine.ts', 'record.version < self.memory.version', 'record.epoch < self.memory.epoch'),
   ),
   mutant(
     'foreign-data-follow',

@@ -28,10 +28,14 @@ export const replication = map('a map such as { mode: sync, proxy: 6432 }', {
     'How long a crashed primary may take to restart before a replica is promoted. The default is 30s for `async` PostgreSQL, or else 0s.',
     { as: 'restartForMs' },
   ),
-  lease: field(duration({ minMs: LEASE_MS_MIN }), 'The primary of a lost host is replaced after this time.', {
-    as: 'leaseMs',
-    default: '10s',
-  }),
+  lease: field(
+    duration({ minMs: LEASE_MS_MIN }),
+    'The primary of a lost host is replaced after this time. A change applies from the next promotion.',
+    {
+      as: 'leaseMs',
+      default: '10s',
+    },
+  ),
   budget: field(whole(1, 10_000), 'The number of failovers within ten minutes after which the next one needs an approval.', {
     as: 'failoversMax',
     default: 5,

@@ -9,7 +9,7 @@ import * as v from 'valibot';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { replaceSmallFile } from './small-file.js';
 
-const MEMORY = v.object({ epoch: v.number(), dataset: v.optional(v.string()) });
+const MEMORY = v.object({ epoch: v.number(), version: v.number(), dataset: v.optional(v.string()) });
 
 /** @param directory that of the components */
 export function openReplication(

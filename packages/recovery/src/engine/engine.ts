@@ -120,7 +120,7 @@ export class Engine {
   status(): EngineStatus {
     const subjects = [...this.#host.supervisors.values()].map((each) => ({
       ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
-      ...(this.#replication?.isPrimary(each.subject) && { isPrimary: true as const }),
+      ...this.#replication?.statusOf(each.subject),
     }));
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();

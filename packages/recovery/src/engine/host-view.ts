@@ -82,6 +82,7 @@ export class LiveView implements SubjectView {
     const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
     return {
       ...agentView(host),
+      ...(host.roles.isOwedStart(subject) && { restraints: [] }),
       at: now,
       policy,
       condition: state.kind === 'living' ? 'serving' : 'down',

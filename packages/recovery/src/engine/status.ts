@@ -27,10 +27,12 @@ export interface SubjectStatus {
   readonly next?: string;
   /** Describes a probe that answers well but slowly. Nothing is done about that. */
   readonly slow?: string;
-  /** It is the serving primary of a database. */
+  /** It is the serving primary of a database with replicas. */
   readonly isPrimary?: true;
   /** It is a job that has not finished yet, so the engine runs it as it is declared now. */
   readonly isPendingJob?: true;
+  /** Its database has a primary, from which it does not stream yet. */
+  readonly joining?: { readonly text: string; readonly isFailing: boolean };
   /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */

@@ -50,8 +50,9 @@ export interface RoleReport {
   readonly port: number;
   /** The subjects of all declared instances. */
   readonly declared: readonly string[];
-  /** The highest epoch that it has ever heard of. */
+  /** The highest epoch and version of the record that it has ever heard of. */
   readonly epoch: number;
+  readonly version: number;
   /** The revision of the record as it has last read it. */
   readonly revision: number;
   readonly observation?: Observation | undefined;
@@ -98,6 +99,7 @@ export interface RoleView {
 /** What an agent keeps on its own disk, so that it notices a record that is lost or older than it should be. */
 export interface RoleMemory {
   readonly epoch: number;
+  readonly version: number;
   readonly dataset?: string | undefined;
 }
 
@@ -110,8 +112,8 @@ export type DriverCommand =
 
 export type Command =
   | DriverCommand
-  /** `epoch` is the highest one that was known before the read. */
-  | { readonly kind: 'read'; readonly epoch: number }
+  /** `highest` is what was known before the read. */
+  | { readonly kind: 'read'; readonly highest: RoleMemory }
   /**
    * Writes the record if it still has this revision. `take` also puts the leased key under a new lease, `drop` deletes that key, and
    * `expired` requires it to be absent.

@@ -142,10 +142,13 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
 function restraintOn(step: Step, record: RoleRecord, { cause }: Election): RoleRestraint | undefined {
   const { restraint, wall, settings } = step.view;
   if (cause === 'switchover') return restraint?.kind === 'off' ? restraint : undefined;
-  if (restraint !== undefined) return restraint;
+  // An operator has ordered or approved a stop, so what follows from it needs no further approval.
+  const binds = (each: RoleRestraint | undefined): each is RoleRestraint =>
+    each !== undefined && (cause !== 'stop' || each.kind !== 'passive');
+  if (binds(restraint)) return restraint;
   const { report, ageMs = 0 } = step.heardFrom(record.primary) ?? {};
   const theirs = report?.restraint;
-  if (theirs !== undefined && (theirs.leftMs ?? Number.POSITIVE_INFINITY) > ageMs)
+  if (binds(theirs) && (theirs.leftMs ?? Number.POSITIVE_INFINITY) > ageMs)
     return {
       kind: step.freshReport(record.primary) === undefined ? 'passive' : theirs.kind,
       text: `for ${step.label(record.primary)}, ${theirs.text}`,
@@ -165,7 +168,8 @@ export function foundOrRecover(step: Step, current: Observation): string | undef
   const isUnfenced = (name: string): boolean =>
     step.freshReport(name)?.term !== undefined || ['primary', 'unmanaged'].includes(seen.get(name)?.role ?? '');
   const [silent] = [...seen.keys()].filter((name) => seen.get(name) === undefined);
-  if (silent !== undefined) return `it waits for the report of ${step.label(silent)}`;
+  if (silent !== undefined)
+    return `it waits for the report of ${step.label(silent)}${self.memory.epoch === 0 ? '' : '; if that host is lost for good, remove it from  hosts:'}`;
   const [unfenced] = [...seen.keys()].filter(isUnfenced);
   if (unfenced !== undefined) return `a server runs in the place of ${step.label(unfenced)} and may take writes: stop it`;
   const holders = [...seen].filter(([, each]) => each?.data === 'present' || each?.data === 'broken').map(([name]) => name);
@@ -224,7 +228,7 @@ function take(step: Step, { founds }: Verdict, { dataset, incarnation }: Observa
   const { peers, mode, leaseMs } = view.settings;
   const cause = failover?.election.cause;
   const isCounted = failover?.isInPlace === false && cause !== 'switchover' && cause !== 'stop';
-  const next: RoleRecord = {
+  const next: Omit<RoleRecord, 'version'> = {
     format: ROLE_RECORD_FORMAT,
     epoch: self.memory.epoch + 1,
     phase: 'promoting',

@@ -49,6 +49,7 @@ export function rankCandidates(ballot: Ballot): readonly Verdict[] {
         ORDER.indexOf(left.fitness) - ORDER.indexOf(right.fitness) ||
         (left.fitness === 'lossless' ? preference(left) - preference(right) : 0) ||
         right.offset - left.offset ||
+        Number(right.name === ballot.adopt) - Number(left.name === ballot.adopt) ||
         preference(left) - preference(right),
     );
 }
@@ -83,9 +84,16 @@ function judge(ballot: Ballot, name: string, observation: Observation | undefine
 function judgeWithoutData({ record, dataset, seen, adopt }: Ballot, name: string, { data }: Observation): Judgement {
   if (dataset === undefined && name === record?.primary) return { ...lossless('was creating the first copy'), founds: true };
   const why = data === 'present' ? 'has the data of another database' : data === 'broken' ? 'has damaged data' : 'has no data';
-  if ([...seen.values()].some((each) => holds(each, dataset)) || data === 'broken' || (data === 'present' && name !== adopt))
-    return unfit(why);
-  return { fitness: 'risky', why, loss: 'ALL DATA of the database, which no instance that reports has', founds: true };
+  const adopted = adopt !== undefined && seen.get(adopt)?.data === 'present' ? adopt : undefined;
+  const hasHolder = [...seen.values()].some((each) => holds(each, dataset));
+  if (hasHolder || data === 'broken' || (adopted === undefined ? data === 'present' : name !== adopted)) return unfit(why);
+  const instead = adopted === undefined ? 'it starts empty' : 'the data of replication.adopt take their place';
+  return {
+    fitness: 'risky',
+    why,
+    loss: `ALL DATA of the database, which no instance that reports has; ${instead}`,
+    founds: true,
+  };
 }
 
 function judgeReplica(

@@ -116,7 +116,7 @@ function noteReports(step: Step): void {
   for (const { report } of step.view.reports) {
     if (report.revision > Math.max(self.heardRevision, self.known?.revision ?? 0)) self.isReadDue = true;
     self.heardRevision = Math.max(self.heardRevision, report.revision);
-    if (report.epoch > self.memory.epoch) remember(step, { ...self.memory, epoch: report.epoch });
+    rememberHighest(step, report);
   }
   if (record === undefined) return;
   hearPrimary(step, record);
@@ -124,6 +124,12 @@ function noteReports(step: Step): void {
   const dataset = step.current?.dataset;
   if (dataset !== undefined && dataset === record.dataset && dataset !== self.memory.dataset)
     remember(step, { ...self.memory, dataset });
+}
+
+function rememberHighest(step: Step, { epoch, version }: Pick<RoleMemory, 'epoch' | 'version'>): void {
+  const { memory } = step.self;
+  if (epoch <= memory.epoch && version <= memory.version) return;
+  remember(step, { ...memory, epoch: Math.max(epoch, memory.epoch), version: Math.max(version, memory.version) });
 }
 
 function remember(step: Step, memory: RoleMemory): void {
@@ -151,7 +157,8 @@ function stand(step: Step): void {
   if (known === undefined || self.taking !== undefined) return;
   const call = busy.get('driver')?.command;
   const isElecting = record === undefined || record.phase === 'electing';
-  const hasLostSource = call?.kind === 'resync' && (isElecting || call.from.name !== record.primary);
+  const source = call?.kind === 'resync' ? call.from : call?.kind === 'follow' ? call.primary : undefined;
+  const hasLostSource = source !== undefined && (isElecting || source.name !== record.primary);
   if (hasLostSource && !self.isAborting) step.effects.push({ kind: 'abort' });
   self.isAborting = hasLostSource;
   if (isElecting) standWithoutPrimary(step, record);
@@ -171,7 +178,7 @@ function standBy(step: Step, record: RoleRecord, revision: number): void {
 function standWithoutPrimary(step: Step, record: RoleRecord | undefined): void {
   const { self, current } = step;
   self.resync = undefined;
-  if (current === undefined || (record !== undefined && record.epoch < self.memory.epoch)) return;
+  if (current === undefined || (record !== undefined && record.version < self.memory.version)) return;
   // Without a record a primary may still serve, and write it again. Replicas stay attached while it reports.
   if (record !== undefined || step.others.every(({ name }) => step.freshReport(name)?.term === undefined)) detach(step, current);
   self.failover = undefined;
@@ -185,7 +192,7 @@ function look(step: Step): void {
   const isReadDue = self.isReadDue && (self.storeFailure === undefined || step.sinceBegun('store') >= READ_EVERY_MS.urgent);
   if (step.isFree('store') && (isReadDue || step.sinceBegun('store') >= readMs)) {
     self.isReadDue = false;
-    step.send('store', { kind: 'read', epoch: self.memory.epoch });
+    step.send('store', { kind: 'read', highest: self.memory });
   }
   if (now - self.lookedAt >= OBSERVE_EVERY_MS[step.isUrgent ? 'urgent' : 'calm'])
     step.send('driver', { kind: 'observe', process: view.process });
@@ -218,6 +225,10 @@ function noteCall(step: Step, { kind, outcome }: Answered): void {
   const count = (self.failure?.count ?? 0) + 1;
   self.progress = undefined;
   self.lookedAt = NEVER;
+  // A call that was aborted has not failed, and must not delay the next one.
+  const { isAborting } = self;
+  self.isAborting = false;
+  if (isAborting) return;
   if ('error' in outcome && outcome.error !== self.failure?.text) step.tell(`${kind} has failed: ${outcome.error}`);
   self.failure =
     'error' in outcome
@@ -232,7 +243,7 @@ function answered(step: Step, answer: Answered): void {
     case 'observe':
       return answer.process === step.view.process ? observed(step, answer.outcome, answer.sentAt) : undefined;
     case 'read':
-      return read(step, answer.outcome, answer.epoch);
+      return read(step, answer.outcome, answer.highest);
     case 'write':
       return wrote(step, answer);
     case 'renew':
@@ -283,17 +294,18 @@ function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
   if (self.term !== undefined && self.term.process === view.process) observedAsPrimary(step, self.term, observation, at);
 }
 
-/** @param highestEpoch a record below it was restored from a backup, and counts as lost */
-function read(step: Step, outcome: Outcome<Stored>, highestEpoch: number): void {
+/** @param highest a record below it was restored from a backup, and counts as lost */
+function read(step: Step, outcome: Outcome<Stored>, highest: RoleMemory): void {
   const { self } = step;
   self.storeFailure = 'error' in outcome ? outcome.error : undefined;
   if ('error' in outcome) return;
   const { record } = outcome.result;
-  const stored = { ...outcome.result, record: record !== undefined && record.epoch >= highestEpoch ? record : undefined };
+  const isCurrent = record !== undefined && record.epoch >= highest.epoch && record.version >= highest.version;
+  const stored = { ...outcome.result, record: isCurrent ? record : undefined };
   know(step, stored);
   if (self.term === undefined) return;
   // Somebody has reported a later epoch, although the store has forgotten it.
-  if (highestEpoch > self.term.record.epoch && stored.record === undefined) deposed(step, self.term);
+  if (highest.epoch > self.term.record.epoch && stored.record === undefined) deposed(step, self.term);
   else compareWithStore(step, self.term, stored);
 }
 
@@ -304,7 +316,7 @@ function know(step: Step, stored: Stored): void {
   if (isNews) step.hurry();
   if (record?.epoch !== step.record?.epoch || record?.phase !== step.record?.phase) self.failure = undefined;
   self.known = { ...stored, since: isNews ? now : (self.known?.since ?? now) };
-  if (record !== undefined && record.epoch > self.memory.epoch) remember(step, { ...self.memory, epoch: record.epoch });
+  if (record !== undefined) rememberHighest(step, record);
 }
 
 function wrote(step: Step, answer: Extract<Answered, { readonly kind: 'write' }>): void {

@@ -40,6 +40,8 @@ export interface Election {
 
 export interface RoleRecord {
   readonly format: typeof ROLE_RECORD_FORMAT;
+  /** It rises with each write. Unlike the store's revision, it shows that a record was restored from a backup. */
+  readonly version: number;
   /** It rises with each promotion. */
   readonly epoch: number;
   readonly phase: 'promoting' | 'serving' | 'electing';
@@ -62,9 +64,14 @@ export interface RoleRecord {
 /** @throws if it is not a record of this format */
 export function decodeRoleRecord(text: string): RoleRecord {
   const record: Partial<RoleRecord> = Object(parseJson(text));
-  const { format, epoch, primary, leaseMs, instances, synchronous, failovers } = record;
+  const { format, version, epoch, primary, leaseMs, instances, synchronous, failovers } = record;
   const hasLists = [instances, synchronous, failovers].every(Array.isArray);
-  if (format !== ROLE_RECORD_FORMAT || !hasLists || typeof primary !== 'string' || ![epoch, leaseMs].every(Number.isFinite))
+  if (
+    format !== ROLE_RECORD_FORMAT ||
+    !hasLists ||
+    typeof primary !== 'string' ||
+    ![version, epoch, leaseMs].every(Number.isFinite)
+  )
     throw new Error('its record cannot be read: use the same version of Reknit on every host');
   return record as RoleRecord;
 }

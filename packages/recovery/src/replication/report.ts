@@ -42,6 +42,7 @@ export function reportOf(step: Step): RoleReport {
     ...{ component: view.component, name, subject, address, port },
     declared: view.settings.peers.map((peer) => peer.subject),
     epoch: self.memory.epoch,
+    version: self.memory.version,
     revision: self.known?.revision ?? 0,
     observation: observed?.process === view.process ? observed?.observation : undefined,
     observedAgoMs: Math.round(now - (observed?.at ?? now)),

@@ -7,6 +7,8 @@ export interface RoleControl {
   objectionTo(subject: string): string | undefined;
   /** Describes an instance that is not started for that reason. */
   describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined;
+  /** Its process was ended for the sake of its role, so a pause does not keep it down. */
+  isOwedStart(subject: string): boolean;
   /** Rejects unless its next process will be read-only. */
   prepareStart(subject: string): Promise<void>;
   reports(): readonly RoleReport[];
@@ -15,6 +17,7 @@ export interface RoleControl {
 export const NO_ROLES: RoleControl = {
   objectionTo: () => undefined,
   describeHold: () => undefined,
+  isOwedStart: () => false,
   prepareStart: () => Promise.reject(new Error('this agent cannot run a database with replicas')),
   reports: () => [],
 };

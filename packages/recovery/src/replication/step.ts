@@ -97,8 +97,9 @@ export class Step {
     return this.isFree('store') && !isReadDue && (storeFailure === undefined || this.sinceBegun('store') >= WRITE_AGAIN_MS);
   }
 
-  write(record: RoleRecord, revision: number, lease: Extract<Command, { kind: 'write' }>['lease']): void {
-    if (this.mayWrite) this.send('store', { kind: 'write', record, revision, lease });
+  write(record: Omit<RoleRecord, 'version'>, revision: number, lease: Extract<Command, { kind: 'write' }>['lease']): void {
+    if (!this.mayWrite) return;
+    this.send('store', { kind: 'write', record: { ...record, version: this.self.memory.version + 1 }, revision, lease });
   }
 
   /** Each process is told once in each way. */

@@ -23,7 +23,7 @@ export const deadlineOf = ({ heldAt, armedAt = heldAt, record }: Term): Millis =
   Math.min(heldAt, armedAt) + AGENT_KILLS_AT * record.leaseMs;
 
 export const serves = ({ self: { term }, now }: Step): boolean =>
-  term?.isPromoted === true && term.ending === undefined && term.handOver === undefined && now < deadlineOf(term);
+  term?.isPromoted === true && term.ending === undefined && term.handOver?.drained === undefined && now < deadlineOf(term);
 
 type Beginning = Pick<Term, 'record' | 'revision' | 'lease' | 'heldAt' | 'process' | 'isAdopted'>;
 

@@ -117,6 +117,11 @@ export class Attempt {
         this.#hasPassedCheck = answer.result === undefined;
         if (answer.result !== undefined) this.#fail(view, `its check fails: ${answer.result.failure}`, []);
         return this.look(view);
+      case 'switchover':
+        this.#since = view.now;
+        if (answer.result !== undefined)
+          this.#fail(view, `it is the primary, and could not hand over: ${answer.result.failure}`, []);
+        return this.look(view);
       case 'stop':
         return this.#restart('go-on');
       case 'drain':
@@ -148,7 +153,7 @@ export class Attempt {
   }
 
   /** Returns what has to happen before the instance may be stopped, or undefined once nothing is left. */
-  #prepareStop(view: RolloutView, { subject, state, incident, process }: SubjectStatus): Next | undefined {
+  #prepareStop(view: RolloutView, { subject, state, incident, process, isPrimary }: SubjectStatus): Next | undefined {
     const isRestart = !isRemoval(this.#step);
     const obstacle = isRestart ? view.instances().whyNotStartable(subject) : undefined;
     if (obstacle !== undefined) {
@@ -160,6 +165,10 @@ export class Attempt {
       this.waitingFor = `the pause after ${sibling}, so that the proxy uses it again`;
       this.isPausing = true;
       return wait(LOOK_EVERY_MS.instance);
+    }
+    if (isPrimary === true && isRestart) {
+      this.waitingFor = 'a switchover';
+      return { command: { kind: 'switchover', component: view.instances().policy(subject).group, by: this.#context.rollout.by } };
     }
     const baseline = this.#traffic.baseline();
     if (baseline !== undefined) return { command: baseline };
@@ -296,6 +305,7 @@ export class Attempt {
       reason,
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,
+      joining: own.joining,
       isJob: policy.oneShot === true,
       isOutdated,
       isOrdered,

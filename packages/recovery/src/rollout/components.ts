@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import type { HookOutcome } from '../driver.js';
 import type { Boot } from '../incidents/incident.js';
 import type { Policy } from '../recover/actions.js';
+import type { ReplicationSettings } from '../replication/driver.js';
 import type { Answer } from '../verify/check.js';
 
 export interface Component {
@@ -13,6 +14,7 @@ export interface Component {
   /** This is present if it can read changed files without a restart. */
   readonly reload?: unknown;
   readonly rollout?: RolloutSettings | undefined;
+  readonly replication?: Pick<ReplicationSettings, 'peers'> | undefined;
 }
 
 /** Only the driver knows the form of the commands and of the probe. */

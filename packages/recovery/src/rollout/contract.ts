@@ -75,6 +75,7 @@ export type Command =
       /** The dependants of a job wait for this run, as they do for its first. */
       readonly holdsDependants?: boolean;
     }
+  | { readonly kind: 'switchover'; readonly component: string; readonly by: string }
   | { readonly kind: 'check'; readonly subject: string; readonly for: 'drain' | 'stop' }
   | { readonly kind: 'probe'; readonly subject: string }
   | { readonly kind: 'drain' | 'undrain'; readonly subject: string; readonly settings: RolloutSettings }
@@ -91,6 +92,7 @@ export interface Results {
   readonly stop: undefined;
   readonly restart: Failed | { readonly incident: Incident };
   readonly reload: Results['restart'];
+  readonly switchover: Failed | undefined;
   readonly check: Failed | undefined;
   readonly probe: Failed | undefined;
   readonly drain: Failed | undefined;

@@ -179,6 +179,11 @@ export class RolloutExecutor {
       case 'restart':
       case 'reload':
         return await this.#order(command);
+      case 'switchover':
+        return await engine.switchover(command).then(
+          () => undefined,
+          (error) => ({ failure: messageOf(error) }),
+        );
       case 'check':
         return failureOf(await driver.hook(command.subject, 'check', undefined));
       case 'drain':

@@ -1,5 +1,6 @@
 // Orders the steps of a change, without side effects. Dependencies come before their dependants, new instances before
 // restarts, and removals last, so that after a failure everything that was to be removed still runs.
+import type { Peer } from '../replication/driver.js';
 import type { Component, ComponentRules, InstanceDrift } from './components.js';
 import type { Change, Step } from './record.js';
 
@@ -77,4 +78,22 @@ function dependenciesFirst(components: readonly Component[]): readonly Component
     return [...components.filter(({ name }) => component.policy.dependsOn.includes(name)).flatMap(visit), component];
   };
   return components.flatMap(visit);
+}
+
+/** The instances of a database know each other's addresses, and only its role keeps a running primary from a second one. */
+export function findDatabaseConflict(
+  rules: ComponentRules,
+  before: readonly Component[],
+  after: readonly Component[],
+): string | undefined {
+  for (const old of before) {
+    const next = after.find(({ name }) => name === old.name);
+    if (next === undefined || (old.replication ?? next.replication) === undefined) continue;
+    if (rules.changedFields(old, next).some(({ name }) => name === 'driver')) return `the driver of ${old.name} would change`;
+    const isMoved = ({ name, address, port }: Peer): boolean =>
+      next.replication?.peers.some((each) => each.name === name && (each.address !== address || each.port !== port)) === true;
+    const moved = old.replication?.peers.find(isMoved);
+    if (moved !== undefined) return `the address of ${moved.subject} would change`;
+  }
+  return undefined;
 }

@@ -3,7 +3,7 @@ import type { SubjectStatus } from '../engine/status.js';
 import type { Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { difference, isSame } from './difference.js';
-import { findPortConflict, planSteps } from './plan-steps.js';
+import { findDatabaseConflict, findPortConflict, planSteps } from './plan-steps.js';
 import {
   type Change,
   currentStep,
@@ -136,6 +136,11 @@ export function admit(
       return { changes: active.changes, newPorts: [], revision: active.revision, rollout: active };
     if (!isNew || scope === 'instances' || isBusy) return stillUnderWay(active);
   }
+  const ofDatabase = findDatabaseConflict(view.rules, record.declaration.components, declaration.components);
+  if (ofDatabase !== undefined)
+    return {
+      refusal: `${ofDatabase}, which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up`,
+    };
   const conflict = findPortConflict(drift);
   if (conflict !== undefined)
     return { refusal: `${conflict}, which cannot be done in place; choose unused ports, or use  reknit down  and  reknit up` };

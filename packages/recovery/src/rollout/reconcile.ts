@@ -13,6 +13,7 @@ export interface StepView {
   /** Describes the pause or the kill switch that holds it back. */
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
+  readonly joining?: SubjectStatus['joining'];
   /** It runs to its end instead of serving. */
   readonly isJob: boolean;
   /** Its process has yet to take up the declaration or the files. */
@@ -50,6 +51,9 @@ export const HELD_FOR_MS: Millis = 10_000;
 /** With the back-off, this gives new probes about two seconds. The process served a moment ago, so it is not warming up. */
 const BAD_ANSWERS_MAX = 4;
 
+/** A replica may need a whole copy of a large database. */
+const JOIN_WITHIN_MS: Millis = 6 * 3_600_000;
+
 const WAIT: Decision = { kind: 'wait' };
 const RESTART: Decision = { kind: 'restart', ifRefused: 'fail' };
 const failed = (detail: string): Decision => ({ kind: 'finish', outcome: 'failed', detail });
@@ -64,6 +68,11 @@ export function reconcile(step: Step, view: StepView): Decision {
   if (view.failure !== undefined) return failed(view.failure);
   if (view.state === 'elsewhere') return skipped('it is not on this host');
   const decision = (view.isOrdered ? undefined : order(step, view)) ?? verify(step, view);
+  // The next instance of a database is not touched before this one is a replica again.
+  const { joining } = view;
+  const isSettled = decision.kind === 'finish' ? decision.outcome !== 'failed' && view.state !== 'parked' : view.state === 'held';
+  if (joining !== undefined && isSettled && step.action !== 'probe')
+    return view.ageMs <= (joining.isFailing ? view.failAfterMs : JOIN_WITHIN_MS) ? WAIT : failed(joining.text);
   if (decision.kind === 'finish' || view.ageMs <= view.limitMs) return decision;
   return failed(`it was not verified within ${seconds(view.limitMs)} (${view.reason ?? view.state})`);
 }
@@ -112,6 +121,7 @@ export function describeWait(step: Step, view: StepView): string | undefined {
   const { state, reason, isOrdered, isOutdated } = view;
   if (view.restraint !== undefined) return undefined;
   if (isRemoval(step) || state === 'stopping') return 'its process to exit';
+  if (view.joining !== undefined && !isOutdated && view.hasSoaked) return `it to catch up: ${view.joining.text}`;
   if (state === 'held' || state === 'parked') return `its start, which is held back: ${reason}`;
   if (isOutdated && !isOrdered) return undefined;
   if (view.isJob) return 'the job to finish';

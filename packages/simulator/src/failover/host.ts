@@ -55,7 +55,7 @@ export class Host {
   readonly #self: Peer;
   /** The speed of its clock. */
   readonly #rate: number;
-  #memory: RoleMemory = { epoch: 0 };
+  #memory: RoleMemory = { epoch: 0, version: 0 };
   #killAt: Millis | undefined;
   #stopping: string | undefined;
   #frozen: { readonly what: 'agent' | 'host'; readonly actions: (() => void)[] } | undefined;

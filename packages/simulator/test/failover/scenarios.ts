@@ -303,6 +303,27 @@ export const SCENARIOS = {
     await needsApproval(site, /only another copy/);
     demand(site.primary !== old, 'the most advanced copy is offered');
   }),
+  'a record that is restored within its epoch promotes no former synchronous replica': scenario(SYNC, async (site) => {
+    const [old, former, restore] = [site.primary, synchronous(site), site.store.backUp()];
+    site.clients.lagging.add(former.name);
+    await site.world.run(15_000);
+    old.powerOff();
+    restore();
+    await site.world.run(40_000);
+    demand(nobodyWrites(site), 'nothing is promoted');
+  }),
+  'restored data that are to be adopted come before an empty start': scenario(RESTORING, async (site) => {
+    const { database } = site.hosts[2]!;
+    for (const host of site.hosts) {
+      host.powerOff();
+      host.database.wipe();
+    }
+    Object.assign(database, { data: 'present', log: [-1] });
+    Object.assign(site.settings, { adopt: database.name });
+    site.heal();
+    await needsApproval(site, /the data of replication.adopt/);
+    demand(site.primary.database.log[0] === -1, 'the restored data serve');
+  }),
   'the data of another database are left alone': scenario(
     VOLATILE,
     async (site) => {

@@ -30,7 +30,7 @@ const TERM: Fields<NonNullable<RoleReport['term']>> = {
 
 export const ROLE_REPORT: Fields<RoleReport> = {
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
-  ...{ epoch: v.number(), revision: v.number(), observedAgoMs: time },
+  ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
   observation: v.optional(v.object(OBSERVATION)),
   term: v.optional(v.object(TERM)),

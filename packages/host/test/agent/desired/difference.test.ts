@@ -170,3 +170,10 @@ describe('the steps', () => {
     expect(findPortConflict(drift)).toBe('port 2 would pass from web-2 to web-1');
   });
 });
+
+it('restarts the primary of a database last', () => {
+  const drift = [instance('web-1', outdated), instance('web-2', outdated)];
+  const situation = { before: [web], after: [web], drift, changes: changesOf([web], [web], drift), unwell: new Set<string>() };
+  const steps = planSteps(COMPONENT_RULES, { ...situation, primaries: new Set(['web-1']) });
+  expect(steps.map(({ subject }) => subject)).toEqual(['web-2', 'web-1']);
+});

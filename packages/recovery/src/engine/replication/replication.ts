@@ -1,12 +1,13 @@
 // Runs a role machine for each database instance of this host, and carries their reports to each other and to the other hosts.
 import { toHex } from '@reknit/base';
-import { isReporting, type SubjectReport } from '../../health/evidence.js';
+import { FRESH_MS, isReporting, type SubjectReport } from '../../health/evidence.js';
 import type { HeardReport, RoleReport, RoleView } from '../../replication/contract.js';
 import type { RoleControl } from '../../replication/role-control.js';
 import type { Executor } from '../executor.js';
 import type { FleetLink } from '../health/options.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
+import type { SubjectStatus } from '../status.js';
 import type { FailoverIncident } from './failover-incident.js';
 import type { ReplicationOptions } from './options.js';
 import { RoleInstance } from './role-instance.js';
@@ -121,8 +122,21 @@ export class Replication implements RoleControl {
     return [...this.#instances.values()].map((instance) => instance.report());
   }
 
-  isPrimary(subject: string): boolean {
-    return this.#instances.get(subject)?.role.servingEpoch() !== undefined;
+  /** Returns what a rollout must know of an instance's role. */
+  statusOf(subject: string): Pick<SubjectStatus, 'isPrimary' | 'joining'> {
+    const instance = this.#instances.get(subject);
+    if (instance === undefined || instance.settings.peers.length < 2) return {};
+    if (instance.role.servingEpoch() !== undefined) return { isPrimary: true };
+    const { observation, problem, activity } = instance.report();
+    const { reports } = this.#othersOf(instance);
+    const hasPrimary = reports.some(({ report, ageMs }) => ageMs <= FRESH_MS && report.term?.serves === true);
+    if (!hasPrimary || observation?.isStreaming === true) return {};
+    const isFailing = problem !== undefined && activity === undefined;
+    return { joining: { text: activity ?? problem ?? 'it does not stream from the primary yet', isFailing } };
+  }
+
+  isOwedStart(subject: string): boolean {
+    return this.#instances.get(subject)?.isOwedStart === true;
   }
 
   primaryOf(component: string): Primary | undefined {
@@ -160,7 +174,7 @@ export class Replication implements RoleControl {
     );
     await Promise.all(
       leaving.map(async ({ component, self }) => {
-        const outcome = await this.switchover({ component, by, withinMs: HAND_OVER_WITHIN_MS });
+        const outcome = await this.switchover({ component, by, isLeaving: true });
         if ('refusal' in outcome)
           this.#context.reporter.tell(self.subject, `${self.subject}: no switchover before the stop: ${outcome.refusal}`);
       }),
@@ -186,6 +200,3 @@ export class Replication implements RoleControl {
     return { reports: [...local, ...remote], undeclared: undeclared.map(({ name }) => name) };
   }
 }
-
-/** A stop is not delayed for longer. */
-const HAND_OVER_WITHIN_MS = 8000;

@@ -32,6 +32,8 @@ export class RoleInstance {
   /** When it last had a process or work to do. */
   activeAt: Millis;
   readonly #options: RoleInstanceOptions;
+  /** The last process, if its role has ended it. */
+  #ended: string | undefined;
   #last: { readonly report: RoleReport; readonly at: Millis } | undefined;
 
   constructor(options: RoleInstanceOptions) {
@@ -47,16 +49,20 @@ export class RoleInstance {
     this.incident = new FailoverIncident({ host, reporter, component, self });
     this.role = new RoleExecutor({
       ...{ clock, store: host.store, level: host.level, watchdog: options.watchdogOf(subject) },
-      memory: options.recall(key) ?? { epoch: 0 },
+      memory: options.recall(key) ?? { epoch: 0, version: 0 },
       driver: () => options.driverOf(subject, this.#process !== undefined),
       view: () => this.#view(),
       remember: (memory) => options.remember(key, memory),
       onReleased: () => executor.send(subject, { kind: 'arrive', incident: undefined }),
-      endProcess: (how, reason) => executor.send(subject, { kind: 'leave', reason, how }),
+      endProcess: (how, reason) => {
+        this.#ended = this.#process;
+        executor.send(subject, { kind: 'leave', reason, how });
+      },
       tell: (text) => reporter.tell(subject, `${subject}: ${text}`),
       onNews: () => options.onNews(this),
       afterStep: (report, failover) => {
         this.#last = { report, at: clock.now() };
+        if ((this.#process ?? this.#ended) !== this.#ended) this.#ended = undefined;
         if (this.#process !== undefined || report.activity !== undefined) this.activeAt = clock.now();
         this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0);
       },
@@ -70,6 +76,10 @@ export class RoleInstance {
   /** Its report as of its last step, for the other instances of this host. */
   get heard(): HeardReport | undefined {
     return this.#last && { report: this.#last.report, ageMs: this.#options.host.runtime.clock.now() - this.#last.at };
+  }
+
+  get isOwedStart(): boolean {
+    return this.#ended !== undefined && this.#process === undefined;
   }
 
   get #process(): string | undefined {

@@ -8,6 +8,7 @@ import type { RoleInstance } from './role-instance.js';
 
 /** A large database may need this long for its last checkpoint. */
 const SWITCHOVER_WITHIN_MS: Millis = 120_000;
+const AFTER_RELEASE_MS: Millis = 5000;
 const LOOK_EVERY_MS: Millis = 20;
 
 export interface SwitchoverOrder {
@@ -15,7 +16,8 @@ export interface SwitchoverOrder {
   /** A host or an instance. By default the primary chooses. */
   readonly to?: string | undefined;
   readonly by: string;
-  readonly withinMs?: Millis;
+  /** The primary's host is about to stop, so it waits only briefly once it has released the role. */
+  readonly isLeaving?: boolean;
 }
 
 export interface Switchover {
@@ -38,7 +40,7 @@ interface Context {
 
 /** It succeeds only once the new primary has verified a write. */
 export async function switchOver(order: SwitchoverOrder, { clock, id, instance, reports }: Context): Promise<SwitchoverOutcome> {
-  const { component, by, withinMs = SWITCHOVER_WITHIN_MS } = order;
+  const { component, by } = order;
   const { peers } = instance.settings;
   const fresh = (): readonly RoleReport[] => reports().flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));
   const target = peers.find(({ name, subject }) => name === order.to || subject === order.to);
@@ -48,9 +50,12 @@ export async function switchOver(order: SwitchoverOrder, { clock, id, instance, 
   if (from === undefined) return { refusal: `${component} has no primary that could hand over; see  reknit why ${component}` };
   if (instance.report().request !== undefined) return { refusal: `another switchover of ${component} is under way` };
   const begunAt = clock.now();
+  let endsAt = begunAt + SWITCHOVER_WITHIN_MS;
   instance.role.requestSwitchover({ id, epoch: from.epoch, to: target?.name, by });
   try {
-    for (; clock.now() - begunAt < withinMs; await sleep(clock, LOOK_EVERY_MS)) {
+    for (; clock.now() < endsAt; await sleep(clock, LOOK_EVERY_MS)) {
+      if (order.isLeaving === true && instance.report().term === undefined)
+        endsAt = Math.min(endsAt, clock.now() + AFTER_RELEASE_MS);
       const refusal = fresh().find((report) => report.refusal?.id === id)?.refusal;
       if (refusal !== undefined) return { refusal: `${from.subject} stays the primary: ${refusal.text}` };
       const next = fresh().find(({ epoch, term }) => epoch > from.epoch && term?.serves === true && term.isVerified);
@@ -63,7 +68,7 @@ export async function switchOver(order: SwitchoverOrder, { clock, id, instance, 
       return { from: from.subject, to: next.subject, host, epoch: next.epoch, tookMs: Math.round(clock.now() - begunAt) };
     }
     return {
-      refusal: `no new primary was verified within ${withinMs / 1000} s, and the switchover may still go on; see  reknit why ${component}`,
+      refusal: `no new primary was verified within ${Math.round((endsAt - begunAt) / 1000)} s, and the switchover may still go on; see  reknit why ${component}`,
     };
   } finally {
     instance.role.requestSwitchover(undefined);

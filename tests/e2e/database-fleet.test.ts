@@ -1,0 +1,143 @@
+// The daily work on a database in a fleet. Three agents on this machine stand for three hosts.
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { killQuietly, Workbench } from '../support/reknit-command.js';
+
+const HOSTS = ['a', 'b', 'c'];
+const PATIENCE = { timeout: 90_000, interval: 500 };
+
+const site = new Workbench();
+let first: number;
+
+const portOf = (host: string): number => first + 6 + HOSTS.indexOf(host);
+const on = (host: string, ...words: readonly string[]) => site.start(...words, '--data', site.path(host)).ended();
+const json = async (host: string, ...words: readonly string[]) => JSON.parse((await on(host, ...words, '--json')).output);
+const condition = async (host: string) => (await json(host, 'status')).conditions.find(({ id }) => id === 'component/cache');
+
+function declare(cache?: object): void {
+  const hosts = Object.fromEntries(HOSTS.map((host, at) => [host, `127.0.0.1:${first + 3 + at}`]));
+  const fleet = { hosts, secret: 'secret', store: `127.0.0.1:${first}`, remoteCommands: true };
+  const idle = { driver: 'process', command: ['sleep', '1000'], hosts: ['a'] };
+  const own = {
+    driver: 'redis',
+    data: 'data/${subject}',
+    ports: HOSTS.map(portOf),
+    verify: [{ soak: '1s' }],
+    rollout: { pause: '1s' },
+  };
+  writeFileSync(
+    site.path('reknit.yaml'),
+    JSON.stringify({ fleet, components: { idle, ...(cache && { cache: { ...own, ...cache } }) } }),
+  );
+}
+
+async function send(host: string, name: string, ...args: readonly string[]): Promise<string> {
+  const client = new Redis({ host: '127.0.0.1', port: portOf(host), protocol: 2, retryStrategy: null }).on(
+    'error',
+    () => undefined,
+  );
+  return String(
+    await client
+      .call(name, [...args])
+      .catch(String)
+      .finally(() => client.disconnect()),
+  );
+}
+
+/** Asks the servers themselves. */
+async function writable(): Promise<readonly string[]> {
+  const answers = await Promise.all(HOSTS.map((host) => send(host, 'SET', 'probe', host)));
+  return HOSTS.filter((_, at) => answers[at] === 'OK');
+}
+
+const whole = () => expect.poll(() => condition('a'), PATIENCE).toMatchObject({ state: 'ok' });
+const pidOn = async (host: string): Promise<number> => Number(/process_id:(\d+)/.exec(await send(host, 'INFO', 'server'))![1]);
+
+beforeAll(async () => {
+  first = await freePortBlock();
+  writeFileSync(site.path('secret'), randomBytes(32), { mode: 0o600 });
+  await site.start('up', '--nodes', '1', '--client-port', `${first}`, '--data', site.path('store')).said(/Ctrl-C stops/);
+  declare();
+  await Promise.all(
+    HOSTS.map((host) => site.start('up', '-f', 'reknit.yaml', '--host', host, '--data', site.path(host)).said(/Ctrl-C stops/)),
+  );
+});
+afterAll(async () => {
+  await Promise.all(HOSTS.map((host) => on(host, 'down')));
+  await site.close();
+});
+
+test('a database is added host by host, and a switchover works from a replica', async () => {
+  declare({ replication: {} });
+  expect(await on('a', 'apply', '-f', 'reknit.yaml', '--fleet')).toMatchObject({ errors: '', code: 0 });
+  await whole();
+  expect(await send('a', 'SET', 'greeting', 'hello')).toBe('OK');
+  expect(await on('c', 'switchover', 'cache', '--to', 'a')).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/primary already/),
+  });
+  expect(await on('c', 'switchover', 'cache', '--to', 'x')).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/cache-1 on a/),
+  });
+  expect(await json('c', 'switchover', 'cache', '--to', 'b')).toMatchObject({
+    from: 'cache-1',
+    to: 'cache-2',
+    host: 'b',
+    epoch: 2,
+  });
+  expect(await writable()).toEqual(['b']);
+  expect(await send('b', 'GET', 'greeting')).toBe('hello');
+});
+
+test('a changed setting reaches the replicas first, so the primary changes once', async () => {
+  await whole();
+  declare({ settings: { maxmemory: '64mb' }, recover: { mode: 'active' } });
+  const { code, output } = await on('a', 'apply', '-f', 'reknit.yaml', '--fleet');
+  expect({ code, hosts: output.match(/^host \w/gm) }).toEqual({ code: 0, hosts: ['host a', 'host c', 'host b'] });
+  await whole();
+  for (const host of HOSTS) expect(await send(host, 'CONFIG', 'GET', 'maxmemory')).toBe('maxmemory,67108864');
+  const [primary] = await writable();
+  expect(await json('a', 'switchover', 'cache', '--to', 'b')).toMatchObject({
+    from: `cache-${HOSTS.indexOf(primary!) + 1}`,
+    epoch: 4,
+  });
+});
+
+test('a change of the ports is refused', async () => {
+  const before = readFileSync(site.path('reknit.yaml'));
+  declare({ ports: [first + 9, portOf('b'), portOf('c')] });
+  expect(await on('c', 'apply', '-f', 'reknit.yaml')).toMatchObject({
+    errors: expect.stringMatching(/address of cache-1 would change/),
+  });
+  writeFileSync(site.path('reknit.yaml'), before);
+});
+
+test('a passive failover waits for an approval, which any host can give', async () => {
+  await whole();
+  for (const host of ['a', 'c']) expect(await on(host, 'mode', 'passive')).toMatchObject({ code: 0 });
+  killQuietly(await pidOn('b'));
+  await expect
+    .poll(() => condition('b'), PATIENCE)
+    .toMatchObject({ state: 'down', reason: expect.stringMatching(/needs an approval/) });
+  expect(await writable()).toEqual([]);
+  const asking = (await condition('b')).nextOn;
+  const { id, phase, plan } = (await json(asking, 'status')).agent.open.find(({ phase }) => phase.kind === 'awaiting-approval');
+  expect(plan.expectedLoss).toMatch(/of changes/);
+  expect(await on('b', 'approve', id, '--plan', '00000000')).toMatchObject({ code: 1 });
+  expect(await on('b', 'approve', id, '--plan', phase.fingerprint)).toMatchObject({ code: 0 });
+  await expect.poll(writable, PATIENCE).toEqual([asking]);
+  expect(await send(asking, 'GET', 'greeting')).toBe('hello');
+  for (const host of ['a', 'c']) await on(host, 'mode', 'declared');
+});
+
+test('a host that goes down hands its primary over first', async () => {
+  await whole();
+  const [primary] = await writable();
+  expect(await on(primary!, 'down')).toMatchObject({ code: 0 });
+  const [next, ...others] = await writable();
+  expect({ others, greeting: await send(next!, 'GET', 'greeting') }).toEqual({ others: [], greeting: 'hello' });
+});
