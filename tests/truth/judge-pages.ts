@@ -153,7 +153,16 @@ function deservesPage(timeline: Timeline, id: string, at: number): boolean {
   if (kindOf(id) === 'member') return false;
   if (lasted(OUTAGE_MIN_MS, 'end', (moment) => fails(moment) && timeline.stateOf(id, moment) === 'down')) return true;
   // An instance that Reknit cannot repair pages by itself, without a grace period.
-  return lasted(0, 'page', (moment) => fails(moment) && moment.faults.some(({ broken }) => broken[componentOf(id)].length > 0));
+  return lasted(0, 'page', (moment) => fails(moment) && needsPerson(timeline, id, moment));
+}
+
+/** Its program or its new version is broken, or its host was lost with another declaration than the others have by now. */
+function needsPerson(timeline: Timeline, id: string, moment: Moment): boolean {
+  const component = componentOf(id);
+  const before = timeline.history.steps.filter(({ from }) => from <= moment.to);
+  const { step, hasLostHost } = before.findLast((made) => made.step.kind === 'start-hosts' || made.hasLostHost === true) ?? {};
+  if (hasLostHost === true && step?.kind === 'apply' && step.component === component) return true;
+  return isDeployedBroken(timeline, id, moment) || moment.faults.some(({ broken }) => broken[component].length > 0);
 }
 
 /** Whether only maintenance, an orderly stop or a command explains a failure. */
