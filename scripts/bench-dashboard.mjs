@@ -1,6 +1,6 @@
 // Measures what the dashboard costs an agent, and how quickly it answers beside a large store.
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,9 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from '@reknit/client';
 import { incidentId, incidentKey } from '@reknit/recovery';
+import { chromium } from 'playwright-core';
 
-const USAGE = `npm run bench:dashboard -- [--keys N] [--incidents N] [--nodes N] [--seconds S] [--port P]
+const USAGE = `npm run bench:dashboard -- [--only PART] [--keys N] [--incidents N] [--nodes N] [--seconds S] [--port P]
 
+  --only PART     cost, stall or size (default: all); size needs Chromium, which CHROMIUM may name
   --keys N        keys in the store (default 1000000)
   --incidents N   incidents in the store (default 10000)
   --nodes N       members (default 3)
@@ -25,6 +27,7 @@ const { values } = parseArgs({
     nodes: number(3),
     seconds: number(20),
     port: number(23_000),
+    only: { type: 'string' },
     help: { type: 'boolean' },
   },
 });
@@ -35,8 +38,29 @@ const BATCH = 100;
 /** It floods its log while the file `flood` exists. */
 const CHATTY = "setInterval(() => require('fs').existsSync('flood') && console.log(('x '.repeat(950) + '\\n').repeat(20)), 100)";
 
+/** The agent loads this first. At a signal it collects its garbage, and writes down what it still holds. */
+const WEIGHER = `if (process.argv.includes('agent')) process.on('SIGUSR2', () => {
+  require('v8').setFlagsFromString('--expose-gc');
+  const collect = require('vm').runInNewContext('gc');
+  collect();
+  collect();
+  const { heapUsed, external } = process.memoryUsage();
+  require('fs').writeFileSync(__dirname + '/weight.new', String(heapUsed + external));
+  require('fs').renameSync(__dirname + '/weight.new', __dirname + '/weight');
+});`;
+/** A round is long enough for the sockets' buffers to fill, and for the agent to drop the readers. */
+const STALL = { readers: 4, rounds: 4, samples: 10, everyMs: 3000 };
+const VISITS = 5;
+/** A view is usable once it shows its data. */
+const VIEWS = { overview: ['#/', '.incidents li'], incidents: ['#/incidents', '.incidents li'], keys: ['#/keys', '.keys a'] };
+
 const directory = mkdtempSync(join(tmpdir(), 'reknit-bench-'));
-const env = { ...process.env, REKNIT_DATA: join(directory, 'data'), XDG_STATE_HOME: join(directory, 'state') };
+const env = {
+  ...process.env,
+  REKNIT_DATA: join(directory, 'data'),
+  XDG_STATE_HOME: join(directory, 'state'),
+  NODE_OPTIONS: `--require ${JSON.stringify(join(directory, 'weigher.cjs'))}`,
+};
 const report = (what, figure) => console.log(`${what.padEnd(58)}${figure}`);
 
 function reknit(...words) {
@@ -123,20 +147,77 @@ async function measureCost() {
   await costOf('with an open page that follows a log');
   for (const stream of streams) stream.destroy();
   await costOf('after the page was closed');
-  return request;
+}
+
+/** Returns the agent's heap and buffers after a collection, in MB. Its resident size would mostly show garbage. */
+async function weigh() {
+  const file = join(directory, 'weight');
+  rmSync(file, { force: true });
+  process.kill(agentPid(), 'SIGUSR2');
+  while (!existsSync(file)) await sleep(20);
+  return Number(readFileSync(file, 'utf8')) / 1e6;
+}
+
+/** Some pages follow a flooded log, and an instance is repaired meanwhile. */
+async function weighRound(request, what, readers) {
+  const paths =
+    readers === 'none' ? [] : Array.from({ length: STALL.readers }, () => ['api/events', 'api/logs?name=chatty']).flat();
+  const streams = await Promise.all(paths.map(request));
+  if (readers === 'reading') for (const stream of streams) stream.resume();
+  const weights = [];
+  let repaired;
+  while (weights.length < STALL.samples) {
+    if (weights.length === STALL.samples / 2) repaired = await repair(request);
+    await sleep(STALL.everyMs);
+    weights.push(await weigh());
+  }
+  for (const stream of streams) stream.destroy();
+  report(
+    what,
+    `at most ${Math.max(...weights).toFixed(1)} MB, at last ${weights.at(-1).toFixed(1)} MB; repair begun after ${repaired.times.mtta} ms`,
+  );
 }
 
 async function measureStall(request) {
-  const alone = await repair(request);
-  report('time to the first action of a repair', `${alone.times.mtta} ms`);
   writeFileSync(join(directory, 'flood'), '');
-  const stalled = await Promise.all(['api/events', 'api/logs?name=chatty'].map(request));
-  await costOf('with a stalled reader of a flooded log');
-  report('the same repair beside that reader', `${(await repair(request)).times.mtta} ms`);
-  await costOf('later');
-  for (const stream of stalled) stream.destroy();
+  await weighRound(request, `heap and buffers, ${STALL.readers} pages that read`, 'reading');
+  for (let round = 1; round <= STALL.rounds; round++)
+    await weighRound(request, `${STALL.readers} pages that do not, round ${round}`, 'stalled');
+  await weighRound(request, 'no page', 'none');
   rmSync(join(directory, 'flood'));
-  return alone;
+}
+
+/** Returns the milliseconds from the start of the navigation until the view has its data. The browser's cache is empty. */
+async function visit(browser, { link, url }, [hash, selector]) {
+  const page = await browser.newPage();
+  await page.addInitScript(`
+    window.usable = new Promise((resolve) => new MutationObserver(() => {
+      if (document.querySelector(${JSON.stringify(selector)})) requestAnimationFrame(() => resolve(performance.now()));
+    }).observe(document, { childList: true, subtree: true }));
+    localStorage.setItem('reknit.token', ${JSON.stringify(link.split('#token=')[1])});`);
+  await page.goto(new URL(hash, url).href, { waitUntil: 'commit' });
+  await page.locator(selector).first().waitFor();
+  const ms = await page.evaluate('window.usable');
+  await page.close();
+  return Math.round(ms);
+}
+
+async function measureViews() {
+  const login = JSON.parse(reknit('dashboard', '--json'));
+  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--disable-gpu'] });
+  try {
+    for (const [name, view] of Object.entries(VIEWS)) {
+      const times = [];
+      while (times.length < VISITS) {
+        // By then the agent has forgotten the last list of incidents.
+        await sleep(2000);
+        times.push(await visit(browser, login, view));
+      }
+      report(`in Chromium, ${name} usable after`, `${times.join(', ')} ms`);
+    }
+  } finally {
+    await browser.close();
+  }
 }
 
 async function measureSize(request, incident) {
@@ -159,6 +240,10 @@ async function measureSize(request, incident) {
   });
   keys.close();
   records.close();
+  // The members are still writing what they have taken.
+  await sleep(values.seconds * 1000);
+  await measureViews();
+  await sleep(2000);
   const ask = (path) => async () => JSON.parse(await bodyOf(request(path)));
   await timed('overview', ask('api/overview'));
   const listed = await timed('first page of incidents', ask('api/incidents'));
@@ -168,8 +253,9 @@ async function measureSize(request, incident) {
 }
 
 try {
-  if (values.help) console.log(USAGE);
+  if (values.help || ![undefined, 'cost', 'stall', 'size'].includes(values.only)) console.log(USAGE);
   else {
+    writeFileSync(join(directory, 'weigher.cjs'), WEIGHER);
     const components = {
       victim: { driver: 'process', command: 'sleep infinity' },
       chatty: { driver: 'process', command: [process.execPath, '-e', CHATTY] },
@@ -182,8 +268,11 @@ try {
       reknit('up', '-d', '-f', 'reknit.yaml', '--data', env.REKNIT_DATA);
       // The agent's code is compiled during its first seconds.
       await sleep(values.seconds * 1000);
-      const request = await measureCost();
-      await measureSize(request, await measureStall(request));
+      const isWanted = (part) => (values.only ?? part) === part;
+      if (isWanted('cost')) await measureCost();
+      const request = logIn();
+      if (isWanted('stall')) await measureStall(request);
+      if (isWanted('size')) await measureSize(request, await repair(request));
     } finally {
       spawnSync(REKNIT, ['down'], { cwd: directory, env });
     }
