@@ -11,7 +11,8 @@ const VOLATILE = { appendonly: 'no', save: '' };
 const isRoot = process.getuid?.() === 0;
 
 async function replicated(settings = {}) {
-  const [a, b, c] = await redisInstances(settings);
+  // Each ping of a primary moves its offset, even during a drain, and these tests compare offsets exactly.
+  const [a, b, c] = await redisInstances({ 'repl-ping-replica-period': 3600, ...settings });
   const [dataset] = await Promise.all([a.found(), b.start(), c.start()]);
   await a.send('SET', 'kept', '1');
   await Promise.all([b.follow(a), c.follow(a)]);
@@ -138,6 +139,20 @@ describe('roles', () => {
     await a.send('CONFIG', 'SET', 'maxclients', '1');
     expect(await probe(a)).toMatchObject({ ok: true });
     expect(await a.observe()).toMatchObject({ role: 'replica' });
+  });
+
+  test('a call that was cancelled changes nothing when the server answers later', async () => {
+    const [a, b] = await redisInstances();
+    await a.start();
+    await a.driver.initialize(call());
+    const { dataset = '' } = await a.observe();
+    a.signal('SIGSTOP');
+    const soon = () => ({ ...call(), signal: AbortSignal.timeout(20) });
+    await expect(a.driver.follow(b.peer, dataset, soon())).rejects.toThrow('cancelled');
+    await expect(a.driver.promote(soon())).rejects.toThrow('cancelled');
+    a.signal('SIGCONT');
+    // These take many more round trips than the cancelled calls had left.
+    for (let round = 0; round < 20; round++) expect(await a.observe()).toMatchObject({ role: 'replica', upstream: undefined });
   });
 
   test('a server that is loading passes the probe, and has no position', async () => {

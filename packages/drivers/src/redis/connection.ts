@@ -64,7 +64,16 @@ export class Connection {
 
   /** Runs the commands with no other client's between them. @throws RedisError if one of them fails */
   async transact(commands: readonly Command[]): Promise<readonly unknown[]> {
-    const client = await this.#connected();
+    return await this.#transactOn(await this.#connected(), commands);
+  }
+
+  /** Works like `transact`, but sends at once or not at all: a new connection could lead to another process. */
+  transactNow(commands: readonly Command[]): Promise<readonly unknown[]> {
+    if (this.#opening === undefined && this.#client?.status === 'ready') return this.#transactOn(this.#client, commands);
+    return Promise.reject(new RedisError('closed', `the server at ${textOfEndpoint(this.#endpoint)} closed the connection`));
+  }
+
+  async #transactOn(client: Redis, commands: readonly Command[]): Promise<readonly unknown[]> {
     const all: readonly Command[] = [['MULTI'], ...commands, ['EXEC']];
     const replies = await Promise.all(
       all.map(([name, ...args]) => client.call(name, args).catch((error: unknown) => this.#fail(name, error))),

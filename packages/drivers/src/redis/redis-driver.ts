@@ -52,10 +52,18 @@ function unlessUnreachable(error: unknown): undefined {
 
 const replicationUser = (dataset: string): string => `reknit-${dataset}`;
 
+/** The only way in which a call changes anything. Both throw once the call was cancelled or has timed out. */
+interface Changes {
+  send(...commands: readonly Command[]): Promise<unknown>;
+  write(action: () => Promise<void>): Promise<void>;
+}
+
 export class RedisDriver implements ReplicationDriver {
   readonly #instance: ReplicatedInstance<RedisSettings>;
   readonly #server: Connection;
   #knownDirectory: DataDirectory | undefined;
+  /** A change of files cannot be cancelled halfway, so the next call waits for it. */
+  #writing: Promise<unknown> = Promise.resolve();
 
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     this.#instance = instance;
@@ -74,80 +82,80 @@ export class RedisDriver implements ReplicationDriver {
   }
 
   initialize(call: Call): Promise<void> {
-    return this.#within(FILES_MS_MAX, call, async () => {
+    return this.#within(FILES_MS_MAX, call, async (changes) => {
       const directory = this.#directory;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
       if ((await (info === undefined ? this.#dataOnDisk() : this.#dataOf(info))).dataset !== undefined) return;
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
         throw new Error(`${directory.path} holds no dump.rdb and no append-only file to adopt; check  data:`);
-      if (info === undefined) await this.#prepareFiles();
-      await directory.writeLabel({ dataset: randomUUID(), labelledIn: info?.run_id }, this.#instance.launch().ids);
+      if (info === undefined) await changes.write(() => this.#prepareFiles());
+      const label = { dataset: randomUUID(), labelledIn: info?.run_id };
+      await changes.write(() => directory.writeLabel(label, this.#instance.launch().ids));
     });
   }
 
   prepareStart(call: Call): Promise<void> {
-    return this.#within(FILES_MS_MAX, call, async () => {
+    return this.#within(FILES_MS_MAX, call, async (changes) => {
       await this.#refuseOtherServer();
-      await this.#prepareFiles();
+      await changes.write(() => this.#prepareFiles());
     });
   }
 
   /** Redis itself takes a full copy when the histories have diverged. */
   follow(primary: Peer, dataset: string, call: Call): Promise<'ok'> {
-    return this.#within<'ok'>(FILES_MS_MAX, call, async () => {
+    return this.#within<'ok'>(FILES_MS_MAX, call, async (changes) => {
       const info = await this.#infoOnceReady();
       if (info === undefined) return 'ok';
       if (isPrimary(info)) throw new Error(`${this.#instance.self.subject} is a primary, and cannot follow ${primary.name}`);
-      await this.#claimFor(dataset, info);
+      await this.#claimFor(dataset, info, changes);
       const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
       if (isRepeated && isStreaming(info)) return 'ok';
       // Without a password a replica would not log in at all.
       const login = { user: replicationUser(dataset), password: this.#password() || 'none' };
-      await this.#server.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
+      await changes.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
       // Redis ignores this if it names the present upstream, so a copy that is under way goes on.
-      await this.#server.send(['REPLICAOF', primary.address, `${primary.port}`]);
-      await this.#server.send(['CLIENT', 'UNPAUSE']);
+      await changes.send(['REPLICAOF', primary.address, `${primary.port}`]);
+      await changes.send(['CLIENT', 'UNPAUSE']);
       if (isRepeated) await this.#explainRefusal(primary, login, call);
       return 'ok';
     });
   }
 
   detach(call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async () => {
+    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       const detach: Command = ['REPLICAOF', ...NO_UPSTREAM];
-      if (isPrimary(info))
-        await this.#server.transact([['CONFIG', 'SET', 'replica-priority', '100'], detach, ...DISCONNECT_CLIENTS]);
-      else if (upstreamOf(info, []) !== undefined) await this.#server.send(detach);
+      if (isPrimary(info)) await changes.send(['CONFIG', 'SET', 'replica-priority', '100'], detach, ...DISCONNECT_CLIENTS);
+      else if (upstreamOf(info, []) !== undefined) await changes.send(detach);
       // A pause would also hold up the stream from the next primary. It ends only now that the waiting writes are gone.
-      await this.#server.send(['CLIENT', 'UNPAUSE']);
+      await changes.send(['CLIENT', 'UNPAUSE']);
     });
   }
 
   /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
   setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async () => {
+    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
       const user = replicationUser(await this.#datasetOf(await this.#ownInfo()));
       const password = this.#password();
       const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
-      await this.#server.send(['ACL', 'SETUSER', user, 'on', 'resetpass', secret, '+psync', '+sync', '+replconf', '+ping']);
+      await changes.send(['ACL', 'SETUSER', user, 'on', 'resetpass', secret, '+psync', '+sync', '+replconf', '+ping']);
     });
   }
 
   promote(call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async () => {
+    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       await this.#datasetOf(info);
-      if (!isPrimary(info)) await this.#server.transact([['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS]);
-      await this.#server.send(['CLIENT', 'UNPAUSE']);
+      if (!isPrimary(info)) await changes.send(['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS);
+      await changes.send(['CLIENT', 'UNPAUSE']);
     });
   }
 
   drain(call: Call): Promise<Position> {
-    return this.#within(CHANGE_MS_MAX, call, async () => {
+    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
       if (!isPrimary(await this.#ownInfo())) throw new Error(`${this.#instance.self.subject} is not a primary`);
-      await this.#server.send(['CLIENT', 'PAUSE', `${PAUSE_MS}`, 'WRITE']);
+      await changes.send(['CLIENT', 'PAUSE', `${PAUSE_MS}`, 'WRITE']);
       const position = positionOf(await this.#ownInfo());
       if (position === undefined) throw new Error(`${this.#instance.self.subject} restarted while its writes were paused`);
       return position;
@@ -229,13 +237,13 @@ export class RedisDriver implements ReplicationDriver {
   }
 
   /** Only empty data and copies of the same dataset may be overwritten. */
-  async #claimFor(dataset: string, info: Info): Promise<void> {
+  async #claimFor(dataset: string, info: Info, changes: Changes): Promise<void> {
     const own = await this.#dataOf(info);
     if (own.dataset === dataset) return;
     if (own.data === 'empty') {
       const label = { dataset, labelledIn: info.run_id, isForCopy: true };
       if (isDeepStrictEqual(label, await this.#directory.label())) return;
-      return await this.#directory.writeLabel(label, this.#instance.launch().ids);
+      return await changes.write(() => this.#directory.writeLabel(label, this.#instance.launch().ids));
     }
     const whose = own.dataset === undefined ? 'that were not adopted' : 'of another dataset';
     throw new Error(
@@ -317,14 +325,29 @@ export class RedisDriver implements ReplicationDriver {
     );
   }
 
-  #within<Result>(limitMs: Millis, { signal }: Call, work: () => Promise<Result>): Promise<Result> {
+  #within<Result>(limitMs: Millis, { signal }: Call, work: (changes: Changes) => Promise<Result>): Promise<Result> {
     const { subject } = this.#instance.self;
+    let ending: Error | undefined;
+    const changes: Changes = {
+      send: (...commands) => (ending === undefined ? this.#server.transactNow(commands) : Promise.reject(ending)),
+      write: (action) => {
+        if (ending !== undefined) return Promise.reject(ending);
+        const written = action();
+        this.#writing = written.catch(() => undefined);
+        return written;
+      },
+    };
     return new Promise((resolve, reject) => {
-      const cancel = (): void => reject(new Error(`the call to ${subject} was cancelled`));
+      const end = (why: string): void => {
+        ending = new Error(why);
+        reject(ending);
+      };
+      const cancel = (): void => end(`the call to ${subject} was cancelled`);
       if (signal.aborted) return cancel();
       signal.addEventListener('abort', cancel);
-      const timer = answerTimeout(limitMs, () => reject(new Error(`${subject} did not answer within ${limitMs} ms`)));
-      work()
+      const timer = answerTimeout(limitMs, () => end(`${subject} did not answer within ${limitMs} ms`));
+      this.#writing
+        .then(() => work(changes))
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
