@@ -11,6 +11,9 @@ import { renderClass } from '../scripts/runbooks.mjs';
 const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
+const OF_DATABASES = ['failover.md', 'no-primary.md', 'cannot-fail-over.md', 'replica-missing.md'];
+const PARTS = ['## What you do', '**Verify:**', '**Drill:**'];
+
 describe.each(CATALOGUE)('the runbook of $name', (fault) => {
   const page = existsSync(join(root, fault.runbook)) ? read(fault.runbook) : '';
 
@@ -20,8 +23,12 @@ describe.each(CATALOGUE)('the runbook of $name', (fault) => {
   });
 
   it('tells a human what to do, how to verify it, and how to drill it', () => {
-    for (const part of ['## What you do', '**Verify:**', '**Drill:**']) expect(page).toContain(`\n${part}`);
+    for (const part of PARTS) expect(page).toContain(`\n${part}`);
   });
+});
+
+it.each(OF_DATABASES)('%s tells a human what to do, how to verify it, and how to drill it', (page) => {
+  for (const part of PARTS) expect(read(`docs/runbooks/${page}`)).toContain(`\n${part}`);
 });
 
 it('the runbook of the backup has a cure for every kind of problem', () => {
@@ -48,7 +55,7 @@ it('the index names for each action of the ladders who can do it', () => {
 
 it('there is no runbook of a class that is no more, and the index names all', () => {
   const pages = readdirSync(join(root, 'docs/runbooks')).filter((file) => file !== 'README.md');
-  expect(pages.sort()).toEqual([...CATALOGUE.map(({ name }) => `${name}.md`), 'backup.md'].sort());
+  expect(pages.sort()).toEqual([...CATALOGUE.map(({ name }) => `${name}.md`), 'backup.md', ...OF_DATABASES].sort());
   const index = read('docs/runbooks/README.md');
   for (const page of pages) expect(index).toContain(`](${page})`);
 });
