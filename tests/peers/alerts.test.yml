@@ -52,3 +52,28 @@ tests:
           - { labels: '{alertname="ReknitBackupBroken", cluster="idle"}', value: 1 }
           - { labels: '{alertname="ReknitBackupBroken", cluster="behind"}', value: 1 }
           - { labels: '{alertname="ReknitBackupBroken", cluster="damaged"}', value: 1 }
+
+  - name: databases
+    interval: 1m
+    input_series:
+      # It fails over once, and the agent on b is cut off and sees no primary.
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="well", name="db", host="a", role="primary"}', values: 1x10 stale 1x19 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="well", name="db", host="a", role="replica"}', values: 1x30 }
+      - { series: 'reknit_database_can_fail_over{job="reknit-agent", cluster="well", name="db", host="a"}', values: 1x10 0x5 1x14 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="well", name="db", host="b", role="unknown"}', values: 1x30 }
+      - { series: 'reknit_database_can_fail_over{job="reknit-agent", cluster="well", name="db", host="b"}', values: 0x30 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="headless", name="db", host="a", role="replica"}', values: 1x30 }
+      - { series: 'reknit_database_can_fail_over{job="reknit-agent", cluster="headless", name="db", host="a"}', values: 0x30 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="alone", name="db", host="a", role="primary"}', values: 1x30 }
+      - { series: 'reknit_database_can_fail_over{job="reknit-agent", cluster="alone", name="db", host="a"}', values: 0x30 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="stopped", name="db", host="a", role="stopped"}', values: 1x30 }
+      - { series: 'reknit_condition{job="reknit-agent", cluster="stopped", name="db", kind="component", expected="true"}', values: 1x30 }
+      - { series: 'reknit_database_role{job="reknit-agent", cluster="paused", name="db", host="a", role="primary"}', values: 1x30 }
+      - { series: 'reknit_database_can_fail_over{job="reknit-agent", cluster="paused", name="db", host="a"}', values: 0x30 }
+      - { series: 'reknit_condition{job="reknit-agent", cluster="paused", name="db", kind="component", expected="true"}', values: 1x30 }
+    promql_expr_test:
+      - expr: count by (alertname, cluster, name) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="ReknitNoPrimary", cluster="headless", name="db"}', value: 1 }
+          - { labels: '{alertname="ReknitCannotFailOver", cluster="alone", name="db"}', value: 1 }

@@ -22,7 +22,7 @@ afterAll(() => bench.close());
 
 test('promtool accepts the configuration, and the alerts fire only in their cases', () => {
   const checked = promtool('check', 'config', monitoring('prometheus.yml'));
-  expect(checked).toMatchObject({ status: 0, stdout: expect.stringContaining('5 rules found') });
+  expect(checked).toMatchObject({ status: 0, stdout: expect.stringContaining('7 rules found') });
   const { status, stderr } = promtool('test', 'rules', `${ROOT}/tests/peers/alerts.test.yml`);
   expect(status, stderr).toBe(0);
 });
@@ -47,7 +47,7 @@ test('the board counts the first incident of a kind, whose series begins at 1', 
 
 test('every alert names a runbook that exists', () => {
   const runbooks = [...readFileSync(monitoring('alerts.yml'), 'utf8').matchAll(/runbook: (.*)/g)].map(([, path]) => path);
-  expect(runbooks.filter((path) => existsSync(`${ROOT}/${path}`))).toHaveLength(5);
+  expect(runbooks.filter((path) => existsSync(`${ROOT}/${path}`))).toHaveLength(7);
 });
 
 async function api(path: string, parameters: Record<string, string> = {}) {
@@ -58,8 +58,16 @@ async function api(path: string, parameters: Record<string, string> = {}) {
 
 const samples = async (query: string): Promise<unknown[]> => (await api('query', { query })).result;
 
-/** These have samples only while something is wrong, or after it was. */
-const QUIET = ['reknit_open_incidents', 'reknit_incidents_total', 'reknit_store_alarm', 'reknit_backup_problem'];
+/** These have samples only with a database, while something is wrong, or after it was. */
+const QUIET = [
+  'reknit_condition',
+  'reknit_database_role',
+  'reknit_database_can_fail_over',
+  'reknit_open_incidents',
+  'reknit_incidents_total',
+  'reknit_store_alarm',
+  'reknit_backup_problem',
+];
 
 test('a running cluster serves every metric that an alert or a panel names, under the job that it names', async () => {
   for (const machine of ['a', 'b'].map((name) => new Machine(bench, name))) {

@@ -1,4 +1,4 @@
-# Five alerts that are worth waking somebody. What Reknit heals by itself raises none. The runbooks come with the package.
+# Seven alerts that are worth waking somebody. What Reknit heals by itself raises none. The runbooks come with the package.
 groups:
   - name: reknit
     rules:
@@ -54,3 +54,26 @@ groups:
         annotations:
           summary: The backup of {{ $labels.cluster }} does not run, is behind or cannot be restored.
           runbook: docs/runbooks/backup.md
+
+      # The next two concern "driver: postgres" and "driver: redis". An orderly stop or a maintenance raises neither.
+      - alert: ReknitNoPrimary
+        expr: |
+          count by (cluster, name) (reknit_database_role{job="reknit-agent"})
+            unless count by (cluster, name) (reknit_database_role{job="reknit-agent", role="primary"})
+            unless count by (cluster, name) (reknit_condition{job="reknit-agent", kind="component", expected="true"})
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: The database {{ $labels.name }} has no primary, so every write fails.
+          runbook: docs/runbooks/no-primary.md
+
+      - alert: ReknitCannotFailOver
+        expr: |
+          max by (cluster, name) (reknit_database_can_fail_over{job="reknit-agent"}) == 0
+            and count by (cluster, name) (reknit_database_role{job="reknit-agent", role="primary"})
+            unless count by (cluster, name) (reknit_condition{job="reknit-agent", kind="component", expected="true"})
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: No replica of {{ $labels.name }} would take over if its primary failed. "reknit why {{ $labels.name }}" says why.
+          runbook: docs/runbooks/cannot-fail-over.md

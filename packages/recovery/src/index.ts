@@ -160,7 +160,6 @@ export { reportOfLayout } from './health/keyspaces.js';
 export { describeRole } from './health/roles.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
-export { isFailover } from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './incidents/timeline.js';
@@ -219,6 +218,7 @@ export type {
   ReplicationMode,
   ReplicationSettings,
 } from './replication/driver.js';
+export { NO_LOSS } from './replication/eligibility.js';
 export { RoleExecutor } from './replication/executor.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export { type ShardedStore, type ShardHolder, type ShardLayout, shardRiskWithout, shardsIn } from './shards/layout.js';

@@ -29,6 +29,8 @@ export interface HealthCondition {
   readonly causedBy?: string;
   /** Only a database has these. */
   readonly roles?: readonly InstanceRole[];
+  /** Why no replica would take over if the primary failed now. It is absent while there is no primary. */
+  readonly whyNoFailover?: string;
 }
 
 export interface InstanceRole {
@@ -62,10 +64,11 @@ export interface Judgement {
   readonly expected?: boolean | undefined;
   readonly causedBy?: string | undefined;
   readonly roles?: readonly InstanceRole[] | undefined;
+  readonly whyNoFailover?: string | undefined;
 }
 
 export function conditionOf(kind: ConditionKind, name: string, judgement: Judgement): HealthCondition {
-  const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy, roles } = judgement;
+  const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy, roles, whyNoFailover } = judgement;
   return {
     id: conditionId(kind, name),
     kind,
@@ -80,6 +83,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(expected === true && state !== 'ok' ? { expected } : {}),
     ...(causedBy === undefined ? {} : { causedBy }),
     ...(roles === undefined ? {} : { roles }),
+    ...(whyNoFailover === undefined ? {} : { whyNoFailover }),
   };
 }
 

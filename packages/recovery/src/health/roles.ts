@@ -37,7 +37,7 @@ export function withRoles(base: Judgement, component: string, { hosts, isStartin
     ),
   );
   if (primary !== undefined && primary.observation?.fault === undefined)
-    return { ...withPrimary(base, all, primary, roles), roles };
+    return { ...withPrimary(base, all, primary, roles), roles, whyNoFailover: primary.report.term?.whyNoFailover };
   return { ...withoutPrimary(base, all, epoch, isStarting === true), roles };
 }
 

@@ -217,6 +217,10 @@ export const isPlannedChange = ({ request, diagnosis, runs, history }: Incident)
 /** Its subject is a database, whose primary it replaces. */
 export const isFailover = ({ plan }: Pick<Incident, 'plan'>): boolean => plan?.steps[0]?.action === 'promote';
 
+/** Names what went wrong. A failover has an election in place of a diagnosis, and a switchover is no fault. */
+export const verdictOf = (incident: Incident): string | undefined =>
+  incident.diagnosis?.verdict ?? (incident.request === undefined && isFailover(incident) ? 'failover' : undefined);
+
 /** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;
 

@@ -4,7 +4,7 @@
 //
 // Work may go on after an escalation, because a manual repair is verified. That is a separate chapter, so that the spans
 // sent at the escalation are never sent again.
-import type { Incident, PhaseKind, StepRun } from './incident.js';
+import { type Incident, type PhaseKind, type StepRun, verdictOf } from './incident.js';
 
 export type Facet = string | number | boolean;
 
@@ -37,14 +37,14 @@ const HANDED_OVER: ReadonlySet<PhaseKind> = new Set<PhaseKind>(['escalated', 're
 
 /** Returns the last chapter, up to the record's current phase. */
 export function chapterOf(incident: Incident): Chapter {
-  const { history, moments, phase, subject, diagnosis } = incident;
+  const { history, moments, phase, subject } = incident;
   const earlier = history.slice(0, -1);
   const handedOver = earlier.findLastIndex((entry) => HANDED_OVER.has(entry.phase));
   const entries = history.slice(Math.max(0, handedOver));
   const first = entries[0]!;
   const startAt = handedOver < 0 ? Math.min(moments.onset, first.at) : first.at;
   const endAt = Math.max(startAt, phase.at);
-  const name = incident.request?.action ?? diagnosis?.verdict ?? 'incident';
+  const name = incident.request?.action ?? verdictOf(incident) ?? 'incident';
   return {
     number: earlier.filter((entry) => HANDED_OVER.has(entry.phase)).length,
     name: handedOver < 0 ? `${name} ${subject}` : `${name} ${subject}: waiting for an operator`,
@@ -66,7 +66,7 @@ function attributesOf(incident: Incident): Span['attributes'] {
     incident: id,
     subject,
     owner,
-    verdict: diagnosis?.verdict,
+    verdict: verdictOf(incident),
     confidence: diagnosis?.confidence,
     cause: cause.kind === 'incident' ? cause.id : cause.evidence,
     'cause.kind': cause.kind,

@@ -56,8 +56,10 @@ export function rankCandidates(ballot: Ballot): readonly Verdict[] {
 
 type Judgement = Omit<Verdict, 'name' | 'offset'>;
 
+export const NO_LOSS = 'no acknowledged write';
+
 const unfit = (why: string): Judgement => ({ fitness: 'unfit', why, loss: '' });
-const lossless = (why: string): Judgement => ({ fitness: 'lossless', why, loss: 'no acknowledged write' });
+const lossless = (why: string): Judgement => ({ fitness: 'lossless', why, loss: NO_LOSS });
 
 const holds = (observation: Observation | undefined, dataset: string | undefined): boolean =>
   observation?.data === 'present' && dataset !== undefined && observation.dataset === dataset;

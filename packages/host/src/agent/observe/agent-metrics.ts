@@ -4,7 +4,14 @@ import { Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 import type { EventLog } from '../event-log.js';
 import { IncidentMeters } from './incident-meters.js';
-import { addBackupGauges, addConditionGauges, addSignalGauges, addStateGauges, type SignalSource } from './state-gauges.js';
+import {
+  addBackupGauges,
+  addConditionGauges,
+  addDatabaseGauges,
+  addSignalGauges,
+  addStateGauges,
+  type SignalSource,
+} from './state-gauges.js';
 
 export interface MetricsSource extends SignalSource {
   readonly events: EventLog;
@@ -24,6 +31,7 @@ export function createAgentMetrics(source: MetricsSource): () => Promise<Metrics
   const meters = new IncidentMeters(registry, status().since);
   addStateGauges(registry, status);
   addConditionGauges(registry, () => source.conditions?.() ?? []);
+  addDatabaseGauges(registry, () => source.conditions?.() ?? []);
   addSignalGauges(registry, source);
   addBackupGauges(registry, () => source.backup?.());
   // Starting at 0 also counts the events from before this module was loaded.

@@ -1,5 +1,5 @@
 // The level and fields of an event in the agent's log, for tools that filter by them.
-import type { EngineEvent, PhaseKind } from '@reknit/recovery';
+import { type EngineEvent, type PhaseKind, verdictOf } from '@reknit/recovery';
 import type { LogLevel } from '@reknit/runtime';
 
 /** An error should wake an operator, and a warning can wait until the morning. */
@@ -11,12 +11,14 @@ export function fieldsOf({ sequence, subject, about }: EngineEvent): Readonly<Re
   const common = { event: about.kind, sequence, ...(subject === undefined ? {} : { subject }) };
   if (about.kind === 'decision') return common;
   const { id, phase, attempt, diagnosis, cause } = about.incident;
+  const verdict = verdictOf(about.incident);
   return {
     ...common,
     incident: id,
     phase: phase.kind,
     attempt,
-    ...(diagnosis === undefined ? {} : { verdict: diagnosis.verdict, confidence: diagnosis.confidence }),
+    ...(verdict === undefined ? {} : { verdict }),
+    ...(diagnosis === undefined ? {} : { confidence: diagnosis.confidence }),
     ...(cause.kind === 'incident' ? { cause: cause.id } : {}),
   };
 }

@@ -1,7 +1,7 @@
 // Counters and histograms of what the engine does, fed by its events while they happen.
 //
 // An incident that was escalated to a human and then resolved counts under both outcomes.
-import { type EngineEvent, type Incident, isClosed, isFinal, type PhaseKind, type Times } from '@reknit/recovery';
+import { type EngineEvent, type Incident, isClosed, isFinal, type PhaseKind, type Times, verdictOf } from '@reknit/recovery';
 import { Counter, exponentialBuckets, Histogram, type Registry } from 'prom-client';
 
 /** The buckets range from 5 ms, below which nothing is detected remotely, to 11 minutes. */
@@ -92,5 +92,5 @@ export class IncidentMeters {
   }
 }
 
-const faultOf = ({ request, diagnosis }: Incident): string =>
-  request === undefined ? (diagnosis?.verdict ?? 'not-diagnosed') : 'none: requested';
+const faultOf = (incident: Incident): string =>
+  incident.request === undefined ? (verdictOf(incident) ?? 'not-diagnosed') : 'none: requested';

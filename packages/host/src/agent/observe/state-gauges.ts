@@ -82,6 +82,39 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
   gauge(registry, 'reknit_healthy', 'Whether every condition is ok.', () => Number(healthOf(conditions()) === 'healthy'));
 }
 
+/** Every agent reports the databases of the whole fleet. `name` is the component, as in `reknit_condition`. */
+export function addDatabaseGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
+  const instances = () => conditions().flatMap(({ name, roles = [] }) => roles.map((role) => ({ name, ...role })));
+  gauges(
+    registry,
+    'reknit_database_role',
+    '1 for the current role of each instance of a database.',
+    ['name', 'subject', 'role'],
+    () => instances().map(({ name, subject, role }) => [{ name, subject, role }, 1]),
+  );
+  gauges(
+    registry,
+    'reknit_database_lag_bytes',
+    'How far a replica is behind its primary, if that is known.',
+    ['name', 'subject'],
+    () =>
+      instances().flatMap(({ name, subject, lagBytes }) =>
+        lagBytes === undefined ? [] : [[{ name, subject }, lagBytes] as const],
+      ),
+  );
+  gauges(
+    registry,
+    'reknit_database_can_fail_over',
+    'Whether a database with replicas has a primary, and a replica that would take over.',
+    ['name'],
+    () =>
+      conditions().flatMap(({ name, roles = [], whyNoFailover }) => {
+        const isPossible = whyNoFailover === undefined && roles.some(({ role }) => role === 'primary');
+        return roles.length < 2 ? [] : [[{ name }, Number(isPossible)] as const];
+      }),
+  );
+}
+
 /** Only the agent that runs the backup has values beyond `reknit_backup_active`, so that an alert fires once. */
 export function addBackupGauges(registry: Registry, report: () => BackupReport | undefined): void {
   const own = (): BackupReport | undefined => (report()?.runsHere === true ? report() : undefined);

@@ -1,9 +1,11 @@
 import {
   amend,
+  chapterOf,
   deriveConditions,
   type EngineEvent,
   type EngineStatus,
   enter,
+  type HealthCondition,
   type HostEvidence,
   type Incident,
   incidentId,
@@ -142,6 +144,43 @@ test('reknit_condition and reknit_healthy follow the conditions, and keep no ear
   expect(await series('stopped')).toEqual([a, b, condition('component', 'web', 'down', true), 'reknit_healthy 0']);
   expect(await series('serving', 30_000)).toEqual([a, condition('host', 'b', 'down'), web, 'reknit_healthy 0']);
   expect(await series('serving')).toEqual([a, b, web, 'reknit_healthy 1']);
+});
+
+test('a failover is counted and traced as one, and a switchover as a request', async () => {
+  const plan = { steps: [{ action: 'promote', text: '' }], blastRadius: '', expectedLoss: '', expectedDurationMs: 0 } as const;
+  const failover: Incident = { ...resolved(), subject: 'db', plan };
+  const switchover: Incident = { ...failover, request: { action: 'switchover', by: 'someone' } };
+  const events = new EventLog();
+  for (const incident of [failover, switchover]) events.add(phaseOf(incident));
+  const { text } = await createAgentMetrics(sourceOf(events))();
+  for (const fault of ['failover', 'none: requested'])
+    expect(text).toContain(`reknit_incidents_total{subject="db",fault="${fault}",outcome="resolved",by="engine"} 1`);
+  expect(chapterOf(failover)).toMatchObject({ name: 'failover db', attributes: { verdict: 'failover' } });
+  expect(chapterOf(switchover).name).toBe('switchover db');
+  expect(fieldsOf(phaseOf(failover))).toMatchObject({ verdict: 'failover' });
+});
+
+test('a database can fail over only with a primary and nothing against it', async () => {
+  const base = { id: 'component/db', kind: 'component', name: 'db', state: 'ok', reason: '', evidenceAt: 0, next: null } as const;
+  const [primary, replica] = [
+    { subject: 'db-1', role: 'primary' },
+    { subject: 'db-2', role: 'replica', lagBytes: 70 },
+  ] as const;
+  const series = async (more: Partial<HealthCondition>): Promise<readonly string[]> => {
+    const { text } = await createAgentMetrics({ ...sourceOf(new EventLog()), conditions: () => [{ ...base, ...more }] })();
+    return text.split('\n').filter((line) => line.startsWith('reknit_database_'));
+  };
+  expect(await series({ roles: [primary, replica] })).toEqual([
+    'reknit_database_role{name="db",subject="db-1",role="primary"} 1',
+    'reknit_database_role{name="db",subject="db-2",role="replica"} 1',
+    'reknit_database_lag_bytes{name="db",subject="db-2"} 70',
+    'reknit_database_can_fail_over{name="db"} 1',
+  ]);
+  const cannot = 'reknit_database_can_fail_over{name="db"} 0';
+  expect(await series({ roles: [primary, replica], whyNoFailover: 'no replica is synchronous' })).toContain(cannot);
+  expect(await series({ roles: [{ ...primary, role: 'stopped' }, replica] })).toContain(cannot);
+  expect(await series({ roles: [primary] })).toHaveLength(1);
+  expect(await series({})).toEqual([]);
 });
 
 test('a port that is taken costs the port, not the metrics', async () => {
