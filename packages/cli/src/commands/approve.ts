@@ -2,7 +2,7 @@
 
 import { askAgent } from '@reknit/operations/cluster';
 import { type ApprovalOptions, approvePlan } from '@reknit/operations/orders';
-import { describePlan, type Incident } from '@reknit/recovery';
+import { describePlan, type Incident, isFailover } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { printEvent } from '../output/events.js';
@@ -20,7 +20,7 @@ export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOpt
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
   if (flags.json === true) jsonDocument({ format: 1, incident });
-  else printOutcome(terminal, incident, 'is mended');
+  else printOutcome(terminal, incident, isFailover(incident) ? 'has a primary again' : 'is mended');
   return ok ? EXIT.ok : EXIT.failed;
 }
 
@@ -28,7 +28,10 @@ export async function reject(id: string, options: QueryOptions & { readonly reas
   const incident = await askAgent(options.endpoints, undefined, (agent) =>
     agent.reject(id, { by: userName(), reason: options.reason }),
   );
-  return tell(incident, options, `plan rejected: ${incident.subject} stays as it is until you repair it`);
+  const rest = isFailover(incident)
+    ? `stays without a primary; to get the plan offered again, run  reknit approve ${incident.id}`
+    : 'stays as it is until you repair it';
+  return tell(incident, options, `plan rejected: ${incident.subject} ${rest}`);
 }
 
 export async function acknowledge(id: string, options: QueryOptions): Promise<number> {

@@ -2,7 +2,7 @@
 // each.
 
 import { clockTime, dateTime, formatElapsed } from '@reknit/operations/common';
-import type { Diagnosis, Finding, Incident, Mender, PlanStep } from '@reknit/recovery';
+import { type Diagnosis, type Finding, type Incident, isFailover, type Mender, type PlanStep, verdictOf } from '@reknit/recovery';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -14,6 +14,13 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
   section(terminal, 'Times', times(paint, incident));
   section(terminal, 'Evidence', evidence(incident));
   if (incident.diagnosis !== undefined) section(terminal, 'Diagnosis', diagnosis(paint, incident.diagnosis));
+  const { kept = [] } = incident;
+  if (isFailover(incident))
+    section(
+      terminal,
+      'Election, the best candidate first',
+      kept.map(({ text }) => text),
+    );
   if (incident.plan !== undefined) section(terminal, 'Plan', [...plan(incident.plan), ...approvalLines(incident)]);
   section(
     terminal,
@@ -23,7 +30,7 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
   section(
     terminal,
     'Process state before it was killed',
-    (incident.kept ?? []).map(({ source, text }) => `${pad(source, LABEL_WIDTH)}${text}`),
+    (isFailover(incident) ? [] : kept).map(({ source, text }) => `${pad(source, LABEL_WIDTH)}${text}`),
   );
   section(
     terminal,
@@ -44,9 +51,11 @@ function section(terminal: Terminal, title: string, lines: readonly string[]): v
   for (const line of lines) for (const part of wrap(line, width, '    ')) terminal.line(`    ${part}`);
 }
 
-function headline(paint: Paint, { subject, phase, diagnosis, request, moments }: Incident): string {
+function headline(paint: Paint, incident: Incident): string {
+  const { subject, phase, request, moments } = incident;
+  const verdict = verdictOf(incident);
   const asked = request === undefined ? '' : ` · ${request.action} asked for by ${request.by}`;
-  const what = diagnosis === undefined ? asked : ` · ${diagnosis.verdict}`;
+  const what = verdict === undefined ? asked : ` · ${verdict}`;
   const state =
     phase.kind === 'resolved'
       ? paint.green('resolved')

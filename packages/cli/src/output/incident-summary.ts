@@ -9,6 +9,7 @@ import {
   lastWordsOf,
   nextCommand,
   type SubjectStatus,
+  verdictOf,
 } from '@reknit/recovery';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -32,6 +33,7 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   row('What', cut(what(incident)));
   row('Since', since(incident));
   row('Why', cut(why(incident)));
+  row('Candidate', isFailover(incident) ? cut(incident.kept?.[0]?.text) : undefined);
   row('Last log', cut(lastWordsOf(incident)));
   row('Plan', isFinal(incident) || plan === undefined ? undefined : planned(plan));
   row('May lose', plan?.expectedLoss);
@@ -41,28 +43,18 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
 }
 
 /** The verdict, or else the order. It is undefined for a fault that has no diagnosis yet. */
-export const causeOf = ({ diagnosis, request, plan }: Incident): string | undefined =>
-  diagnosis?.verdict ??
-  (request && `${request.action} by ${request.by}`) ??
-  (plan && isFailover({ plan }) ? 'failover' : undefined);
+export const causeOf = (incident: Incident): string | undefined =>
+  verdictOf(incident) ?? (incident.request && `${incident.request.action} by ${incident.request.by}`);
 
 const cut = (text: string | undefined): string | undefined =>
   text !== undefined && text.length > TEXT_CHARACTERS_MAX ? `${text.slice(0, TEXT_CHARACTERS_MAX)}…` : text;
 
 function what(incident: Incident): string {
-  const { subject, diagnosis, request, phase, acknowledged } = incident;
+  const { subject, request, phase, acknowledged } = incident;
   const asked = request === undefined ? undefined : `${request.action} asked for by ${request.by}`;
   const seen = acknowledged === undefined ? undefined : `acknowledged by ${acknowledged.by}`;
   const detail = 'reason' in phase ? `: ${phase.reason}` : phase.kind === 'resolved' ? ` by ${phase.by}` : '';
-  return [
-    subject,
-    asked,
-    diagnosis?.verdict ?? (request === undefined ? causeOf(incident) : undefined),
-    seen,
-    `${phase.kind}${detail}`,
-  ]
-    .filter((part) => part !== undefined)
-    .join(' · ');
+  return [subject, asked, verdictOf(incident), seen, `${phase.kind}${detail}`].filter((part) => part !== undefined).join(' · ');
 }
 
 function since({ moments, times: { mttd, mttm, mttr } }: Incident): string {
@@ -80,8 +72,12 @@ function why({ diagnosis, cause: opened }: Incident): string {
 
 function planned({ steps, blastRadius }: NonNullable<Incident['plan']>): string {
   const tried = steps.filter(({ skipped }) => skipped === undefined);
-  const words = tried.map(({ action, rung }, at) =>
-    at === 0 ? action : `${rung === tried[at - 1]?.rung ? ', then' : '; if that fails,'} ${action}`,
+  const words = tried.map(({ action, rung, text }, at) =>
+    at === 0
+      ? action === 'promote'
+        ? text
+        : action
+      : `${rung === tried[at - 1]?.rung ? ', then' : '; if that fails,'} ${action}`,
   );
   return `${words.join('')} (${blastRadius})`;
 }
@@ -95,5 +91,6 @@ function done({ runs }: Incident): string {
   const told = [...counts].map(([text, count]) => (count === 1 ? text : `${text} ${count} times`));
   const last = runs.at(-1);
   if (last === undefined) return 'nothing';
+  if (last.action === 'promote' && last.detail !== undefined) return `${told.join(', ')}: ${last.detail}`;
   return `${told.join(', ')}${last.outcome === 'failed' && last.detail !== undefined ? `; last: ${last.detail}` : ''}`;
 }

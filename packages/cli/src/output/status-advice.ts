@@ -5,7 +5,7 @@ import { shellWord } from '@reknit/base';
 import type { AgentStatus } from '@reknit/host/agent';
 import { DATA_DEFAULT, type FoundCluster, type Layout, lastRefusal, type MemberView } from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
-import { isClosed, isPlannedChange } from '@reknit/recovery';
+import { isClosed, isFailover, isPlannedChange } from '@reknit/recovery';
 
 export interface Asked {
   readonly cluster: FoundCluster;
@@ -66,6 +66,8 @@ function ofAgent(
 ): string {
   const isNew = now - since < FIRST_ELECTION_MS;
   const unled = members.filter(({ role }) => isNew && (role === 'unreachable' || role === 'no leader')).map(({ name }) => name);
+  const asking = open.find((each) => isFailover(each) && each.phase.kind === 'awaiting-approval');
+  if (asking !== undefined) return `The failover of ${asking.subject} waits for an approval: see  reknit incident ${asking.id}`;
   // A retry of a subject that was given up is not a start to wait for.
   const givenUp = open.filter(isClosed);
   const [first] = givenUp;

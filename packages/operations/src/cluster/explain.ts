@@ -34,9 +34,8 @@ async function fromRecords(cluster: FoundCluster, component: string | undefined)
   const subjects = component === undefined ? undefined : subjectsNamed(cluster.dataDir, component);
   const concerns = (subject: string | undefined): boolean =>
     subjects === undefined || subject === undefined || subjects.includes(subject);
-  const scopes = subjects?.length
-    ? subjects.map((subject) => ({ subject }))
-    : [component === undefined ? {} : { subject: component }];
+  // The subject of a failover is the component itself.
+  const scopes = component === undefined ? [{}] : [...new Set([...(subjects ?? []), component])].map((subject) => ({ subject }));
   const known = await Promise.all(scopes.map((scope) => readIncidents(cluster, { last: SHOWN_MAX, ...scope })));
   const decisions = cluster.dataDir === undefined ? [] : (readLastKnown(cluster.dataDir)?.decisions ?? []);
   return {

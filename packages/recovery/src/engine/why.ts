@@ -44,7 +44,8 @@ export function whyOf(known: Known, subject?: string): Why {
   const named = subject === undefined ? known.conditions : conditionsNamed(known.conditions, known.conditionId ?? subject);
   const conditions = [...new Set(named.flatMap((condition) => causeChain(condition, known.conditions)))];
   // The name of a component or of a condition stands for all that belongs to it.
-  const belongs = (of: string): boolean => known.conditionId === undefined && conditionsNamed(named, of).length > 0;
+  const isWhole = known.conditionId === undefined || known.conditionId === `component/${subject}`;
+  const belongs = (of: string): boolean => isWhole && conditionsNamed(named, of).length > 0;
   const concerns = (of: string | undefined): boolean =>
     subject === undefined || of === undefined || of === subject || belongs(of);
   const decisions = memory.decisions.filter((decision) => concerns(decision.subject)).slice(-SHOWN_MAX);
@@ -81,7 +82,8 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
     return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup, ...problems];
   if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
-  return [...restraints, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
+  const databases = conditions.filter(({ roles }) => roles !== undefined).map(describeCondition);
+  return [...restraints, ...databases, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
 }
 
 function describeQuiet(subjects: readonly SubjectStatus[]): string {

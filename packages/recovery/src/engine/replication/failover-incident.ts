@@ -28,6 +28,7 @@ export class FailoverIncident {
   #id: string | undefined;
   #epoch: number | undefined;
   #seenAt: Millis;
+  #seen: Failover | undefined;
 
   constructor(options: FailoverIncidentOptions) {
     const { host, component, self } = options;
@@ -50,6 +51,7 @@ export class FailoverIncident {
   /** @param hasReplica a replica streams from this instance */
   follow(failover: Failover | undefined, hasReplica: boolean): void {
     const now = this.#options.host.runtime.clock.now();
+    this.#seen = failover;
     // The return of a primary that was merely stopped is no news.
     if (failover === undefined || (failover.isInPlace && ['restart', 'stop'].includes(failover.election.cause))) {
       if (now - this.#seenAt >= EXPIRE_AFTER_MS) this.expire('this instance is not promoted after all');
@@ -73,10 +75,13 @@ export class FailoverIncident {
   }
 
   approve({ by, fingerprint }: Answering): Response {
+    const wasRejected = this.open?.phase.kind === 'rejected';
+    if (wasRejected) this.#offerAgain(by);
     const { open } = this;
     if (open?.phase.kind !== 'awaiting-approval') return NOT_WAITING;
-    if (fingerprint !== open.phase.fingerprint) {
-      const problem = fingerprint === undefined ? 'specify the plan to approve' : 'the plan has changed';
+    if (wasRejected || fingerprint !== open.phase.fingerprint) {
+      const mismatch = fingerprint === undefined ? 'specify the plan to approve' : 'the plan has changed';
+      const problem = wasRejected ? 'the plan was rejected, and is now offered again' : mismatch;
       return {
         kind: 'refused',
         reason: `${problem}. The pending plan is: ${describe(open.plan)}. To approve it:  ${approveCommand(open)}`,
@@ -93,6 +98,13 @@ export class FailoverIncident {
     const incident = enter(open, { kind: 'rejected', at: this.#options.host.stamp(), by, reason });
     this.#publish(incident, `the plan is rejected by ${by}: ${reason}`);
     return { kind: 'accepted', incident };
+  }
+
+  /** No command promotes an instance by hand, so a rejection that lasted would leave the database without a primary for good. */
+  #offerAgain(by: string): void {
+    if (this.#seen?.stage !== 'awaiting-approval') return;
+    this.expire(`${by} has asked for the plan again`);
+    this.follow(this.#seen, false);
   }
 
   #publish(incident: Incident, text: string, change: 'phase' | 'progress' = 'phase'): void {
