@@ -44,7 +44,8 @@ export function incidentOf({ open, hosts }: Overview, { id, kind, name }: Health
     .flatMap((host) => host.subjects)
     .filter(({ component }) => (kind === 'store' ? component === undefined : kind === 'component' && component === name))
     .map(({ subject }) => subject);
-  if (kind === 'member') subjects.push(name);
+  // The subject of a failover is the component itself.
+  if (kind === 'member' || kind === 'component') subjects.push(name);
   if (kind === 'keyspace') subjects.push('shards');
   const repairs = open.filter(({ subject }) => subjects.includes(subject));
   return (

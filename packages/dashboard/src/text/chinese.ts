@@ -245,6 +245,24 @@ export const CHINESE = {
     '这会在本主机上应用该修订版本的所有组件，而不只是当前组件。',
   Log: '日志',
 
+  // Databases
+  'Database {name}': '数据库 {name}',
+  Primary: '主库',
+  Replica: '从库',
+  'Not streaming': '复制中断',
+  Synchronous: '同步',
+  '{size} behind': '落后 {size}',
+  'No primary is known to take writes.': '目前没有已知可写入的主库。',
+  'It could not fail over now, because {reason}.': '当前无法进行故障转移，原因：{reason}。',
+  'Switch over': '主从切换',
+  'Change the primary of {name}?': '切换 {name} 的主库？',
+  'Writes pause until a replica has all of them and is promoted. Nothing is lost, but clients must reconnect.':
+    '写入将暂停，直到某个从库收到全部数据并被提升为主库。不会丢失数据，但客户端需要重新连接。',
+  'New primary': '新主库',
+  'The most advanced replica': '数据最新的从库',
+  Election: '选主',
+  'The election has judged each instance. The best candidate comes first.': '选主时评估了每个实例，最合适的候选者排在最前。',
+
   // The store
   'Each member over the last hour, or since the agent started.': '各成员最近一小时（或自代理启动以来）的数据。',
   'No measurements yet': '暂无测量数据',

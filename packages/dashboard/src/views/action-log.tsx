@@ -7,7 +7,7 @@ import { t } from '../text/translate.js';
 
 const describe = (action: Action): string =>
   Object.entries(action)
-    .filter(([field]) => ['kind', 'id', 'target', 'revision', 'fault', 'member'].includes(field))
+    .filter(([field]) => ['kind', 'id', 'target', 'component', 'to', 'revision', 'fault', 'member'].includes(field))
     .map(([, value]) => value)
     .join(' ');
 

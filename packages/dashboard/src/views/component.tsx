@@ -14,6 +14,7 @@ import { componentLink, withQuery } from '../route.js';
 import { clock, duration } from '../text/format.js';
 import { ACTIVITIES, CONDITIONS, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
+import { Database } from './database.js';
 import { Rollout } from './rollout.js';
 
 const LINES_KEPT = 500;
@@ -40,6 +41,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
   const own = first && hosts[0]?.isReporting ? ACTIVITIES[first.activity] : CONDITIONS.unknown;
   const isHere = localSubjects.length > 0;
   const parent = first?.component;
+  const ofComponent = overview.conditions.find(({ id }) => id === `component/${parent ?? name}`);
   return (
     <>
       <Heading
@@ -66,6 +68,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
       )}
       <div class="columns">
         <div class="stack">
+          {ofComponent && <Database condition={ofComponent} />}
           {hosts.map((host) => (
             <Card key={host.name} title={t('Host {name}', { name: host.name })}>
               <SubjectList host={host} />

@@ -12,6 +12,7 @@ import { dateAndClock, duration } from '../text/format.js';
 import { PHASES, WORK } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { repairOf } from '../verdict.js';
+import { Election, isFailover } from './election.js';
 import { Evidence } from './evidence.js';
 import { TimeLine } from './time-line.js';
 
@@ -33,7 +34,9 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
   return (
     <>
       <Heading
-        title={[subject, diagnosis?.verdict ?? request?.action].filter(Boolean).join(' · ')}
+        title={[subject, diagnosis?.verdict ?? request?.action ?? (isFailover(incident) && 'failover')]
+          .filter(Boolean)
+          .join(' · ')}
         badge={PHASES[phase.kind]}
         about={[dateAndClock(moments.onset), id, acknowledged && t('acknowledged by {user}', { user: acknowledged.by })]
           .filter(Boolean)
@@ -66,7 +69,7 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
               </div>
             </Card>
           )}
-          <Evidence incident={incident} />
+          {isFailover(incident) ? <Election incident={incident} /> : <Evidence incident={incident} />}
         </div>
       </div>
       <Card title={t('Log lines around the onset')}>

@@ -11,6 +11,7 @@ import type { Text } from '../text/chinese.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
+import { Database } from './database.js';
 import { Rollout } from './rollout.js';
 import { Summary } from './summary.js';
 
@@ -52,6 +53,9 @@ export function OverviewView(): JSX.Element {
       </div>
       <div class="columns">
         <div class="stack">
+          {overview.conditions.map((condition) => (
+            <Database key={condition.id} condition={condition} />
+          ))}
           {overview.hosts.map((host) => (
             <Host key={host.name} host={host} />
           ))}

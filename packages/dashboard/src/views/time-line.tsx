@@ -8,6 +8,7 @@ import type { Text } from '../text/chinese.js';
 import { clock, duration, rounded } from '../text/format.js';
 import type { Tone } from '../text/states.js';
 import { t } from '../text/translate.js';
+import { isFailover } from './election.js';
 
 type PhaseKind = Incident['phase']['kind'];
 
@@ -85,7 +86,14 @@ function Detection({ cause, observers, request }: Incident): JSX.Element {
   );
 }
 
-function Diagnosis({ diagnosis }: Incident): ComponentChildren {
+function Diagnosis(incident: Incident): ComponentChildren {
+  const { diagnosis, kept } = incident;
+  if (isFailover(incident))
+    return (
+      <p>
+        <strong>{t('Election')}</strong> <span class="muted">{kept?.[0]?.text}</span>
+      </p>
+    );
   return (
     diagnosis && (
       <p>

@@ -3,7 +3,7 @@ import type { Switchover } from '@reknit/recovery';
 import { invalidError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
-import { findCluster } from './find-cluster.js';
+import { type ClusterChoice, findCluster } from './find-cluster.js';
 
 export interface SwitchoverRequest {
   /** A host or an instance. By default the primary chooses its most advanced replica. */
@@ -12,8 +12,8 @@ export interface SwitchoverRequest {
 }
 
 /** Resolves once the new primary has verified a write. @throws OperationError */
-export function switchOver(name: string, request: SwitchoverRequest): Promise<Switchover> {
-  const { dataDir } = findCluster(undefined);
+export function switchOver(name: string, request: SwitchoverRequest, cluster?: ClusterChoice): Promise<Switchover> {
+  const { dataDir } = findCluster(cluster);
   const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir))?.components;
   const databases = components?.filter(({ replication }) => replication !== undefined).map((each) => each.name);
   if (databases?.includes(name) === false)
@@ -23,5 +23,5 @@ export function switchOver(name: string, request: SwitchoverRequest): Promise<Sw
         ? 'type the command on a host that runs an instance of it'
         : `there ${databases.length === 1 ? 'is' : 'are'} ${databases.join(', ')}`,
     );
-  return askAgent(undefined, name, (agent) => agent.switchover(name, request));
+  return askAgent(cluster, name, (agent) => agent.switchover(name, request));
 }

@@ -7,6 +7,7 @@ import { type ChangeOptions, cancelRollout, directoryOfComponent, restartCompone
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { approvePlan, giveOrder } from '../cluster/orders.js';
 import type { Action, ActionResult } from './api.js';
+import { beginSwitchover } from './begin-switchover.js';
 import { causeFault } from './demo-faults.js';
 import { forwardAction } from './forward-action.js';
 
@@ -25,6 +26,7 @@ export const ACTION: v.GenericSchema<Action> = v.variant('kind', [
   v.object({ kind: v.literal('resume'), target: v.exactOptional(NAME) }),
   v.object({ kind: v.literal('rollback'), revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)) }),
   v.object({ kind: v.literal('cancel-rollout') }),
+  v.object({ kind: v.literal('switchover'), component: NAME, to: v.exactOptional(NAME) }),
   v.object({ kind: v.literal('fault'), fault: v.picklist(['kill', 'freeze', 'cut-off']), member: NAME }),
 ]);
 
@@ -75,6 +77,8 @@ export async function carryOut(action: Action, { sources, cluster, by }: Actor):
       return await onceBegun((options) => rollBack(action.revision, options), change, 'the rollback has begun');
     case 'cancel-rollout':
       return await onceBegun((options) => cancelRollout(undefined, options), change, 'the rollout is being cancelled');
+    case 'switchover':
+      return await beginSwitchover(action, { sources, cluster, by });
     case 'fault':
       return await causeFault(sources, action);
     default:

@@ -141,6 +141,7 @@ export type EventLine = Omit<EngineEvent, 'about'> & { readonly incident?: strin
 
 export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request'> {
   readonly onset: number;
+  /** The fault class, or `failover`. */
   readonly verdict?: string | undefined;
   /** The evidence that opened it. */
   readonly evidence: string;
@@ -308,6 +309,8 @@ export type Action =
   /** Without a revision it goes to the last one that differs. */
   | { readonly kind: 'rollback'; readonly revision?: number }
   | { readonly kind: 'cancel-rollout' }
+  /** `to` is a host or an instance. Without it the primary chooses. */
+  | { readonly kind: 'switchover'; readonly component: string; readonly to?: string }
   /** A cut ends by itself after 15 s. */
   | { readonly kind: 'fault'; readonly fault: 'kill' | 'freeze' | 'cut-off'; readonly member: string };
 

@@ -1,7 +1,7 @@
 // Joins the store's incidents with this agent's journal, which is ahead of the store and needs no quorum.
 import { connectToEtcd } from '@reknit/drivers';
 import type { DashboardSources } from '@reknit/host/agent';
-import { further, type Incident, isFinal, isPlannedChange, nextCommand } from '@reknit/recovery';
+import { further, type Incident, isFinal, isPlannedChange, nextCommand, verdictOf } from '@reknit/recovery';
 import { connectTo } from '../cluster/connections.js';
 import { existingEtcdOf } from '../cluster/existing-etcd.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -117,7 +117,7 @@ const isAbout = ({ subject }: Entry, name: string): boolean =>
 const rowsOf = (incidents: readonly Incident[]): IncidentRow[] => incidents.flatMap((each) => orElse(() => [rowOf(each)], []));
 
 function rowOf(incident: Incident): IncidentRow {
-  const { id, subject, change, phase, times, request, moments, diagnosis, cause } = incident;
+  const { id, subject, change, phase, times, request, moments, cause } = incident;
   return {
     id,
     subject,
@@ -126,7 +126,7 @@ function rowOf(incident: Incident): IncidentRow {
     times,
     ...(request && { request }),
     onset: moments.onset,
-    verdict: diagnosis?.verdict,
+    verdict: verdictOf(incident),
     evidence: cause.kind === 'root' ? cause.evidence : `follows incident ${cause.id}`,
     isPlannedChange: isPlannedChange(incident),
     next: nextCommand(incident),

@@ -1,13 +1,14 @@
 // Reads this host's logs for the page. Every read has a budget, because it runs in the agent, and a program can log without limit.
 import { stripVTControlCharacters } from 'node:util';
 import { LEFT_OUT } from '@reknit/base';
-import { type Incident, isFinal } from '@reknit/recovery';
+import { type Incident, isFailover, isFinal } from '@reknit/recovery';
 import { orElse } from '../common/files.js';
 import { timeOfLine } from '../logs/line-time.js';
 import { LogFile, type RawLine } from '../logs/log-file.js';
 import { type LogSource, logSources } from '../logs/read-logs.js';
 import type { LogLine, Streams } from './api.js';
 import type { EventStream } from './event-stream.js';
+import { entryOf } from './incident-records.js';
 import type { Redact } from './redaction.js';
 
 const FOLLOW_EVERY_MS = 500;
@@ -64,7 +65,9 @@ function freshLines(log: Followed, count: number): readonly LogLine[] {
 
 /** Returns the lines around the onset. Lines without a time can be placed only while the incident is recent. */
 export function linesNear(dataDir: string, incident: Incident, redact: Redact): readonly LogLine[] {
-  const { subject, moments, phase } = incident;
+  const { moments, phase } = incident;
+  // The id of a failover begins with the instance that is promoted.
+  const { subject } = isFailover(incident) ? entryOf(incident.id) : incident;
   const [source] = orElse(() => logSources(dataDir, subject), []);
   if (source === undefined) return [];
   const from = moments.onset - NEARBY.marginMs;

@@ -1,0 +1,85 @@
+// The instances of a database on all hosts: their roles, their lag, and whether one could take over.
+import type { HealthCondition } from '@reknit/operations/dashboard-api';
+import type { JSX } from 'preact';
+import { useFleet } from '../fleet.js';
+import { ActionButton } from '../parts/action-button.js';
+import { Badge, Card, Notice } from '../parts/basics.js';
+import { componentLink } from '../route.js';
+import { size } from '../text/format.js';
+import type { Look } from '../text/states.js';
+import { t } from '../text/translate.js';
+
+type Role = NonNullable<HealthCondition['roles']>[number];
+
+const ROLES: Readonly<Record<Role['role'], Look>> = {
+  primary: ['ok', 'Primary'],
+  replica: ['ok', 'Replica'],
+  starting: ['busy', 'Starting'],
+  stopped: ['plain', 'Stopped'],
+  unknown: ['plain', 'Unknown'],
+};
+
+const lookOf = ({ role, isStreaming }: Role): Look =>
+  role === 'replica' && isStreaming !== true ? ['warn', 'Not streaming'] : ROLES[role];
+
+/** It shows nothing for a condition that is not a database's. */
+export function Database({ condition: { name, roles, whyNoFailover } }: { condition: HealthCondition }): JSX.Element | null {
+  if (roles === undefined) return null;
+  const hasPrimary = roles.some(({ role }) => role === 'primary');
+  return (
+    <Card title={t('Database {name}', { name })} aside={hasPrimary && <SwitchOver name={name} roles={roles} />}>
+      {!hasPrimary && <Notice tone="bad">{t('No primary is known to take writes.')}</Notice>}
+      {whyNoFailover !== undefined && (
+        <Notice tone="warn">{t('It could not fail over now, because {reason}.', { reason: whyNoFailover })}</Notice>
+      )}
+      <ul class="rows subjects">
+        {roles.map((role) => (
+          <Instance key={role.subject} {...role} />
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Instance(role: Role): JSX.Element {
+  const { subject, host, isSynchronous, lagBytes } = role;
+  return (
+    <li>
+      <div class="grow row">
+        <a href={componentLink(subject)}>{subject}</a>
+        {host !== undefined && <span class="muted">{t('on {host}', { host })}</span>}
+        {isSynchronous && <span class="tag busy">{t('Synchronous')}</span>}
+      </div>
+      {lagBytes !== undefined && <span class="muted">{t('{size} behind', { size: size(lagBytes) })}</span>}
+      <Badge look={lookOf(role)} />
+    </li>
+  );
+}
+
+/** Only an agent that has an instance of the database can ask its primary. */
+function SwitchOver({ name, roles }: { name: string; roles: readonly Role[] }): JSX.Element | null {
+  const own = useFleet().overview.hosts.find(({ isLocal }) => isLocal);
+  const targets = roles.filter(({ isStreaming }) => isStreaming);
+  if (targets.length === 0 || !own?.subjects.some(({ component }) => component === name)) return null;
+  return (
+    <ActionButton
+      label={t('Switch over')}
+      kind="small"
+      question={t('Change the primary of {name}?', { name })}
+      action={(fields) => ({ kind: 'switchover', component: name, ...(fields.get('to') && { to: String(fields.get('to')) }) })}
+    >
+      <p>{t('Writes pause until a replica has all of them and is promoted. Nothing is lost, but clients must reconnect.')}</p>
+      <label>
+        {t('New primary')}
+        <select name="to">
+          <option value="">{t('The most advanced replica')}</option>
+          {targets.map(({ subject, host }) => (
+            <option key={subject} value={subject}>
+              {host === undefined ? subject : `${subject} (${host})`}
+            </option>
+          ))}
+        </select>
+      </label>
+    </ActionButton>
+  );
+}
