@@ -2,7 +2,7 @@
 
 import { printable } from '@reknit/base';
 import { closestWord } from '@reknit/config/closest-word';
-import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from '@reknit/drill/subjects';
+import { ALL_DISKS_LOST, DATABASE_KINDS, DRILL_WORDS, parseSubject } from '@reknit/drill/subjects';
 import { PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
 import { invalidError, warnings } from '@reknit/operations/common';
 import { type Command, CommanderError, Option } from 'commander';
@@ -360,11 +360,11 @@ function addDrill(program: ReknitCommand): void {
     )
     .argument(
       '<fault>',
-      `${DRILL_WORDS.join(', ')}; separate several with commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost`,
+      `${DRILL_WORDS.join(', ')}; separate several with commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost. Or postgres or redis alone: it kills, freezes and switches over the primary of a test database, whose programs must be installed, and reports the pause and the lost writes; only a failover of Redis may lose some`,
     )
     .option(
       '--rounds <n>',
-      `rounds per fault, in random order (default: 5; 1 for all and ${ALL_DISKS_LOST})`,
+      `rounds per fault, in random order (default: 5; 1 for all, ${ALL_DISKS_LOST}, postgres and redis)`,
       whole('--rounds', 1, 10_000),
     )
     .option(
@@ -375,13 +375,22 @@ function addDrill(program: ReknitCommand): void {
     .protocol()
     .option('--data <dir>', 'the data directory, which is kept (default: a temporary one, kept only if the drill fails)')
     .option('--json', 'print one JSON object per line, the report last (see schemas/drill.schema.json)')
-    .examples('drill crash --rounds 3', 'drill hang,slow-disk,one-way', 'drill all --rounds 5 --seed 7', 'drill all-disks-lost')
+    .examples(
+      'drill crash --rounds 3',
+      'drill hang,slow-disk,one-way',
+      'drill all --rounds 5 --seed 7',
+      'drill all-disks-lost',
+      'drill postgres',
+    )
     .runs(async (fault, options) => {
       if (fault === ALL_DISKS_LOST) return (await import('./drill/all-disks-lost.js')).runAllDisksLost(options);
+      const database = DATABASE_KINDS.find((kind) => kind === fault);
+      if (database !== undefined) return (await import('./drill/database.js')).runDatabaseDrill(database, options);
       const parsed = parseSubject(fault);
-      if (fault.split(',').includes(ALL_DISKS_LOST))
-        throw invalidError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone');
-      if ('unknown' in parsed) throw notOneOf('the fault', parsed.unknown, [...DRILL_WORDS, ALL_DISKS_LOST]);
+      const separate = [ALL_DISKS_LOST, ...DATABASE_KINDS];
+      const joined = separate.find((word) => fault.split(',').includes(word));
+      if (joined !== undefined) throw invalidError(`${joined} cannot be joined with other faults`, 'run it alone');
+      if ('unknown' in parsed) throw notOneOf('the fault', parsed.unknown, [...DRILL_WORDS, ...separate]);
       return (await import('./drill/run-drill.js')).runDrill(parsed.subject, options);
     });
 }

@@ -1,1 +1,9 @@
-export { ALL_DISKS_LOST, DRILL_WORDS, type DrillSubject, nameOfSubject, parseSubject } from './drill/subjects.js';
+export {
+  ALL_DISKS_LOST,
+  DATABASE_KINDS,
+  type DatabaseKind,
+  DRILL_WORDS,
+  type DrillSubject,
+  nameOfSubject,
+  parseSubject,
+} from './drill/subjects.js';

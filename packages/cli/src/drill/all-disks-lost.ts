@@ -52,7 +52,7 @@ export async function runAllDisksLost(options: DrillOptions): Promise<number> {
   return passed ? EXIT.ok : EXIT.failed;
 }
 
-function watch(dataDir: string, show: Show): { readonly watcher: Watcher; readonly ending: () => CommandEnd | undefined } {
+export function watch(dataDir: string, show: Show): { readonly watcher: Watcher; readonly ending: () => CommandEnd | undefined } {
   const stop = untilStopped(() => livesOn(dataDir));
   const aborter = new AbortController();
   void stop.ended.then((end) => aborter.abort(end));
@@ -66,7 +66,7 @@ function watch(dataDir: string, show: Show): { readonly watcher: Watcher; readon
   return { watcher, ending: () => aborter.signal.reason };
 }
 
-const whyEnded = (end: CommandEnd | undefined): string | undefined =>
+export const whyEnded = (end: CommandEnd | undefined): string | undefined =>
   end && (end.kind === 'failed' ? end.error.message : INTERRUPTED);
 
 function showRound({ line, paint }: Terminal, round: number, result: RestoredRound): void {

@@ -1,5 +1,6 @@
 // Draws the faults, their victims and their order from the seed, before anything is started.
 import { Prng } from '@reknit/runtime/simulated';
+import { DATABASE_FAULTS, type DatabaseFault } from './database/judge.js';
 import { FAULTS, HARMLESS_FAULTS } from './faults/catalogue.js';
 import type { DrillFault } from './faults/drill-fault.js';
 import type { DrillSubject, FaultKind } from './subjects.js';
@@ -26,9 +27,20 @@ export function planRounds(subject: DrillSubject, rounds: number, seed: number):
     fault,
     victim: random.chance(0.5) ? 'leader' : 'follower',
     pick: random.next(),
-    calmMs: Math.round(CALM_MS_MIN + random.next() * CALM_MS_SPREAD),
+    calmMs: calmOf(random),
   }));
 }
+
+/** @param rounds the number for each fault */
+export function planDatabaseRounds(rounds: number, seed: number): readonly { fault: DatabaseFault; calmMs: number }[] {
+  const random = new Prng(`drill/${seed}`);
+  return shuffled(dealt(DATABASE_FAULTS, DATABASE_FAULTS.length * rounds), random).map((fault) => ({
+    fault,
+    calmMs: calmOf(random),
+  }));
+}
+
+const calmOf = (random: Prng): number => Math.round(CALM_MS_MIN + random.next() * CALM_MS_SPREAD);
 
 /** Returns `rounds` faults of each class, and the harmless ones in their share of the total. */
 function mixed(rounds: number): readonly DrillFault[] {
@@ -37,7 +49,7 @@ function mixed(rounds: number): readonly DrillFault[] {
   return [...dealt(HARMLESS_FAULTS, ofNoClass), ...dealt(FAULTS, ofClasses)];
 }
 
-const dealt = (faults: readonly DrillFault[], count: number): readonly DrillFault[] =>
+const dealt = <Fault>(faults: readonly Fault[], count: number): readonly Fault[] =>
   Array.from({ length: count }, (_, at) => faults[at % faults.length]!);
 
 const faultOf = (asked: FaultKind): DrillFault => [...FAULTS, ...HARMLESS_FAULTS].find(({ kind }) => kind === asked)!;

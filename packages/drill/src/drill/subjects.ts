@@ -30,6 +30,11 @@ export type DrillSubject = readonly FaultKind[] | 'all';
 /** This drill destroys its cluster and restores it, so it cannot be joined with others. */
 export const ALL_DISKS_LOST = 'all-disks-lost';
 
+/** Each of these drills a database of its own, and needs its programs, so 'all' leaves them out. */
+export const DATABASE_KINDS = ['postgres', 'redis'] as const;
+
+export type DatabaseKind = (typeof DATABASE_KINDS)[number];
+
 export const DRILL_WORDS: readonly string[] = [...FAULT_KINDS, 'all'];
 
 const isKind = (word: string): word is FaultKind => (FAULT_KINDS as readonly string[]).includes(word);

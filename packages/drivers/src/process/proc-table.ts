@@ -27,6 +27,11 @@ export const isLiving = ({ pid, startTime }: ProcessIdentity): boolean => entryO
 
 export const listPids = (): number[] => listDirectory('/proc').map(Number).filter(Number.isInteger);
 
+export const childrenOf = ({ pid }: ProcessIdentity): readonly ProcessIdentity[] =>
+  listPids()
+    .flatMap((each) => entryOf(each) ?? [])
+    .filter(({ parent }) => parent === pid);
+
 export const environmentOf = (pid: number): readonly string[] => readText(`/proc/${pid}/environ`).split('\0');
 
 /** Returns an id that changes with each reboot. */
