@@ -8,7 +8,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
-import { ACCOUNT, call, createServers, eventually, type Instance, isRoot, PASSWORDS, type Servers } from '../support/postgres-servers.js';
+import {
+  ACCOUNT,
+  call,
+  createServers,
+  eventually,
+  type Instance,
+  isRoot,
+  PASSWORDS,
+  type Servers,
+} from '../support/postgres-servers.js';
 
 let servers: Servers;
 let primary: Instance;
@@ -53,7 +62,9 @@ function pretendData({ major, isForeign }: { readonly major?: number; readonly i
 }
 
 test('missing binaries and a missing password are named', async () => {
-  await expect(other.reopen({ bin: '/nowhere' }).initialize(call)).rejects.toThrow(/is not in \/nowhere.*name its directory in {2}bin:/);
+  await expect(other.reopen({ bin: '/nowhere' }).initialize(call)).rejects.toThrow(
+    /is not in \/nowhere.*name its directory in {2}bin:/,
+  );
   other.env = { POSTGRES_PASSWORD: 'x' };
   await expect(other.driver.initialize(call)).rejects.toThrow('REPLICATION_PASSWORD is not set');
   expect((await other.observe()).data).toBe('absent');
@@ -77,7 +88,11 @@ test('a directory with other files is left alone', async () => {
 
 test('the data of another cluster are neither replaced nor made to follow', async () => {
   pretendData({ isForeign: true });
-  for (const attempt of [() => other.resync(primary, 'clone'), () => other.resync(primary, 'rewind'), () => other.follow(primary)])
+  for (const attempt of [
+    () => other.resync(primary, 'clone'),
+    () => other.resync(primary, 'rewind'),
+    () => other.follow(primary),
+  ])
     await expect(attempt()).rejects.toThrow('holds another cluster');
   expect(fs.readdirSync(other.data)).toEqual(['PG_VERSION', 'global']);
 });
@@ -124,6 +139,21 @@ test('data that somebody has replaced with a copy have another incarnation', asy
   expect((await replica.observe()).incarnation).not.toBe(incarnation);
 });
 
+test('an unfinished restore is left alone, and data on which somebody else has run a server have another incarnation', async () => {
+  const { incarnation } = await replica.observe();
+  const signal = join(replica.data, 'recovery.signal');
+  fs.writeFileSync(signal, '');
+  for (const attempt of [() => replica.start(), () => replica.resync(primary, 'rewind'), () => replica.resync(primary, 'clone')])
+    await expect(attempt()).rejects.toThrow('holds an unfinished restore');
+  fs.rmSync(signal);
+  replica.spawn([join(findBinaries(undefined), 'postgres'), '-D', replica.data, '-h', '', '-k', replica.data]);
+  await eventually(() => fs.readFileSync(join(replica.data, 'postmaster.opts'), 'utf8')).toContain('-k');
+  await replica.stop('SIGKILL');
+  expect((await replica.observe()).incarnation).toBeUndefined();
+  await replica.driver.prepareStart(call);
+  expect([incarnation, undefined]).not.toContain((await replica.observe()).incarnation);
+});
+
 test('a rewind that outlives its agent is killed by the next, and the data are cloned', async () => {
   // A short life as a primary makes the replica diverge.
   await replica.start();
@@ -153,7 +183,9 @@ test('a cancelled clone ends, and leaves nothing', async () => {
     said.push(text);
     abort.abort();
   };
-  await expect(driver.resync(primary.self, await primary.dataset(), 'clone', { signal: abort.signal, onProgress })).rejects.toThrow('cancelled');
+  await expect(
+    driver.resync(primary.self, await primary.dataset(), 'clone', { signal: abort.signal, onProgress }),
+  ).rejects.toThrow('cancelled');
   expect([said, fs.readdirSync(join(other.data, '..'))]).toEqual([['copied 1 MB of 4 MB'], ['db.reknit']]);
 });
 

@@ -142,7 +142,7 @@ test('after a failover the old primary starts read-only whatever its files say, 
   expect((await b.observe()).forkedFrom).toEqual(final);
   await c.catchUp(b);
 
-  for (const name of ['promote', 'recovery.signal', 'trigger']) writeFileSync(join(a.data, name), '');
+  for (const name of ['promote', 'trigger']) writeFileSync(join(a.data, name), '');
   const settings = [
     `Primary_Conninfo 'port=${b.self.port}'`,
     "promote_trigger_file = 'trigger'",

@@ -27,6 +27,8 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     readonly asyncRestartForMs: Millis;
     /** The scheme of its clients' URLs. */
     readonly scheme: string;
+    /** Commands call it before anything starts. It changes nothing. @throws with cause and cure, if no instance could run on this machine */
+    requireRunnable?(settings: Settings, options: Launch['options']): void;
     /** It does no I/O. A new driver is opened whenever the declaration changes. */
     open(instance: ReplicatedInstance<Settings>): ReplicationDriver;
   };

@@ -17,22 +17,25 @@ const DEBIAN_TLS = [
 
 export interface Found {
   readonly file: string;
+  /** Where pg_hba.conf is, unless the settings name it. */
+  readonly directory: string;
   readonly settings: Values;
 }
 
 /** @throws if Debian would start the server too */
 export function findConfiguration(layout: Layout): Found {
-  const lastUsed = /"(?:--)?config[-_]file=([^"]+)"/.exec(readText(layout.inData('postmaster.opts')))?.[1];
-  const candidates = [lastUsed, ...debianFilesOf(layout)].flatMap((each) =>
-    each === undefined ? [] : [resolve(layout.data, each)],
-  );
+  const lastCommand = readText(layout.inData('postmaster.opts'));
+  // -D may name a directory that holds only the configuration.
+  const directory = resolve(layout.data, /"-D" "(\/[^"]+)"/.exec(lastCommand)?.[1] ?? '.');
+  const named = /"(?:--)?config[-_]file=([^"]+)"/.exec(lastCommand)?.[1];
+  const candidates = [...(lastCommand === '' ? [] : [resolve(directory, named ?? 'postgresql.conf')]), ...debianFilesOf(layout)];
   const file = candidates.find((each) => !each.includes('.reknit/') && fs.existsSync(each)) ?? layout.inData('postgresql.conf');
   const startFile = join(dirname(file), 'start.conf');
   if (/^\s*auto\b/m.test(readText(startFile)))
     throw new Error(
       `the system starts this server at each boot, which could make a second primary: write  manual  into ${startFile}`,
     );
-  return { file, settings: readSettings(file) };
+  return { file, directory: fs.existsSync(directory) ? directory : layout.data, settings: readSettings(file) };
 }
 
 function debianFilesOf({ data }: Layout): readonly string[] {
@@ -46,14 +49,14 @@ function debianFilesOf({ data }: Layout): readonly string[] {
 }
 
 /** The original files stay as they are. */
-export function adoptConfiguration(layout: Layout, { file, settings }: Found): void {
+export function adoptConfiguration(layout: Layout, { file, directory, settings }: Found): void {
   const copy = (from: string, name: string): boolean => {
     const content = attempt(() => fs.readFileSync(from));
     if (content !== undefined) layout.write(layout.inData(name), content);
     return content !== undefined;
   };
-  copy(resolve(layout.data, settings.get('hba_file') ?? join(dirname(file), 'pg_hba.conf')), 'pg_hba.conf');
-  copy(resolve(layout.data, settings.get('ident_file') ?? join(dirname(file), 'pg_ident.conf')), 'pg_ident.conf');
+  copy(resolve(layout.data, settings.get('hba_file') ?? join(directory, 'pg_hba.conf')), 'pg_hba.conf');
+  copy(resolve(layout.data, settings.get('ident_file') ?? join(directory, 'pg_ident.conf')), 'pg_ident.conf');
   if (file === layout.inData('postgresql.conf')) return;
   const values = new Map(inheritable(settings));
   for (const [setting, path, name] of DEBIAN_TLS) if (values.get(setting) === path && copy(path, name)) values.set(setting, name);

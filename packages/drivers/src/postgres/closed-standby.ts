@@ -68,10 +68,12 @@ export class ClosedStandby {
     const checkpoint = parseLsn(field('Latest checkpoint location'));
     const from = Math.max(timeline.begin, checkpoint, segmentStart(segment, segmentBytes) - segmentBytes);
     // pg_waldump reports the end of the WAL as an error.
-    const output = await tools.run('pg_waldump', ['-p', layout.wal, '-t', `${timeline.number}`, '-s', lsnText(from)]).catch((error) => {
-      if (error instanceof ToolFailure) return error.output;
-      throw error;
-    });
+    const output = await tools
+      .run('pg_waldump', ['-p', layout.wal, '-t', `${timeline.number}`, '-s', lsnText(from)])
+      .catch((error) => {
+        if (error instanceof ToolFailure) return error.output;
+        throw error;
+      });
     const [, bytes, lsn] = [...output.matchAll(/^rmgr: .*?\/ *(\d+), tx: +\d+, lsn: (\w+\/\w+)/gm)].at(-1) ?? [];
     if (lsn === undefined) return undefined;
     // Before this point the data files are not consistent, and a promotion would fail.
@@ -85,6 +87,7 @@ const PAGE_BYTES = 8192;
 /** Records are aligned to 8 bytes, and each page that they continue on begins with a header. */
 function recordEnd(start: number, bytes: number, segmentBytes: number): number {
   let end = start + Math.ceil(bytes / 8) * 8;
-  for (let page = start - (start % PAGE_BYTES) + PAGE_BYTES; page < end; page += PAGE_BYTES) end += page % segmentBytes === 0 ? 40 : 24;
+  for (let page = start - (start % PAGE_BYTES) + PAGE_BYTES; page < end; page += PAGE_BYTES)
+    end += page % segmentBytes === 0 ? 40 : 24;
   return end;
 }

@@ -53,15 +53,22 @@ export function refuseMountPoint({ data }: Layout): void {
     throw new Error(`${data} is a mount point: name a directory below it in  data:  such as ${join(data, 'db')}`);
 }
 
-/** A directory that somebody has replaced, for example with a backup, has other files and so another incarnation. */
+/**
+ * A directory that somebody has replaced, for example with a backup, has other files and so another incarnation. One on which
+ * somebody else has started a server, for example to restore it in place, has none until the next start.
+ */
 export function incarnationOf(layout: Layout): string | undefined {
   const token = readText(layout.inOwn('incarnation'));
   const file = attempt(() => fs.statSync(layout.inData('PG_VERSION'), { bigint: true }));
-  if (token === '' || file === undefined) return undefined;
+  const lastCommand = readText(layout.inData('postmaster.opts'));
+  if (token === '' || file === undefined || (lastCommand !== '' && !lastCommand.includes(layout.own))) return undefined;
   return createHash('sha256').update(`${token} ${file.ino} ${file.birthtimeNs}`).digest('hex').slice(0, 16);
 }
 
-export const renewIncarnation = (layout: Layout): void => layout.write(layout.inOwn('incarnation'), `${randomUUID()}\n`);
+export function renewIncarnation(layout: Layout): void {
+  layout.write(layout.inOwn('incarnation'), `${randomUUID()}\n`);
+  layout.remove(layout.inData('postmaster.opts'));
+}
 
 /** Returns the dataset that Reknit has created, adopted or copied here. */
 export const managedDataset = (layout: Layout): string => readText(layout.inOwn('dataset')).trim();

@@ -6,9 +6,9 @@ import { adoptConfiguration, findConfiguration } from './adoption.js';
 import { writeSettings } from './configuration.js';
 import { managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation } from './data-directory.js';
 import { MB } from './layout.js';
+import { matchesVerifier, type Passwords, REPLICATION_USER, SUPERUSER, scramVerifier, sqlText } from './names.js';
 import { replaceData } from './replace-data.js';
 import { runSingleUser } from './single-user.js';
-import { matchesVerifier, type Passwords, REPLICATION_USER, SUPERUSER, scramVerifier, sqlText } from './names.js';
 import type { Site } from './site.js';
 
 /** A new cluster takes 40 MB, and needs room for more WAL. */
@@ -45,8 +45,7 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   const { layout } = site;
   const { data } = layout;
   const tools = site.tools(call);
-  if (['standby.signal', 'recovery.signal'].some((name) => fs.existsSync(layout.inData(name))))
-    throw new Error(`${data} holds a standby or an unfinished restore: adopt the data of the primary`);
+  if (fs.existsSync(layout.inData('standby.signal'))) throw new Error(`${data} holds a standby: adopt the data of the primary`);
   const found = findConfiguration(layout);
   call.onProgress('adopting the cluster');
   writeSettings(site, { data, base: found.settings });
@@ -57,8 +56,8 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
     throw new Error(`POSTGRES_PASSWORD is not the password of the user postgres in ${data}: correct it in the env file`);
   await runSingleUser(tools, layout, { data, statements: roleStatements(passwords) });
   adoptConfiguration(layout, found);
-  renewIncarnation(layout);
   noteManaged(layout, dataset);
+  renewIncarnation(layout);
 }
 
 function roleStatements(passwords: Passwords): readonly string[] {
@@ -74,4 +73,3 @@ function roleStatements(passwords: Passwords): readonly string[] {
     `grant connect on database postgres to ${REPLICATION_USER}`,
   ];
 }
-

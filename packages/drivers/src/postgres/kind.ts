@@ -6,6 +6,7 @@ import { FIELDS, type PostgresSettings } from './fields.js';
 import { knock } from './knock.js';
 import { OWN_SUFFIX, START_SCRIPT } from './layout.js';
 import { PostgresDriver } from './postgres-driver.js';
+import { requireRunnable } from './site.js';
 
 export const postgresKind: ReplicatedKind<PostgresSettings> = {
   fields: FIELDS,
@@ -25,6 +26,7 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     modes: ['sync', 'strict', 'async'],
     asyncRestartForMs: 30_000,
     scheme: 'postgresql',
+    requireRunnable,
     open: (instance) => new PostgresDriver(instance),
   },
 };

@@ -54,15 +54,22 @@ export class Layout {
     return listDirectory(parent).flatMap((name) => (name.startsWith(prefix) ? [join(parent, name)] : []));
   }
 
-  /** @throws if it is certain that the server's user cannot get to the data, or does not own them */
+  get uid(): number {
+    return this.ids?.uid ?? process.geteuid?.() ?? 0;
+  }
+
+  /** @throws if it is certain that the server's user cannot get to the data */
   requireReachable(): void {
-    const uid = this.ids?.uid ?? process.geteuid?.() ?? 0;
-    const statOf = (path: string): fs.Stats | undefined => attempt(() => fs.statSync(path));
-    const closed = withAncestors(dirname(this.data)).find((each) => isClosedTo(uid, statOf(each)));
+    const closed = withAncestors(dirname(this.data)).find((each) => isClosedTo(this.uid, statOf(each)));
     if (closed !== undefined)
-      throw new Error(`the server's user (uid ${uid}) may not enter ${closed}: name a directory that it can reach in  data:`);
-    const owner = statOf(this.inData('PG_VERSION'))?.uid ?? uid;
-    if (owner !== uid) throw new Error(`${this.data} belongs to uid ${owner}, not ${uid}: name its owner in  user:`);
+      throw new Error(
+        `the server's user (uid ${this.uid}) may not enter ${closed}: name a directory that it can reach in  data:`,
+      );
+  }
+
+  requireOwner(): void {
+    const owner = statOf(this.inData('PG_VERSION'))?.uid ?? this.uid;
+    if (owner !== this.uid) throw new Error(`${this.data} belongs to uid ${owner}, not ${this.uid}: name its owner in  user:`);
   }
 
   /** Creates a directory that only the server's user can enter. Missing parents can be entered by all. */
@@ -114,6 +121,8 @@ export const MB: number = 2 ** 20;
 
 export const sizeText = (bytes: number): string =>
   bytes < 1024 * MB ? `${Math.round(bytes / MB)} MB` : `${(bytes / 1024 / MB).toFixed(1)} GB`;
+
+const statOf = (path: string): fs.Stats | undefined => attempt(() => fs.statSync(path));
 
 const syncDirectory = (path: string): void => withOpen(path, 'r', fs.fsyncSync);
 

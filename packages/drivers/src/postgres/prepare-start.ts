@@ -25,7 +25,7 @@ export async function prepareStart(site: Site, call: Call): Promise<void> {
   const tools = site.tools(call);
   const control = await readControlData(tools, layout.data);
   layout.write(layout.inData('standby.signal'), '');
-  for (const name of ['promote', 'recovery.signal']) layout.remove(layout.inData(name));
+  layout.remove(layout.inData('promote'));
   for (const name of listDirectory(layout.own).filter((each) => each.startsWith('.s.PGSQL.'))) fs.rmSync(layout.inOwn(name));
   if (!fs.existsSync(layout.inData('backup_label'))) forgetUnreachableTimelines(layout, control);
   if (incarnationOf(layout) === undefined) renewIncarnation(layout);

@@ -12,7 +12,9 @@ export interface Need {
 export function requireSpace(layout: Layout, { bytes, purpose }: Need): void {
   const { freeBytes } = spaceAt(layout.staging);
   if (freeBytes < bytes)
-    throw new Error(`${purpose} needs ${sizeText(bytes)}, and the disk of ${layout.data} has ${sizeText(freeBytes)} free: free some space`);
+    throw new Error(
+      `${purpose} needs ${sizeText(bytes)}, and the disk of ${layout.data} has ${sizeText(freeBytes)} free: free some space`,
+    );
 }
 
 /** @param build fills the empty directory, and syncs it */

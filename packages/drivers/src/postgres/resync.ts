@@ -6,11 +6,11 @@ import type { Call, Peer } from '@reknit/recovery';
 import { listDirectory, readText } from '../process/proc-table.js';
 import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
 import { majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
-import { replaceData, requireSpace } from './replace-data.js';
-import { runSingleUser } from './single-user.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, SUPERUSER, type User } from './names.js';
 import { askSource, type Source, withRemote } from './remote.js';
+import { replaceData, requireSpace } from './replace-data.js';
+import { runSingleUser } from './single-user.js';
 import type { Site } from './site.js';
 import {
   contains,
@@ -82,7 +82,10 @@ export async function clone(resync: Resync): Promise<void> {
       withinMs: MEASURE_MS,
     }),
   );
-  const need = { bytes: bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes, purpose: `a clone of ${from.name}` };
+  const need = {
+    bytes: bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes,
+    purpose: `a clone of ${from.name}`,
+  };
   const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress'];
   await replaceData(layout, need, async (staging) => {
     await tools.run('pg_basebackup', ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options], reportingTo(call));
@@ -116,7 +119,7 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   layout.write(rewindMark(layout), '');
   try {
     call.onProgress('finishing recovery');
-    for (const name of ['standby.signal', 'recovery.signal']) layout.remove(layout.inData(name));
+    layout.remove(layout.inData('standby.signal'));
     cleanAlterSystem(site, control);
     writeSettings(site, { data: layout.data, control });
     // This ends with a checkpoint on the last timeline, which is where pg_rewind looks. It must remove no WAL.

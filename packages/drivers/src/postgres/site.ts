@@ -1,7 +1,9 @@
 // One instance on this machine: its declaration, its files, and the programs for its data.
+import fs from 'node:fs';
 import { resolve } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import type { Launch } from '../process/launch.js';
 import { majorOf, removeStaleLock, requireStopped } from './data-directory.js';
 import type { PostgresSettings } from './fields.js';
 import { Layout } from './layout.js';
@@ -38,13 +40,28 @@ export class Site {
   /** It comes before all work on stopped data. Afterwards no other process uses them. */
   async claim(): Promise<void> {
     const { layout } = this;
-    if ((layout.ids?.uid ?? process.geteuid?.()) === 0)
-      throw new Error('PostgreSQL does not run as root: add  user: postgres  to the component');
-    this.passwords();
-    layout.requireReachable();
+    requireAccess(layout, this.instance.launch());
+    layout.requireOwner();
     await endLeftovers(layout);
     requireStopped(layout);
+    if (fs.existsSync(layout.inData('recovery.signal')))
+      throw new Error(
+        `${layout.data} holds an unfinished restore (recovery.signal), whose target a standby would ignore: finish it with pg_ctl and stop that server, or move the directory away`,
+      );
     removeStaleLock(layout);
     layout.makeDirectory(layout.own);
   }
+}
+
+/** What depends on the data is left to the agent, so that one bad directory does not keep the other instances from starting. */
+export function requireRunnable({ data, bin }: PostgresSettings, options: Launch['options']): void {
+  requireAccess(new Layout(data, options), options);
+  findBinaries(bin === undefined ? undefined : resolve(options.cwd, bin));
+}
+
+function requireAccess(layout: Layout, { env }: Launch['options']): void {
+  if (layout.uid === 0) throw new Error('PostgreSQL does not run as root: add  user: postgres  to the component');
+  passwordOf(env, SUPERUSER);
+  passwordOf(env, REPLICATION_USER);
+  layout.requireReachable();
 }

@@ -81,13 +81,16 @@ export class Standby {
     const status = await this.#server.statusIfUp(call);
     if (status?.isStandby === false) return;
     if (status === undefined || status.conninfo !== '' || status.hasReceiver) await this.detach(call);
-    const timeline = status ? (await this.#identify(call)).timeline : (await readControlData(this.#site.tools(call), layout.data)).reached.timeline;
+    const timeline = status
+      ? (await this.#identify(call)).timeline
+      : (await readControlData(this.#site.tools(call), layout.data)).reached.timeline;
     markNextTimeline(layout, Number(timeline));
     if (status === undefined) this.#promoteBySignal();
     else await this.#promoteByQuery(call);
     const isPromoted = async (): Promise<boolean> => {
       const now = await this.#server.statusIfUp(call, DETACH_MS);
-      if (now === undefined && runningPostmaster(layout) === undefined) throw new Error('PostgreSQL has exited during its promotion');
+      if (now === undefined && runningPostmaster(layout) === undefined)
+        throw new Error('PostgreSQL has exited during its promotion');
       return now?.isStandby === false;
     };
     if (!(await until(isPromoted, { signal: call.signal, withinMs: PROMOTE_MS })))

@@ -78,7 +78,9 @@ export class SynchronousSet {
     } catch {
       // A backend that waits for a replica does not notice that its client is gone.
       const other = await this.#server.open(limit);
-      await other.query(`select pg_terminate_backend(pid) from (${WAITING}) w where pid = ${session.pid}`, limit).finally(() => other.close());
+      await other
+        .query(`select pg_terminate_backend(pid) from (${WAITING}) w where pid = ${session.pid}`, limit)
+        .finally(() => other.close());
     } finally {
       session.close();
     }

@@ -4,6 +4,7 @@ import {
   envFileEntries,
   findMissingProgram,
   instantiate,
+  kindObstacle,
   launchObstacle,
   type ProcessComponent,
   type ProcessInstance,
@@ -21,7 +22,7 @@ export function requireExecutables(components: readonly ProcessComponent[]): voi
         `the working directory of ${component.name} does not exist: ${instance.cwd}`,
         'create it, or choose another',
       );
-    const obstacle = launchObstacle(instance);
+    const obstacle = launchObstacle(instance) ?? kindObstacle(instance);
     if (obstacle !== undefined) throw new OperationError(`cannot run ${component.name}: ${obstacle}`, 'then try again');
     // The hook may be what builds or fetches the program.
     if (instance.hooks?.['before-start'] === undefined) refuseMissing(component.name, withEnvFiles(instance));
