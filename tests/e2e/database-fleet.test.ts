@@ -14,8 +14,12 @@ let first: number;
 
 const portOf = (host: string): number => first + 6 + HOSTS.indexOf(host);
 const on = (host: string, ...words: readonly string[]) => site.start(...words, '--data', site.path(host)).ended();
-const json = async (host: string, ...words: readonly string[]) => JSON.parse((await on(host, ...words, '--json')).output);
 const condition = async (host: string) => (await json(host, 'status')).conditions.find(({ id }) => id === 'component/cache');
+
+async function json(host: string, ...words: readonly string[]) {
+  const { output, errors } = await on(host, ...words, '--json');
+  return output === '' ? expect.unreachable(errors) : JSON.parse(output);
+}
 
 function declare(cache?: object): void {
   const hosts = Object.fromEntries(HOSTS.map((host, at) => [host, `127.0.0.1:${first + 3 + at}`]));

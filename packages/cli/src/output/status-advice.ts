@@ -27,7 +27,7 @@ export const whyUnreachable = ({ members, agent }: Asked): readonly string[] =>
 
 /** Commands go to the cluster of the last `reknit up`, which after a trial is not the one in the current folder. */
 export function noteOnOtherDirectory({ dataDir }: FoundCluster, nearby: string = resolve(DATA_DEFAULT)): string | undefined {
-  if (dataDir === undefined || dataDir === nearby || !existsSync(nearby)) return undefined;
+  if (dataDir === undefined || dataDir === nearby || dataDir.startsWith(`${nearby}/`) || !existsSync(nearby)) return undefined;
   return `this is the status of ${dataDir}; for the one in this folder, set  REKNIT_DATA=${nearby}`;
 }
 

@@ -171,6 +171,14 @@ export class RedisDriver implements ReplicationDriver {
     return Promise.resolve();
   }
 
+  /** After a short write to a full disk, Redis 7.0 goes on with an append-only file that it cannot read back. */
+  repairFiles(call: Call): Promise<void> {
+    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+      const info = await this.#ownInfo();
+      if (info.aof_enabled === '1' && info.aof_rewrite_in_progress !== '1') await changes.send(['BGREWRITEAOF']);
+    });
+  }
+
   /** The key exists only within the transaction, so no client sees it and no crash leaves it behind. */
   async verifyWrite(through: Endpoint, call: Call): Promise<void> {
     const client = new Connection(through, () => this.#logins());

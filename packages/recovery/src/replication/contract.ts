@@ -105,7 +105,7 @@ export interface RoleMemory {
 
 export type DriverCommand =
   | { readonly kind: 'observe'; readonly process: string | undefined }
-  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' }
+  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' }
   | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
   | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
   | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };

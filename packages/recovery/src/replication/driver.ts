@@ -119,6 +119,8 @@ export interface ReplicationDriver {
   resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'>;
   /** It is called once a replica streams. */
   discardOldData(call: Call): Promise<void>;
+  /** It is called once a `fault` of a running instance is over, to mend what that may have damaged. */
+  repairFiles?(call: Call): Promise<void>;
   /** Writes and reads back through this address as a client would, and checks that this instance has served it. */
   verifyWrite(through: Pick<Peer, 'address' | 'port'>, call: Call): Promise<void>;
   /** Closes its connections. */

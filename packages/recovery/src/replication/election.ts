@@ -123,7 +123,9 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
   const since = known?.since ?? step.now;
   const turnMs = ranking.indexOf(own) * TURN_MS;
   const pauseMs =
-    failedTerms === 0 ? 0 : (ended?.at ?? since) - since + Math.min(FAILED_TERM_PAUSE_MS_MAX, 500 * 2 ** failedTerms);
+    failedTerms === 0
+      ? 0
+      : Math.max(0, (ended?.at ?? since) - since) + Math.min(FAILED_TERM_PAUSE_MS_MAX, 500 * 2 ** failedTerms);
   const isHandingOver = election.to !== undefined || election.cause === 'stop';
   if (own.name === primary) return Math.max(pauseMs, turnMs, isHandingOver ? TURN_MS : 0);
   const last = step.freshObservation(primary);

@@ -259,6 +259,8 @@ function callDriver(driver: ReplicationDriver, command: DriverCommand, call: Cal
       return driver.setReplicas(command.replicas, call);
     case 'resync':
       return driver.resync(command.from, command.dataset, command.how, call);
+    case 'repair-files':
+      return driver.repairFiles?.(call) ?? Promise.resolve();
     case 'discard-old-data':
       return driver.discardOldData(call);
     default:

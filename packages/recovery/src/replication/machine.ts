@@ -148,6 +148,15 @@ function decide(step: Step): void {
   if (self.term?.ending !== undefined) finishTerm(step, self.term);
   if (self.term === undefined) stand(step);
   else self.whyNotPromoted = undefined;
+  repairFiles(step);
+}
+
+/** It is tried once for each fault, so that it never delays a promotion. */
+function repairFiles(step: Step): void {
+  const { self, current } = step;
+  if (current?.fault !== undefined) self.hadFault = true;
+  else if (self.hadFault && (current?.role === 'replica' || current?.role === 'primary')) step.call({ kind: 'repair-files' });
+  if (self.busy.get('driver')?.command.kind === 'repair-files') self.hadFault = false;
 }
 
 /** The decisions of an instance without a term. */

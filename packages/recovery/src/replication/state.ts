@@ -80,6 +80,8 @@ export interface RoleState {
   lookedAt: Millis;
   observeFailure: string | undefined;
   failure: { readonly text: string; readonly count: number; readonly retryAt: Millis } | undefined;
+  /** It has had a fault since its files were last repaired. */
+  hadFault: boolean;
   progress: string | undefined;
   hold: string | undefined;
   /** The process that was told to end, and how. */
@@ -130,6 +132,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   lookedAt: NEVER,
   observeFailure: undefined,
   failure: undefined,
+  hadFault: false,
   progress: undefined,
   hold: undefined,
   evicted: undefined,

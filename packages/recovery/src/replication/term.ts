@@ -155,7 +155,7 @@ export function dropTerm(step: Step, term: Term, farewell: Farewell): void {
   const { self, now } = step;
   const { at = NEVER, ...reference } = term.last ?? {};
   const last = farewell.last ?? ('position' in reference && now - at <= 2 * term.record.leaseMs ? reference : undefined);
-  const stoppedAt = farewell.cause === 'crash' || term.ending === undefined ? now : term.ending.since;
+  const stoppedAt = farewell.cause === 'crash' ? (term.last?.at ?? now) : (term.ending?.since ?? now);
   self.ended = { epoch: term.record.epoch, farewell: { ...farewell, last }, at: stoppedAt };
   self.failedTerms = term.isPromoted ? 0 : self.failedTerms + 1;
   self.term = undefined;

@@ -19,6 +19,8 @@ export class Database {
   isPrimary = false;
   isPaused = false;
   isDiskFull = false;
+  /** How often its files were repaired. */
+  repairs = 0;
   upstream: string | undefined;
   isStreaming = false;
   replicas: ReplicaSet = { all: [], synchronous: [], isStrict: false };

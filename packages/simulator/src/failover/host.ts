@@ -295,6 +295,7 @@ export class Host {
         if (how === 'rewind') database.data = 'broken';
         return change(() => this.#resync(caller, peer(from), { dataset, process }), 'nothing', 200 + world.random.tail(1000));
       },
+      repairFiles: () => change(() => void database.repairs++),
       discardOldData: () => call(() => undefined),
       verifyWrite: () =>
         call(() => {

@@ -261,6 +261,15 @@ export const SCENARIOS = {
     site.primary.database.isDiskFull = true;
     await failsOver(site, 6000);
   }),
+  'the files of a replica are repaired once its disk has space again': scenario(RESTORING, async (site) => {
+    const { database } = replicas(site)[0]!;
+    for (const isDiskFull of [true, false]) {
+      demand(database.repairs === 0, 'nothing is repaired before');
+      database.isDiskFull = isDiskFull;
+      await site.world.run(5000);
+    }
+    demand(database.repairs === 1, 'they are repaired once');
+  }),
   'a pause holds a failover, but not the return of the primary': scenario(SYNC, async (site) => {
     const old = site.primary;
     old.restraint = { kind: 'held', text: 'it is paused' };
