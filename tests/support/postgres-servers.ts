@@ -182,7 +182,7 @@ export interface Servers {
 }
 
 /** Each creation, clone and recovery syncs a thousand files, so memory is used if there is a gigabyte of it. */
-function scratch(): string {
+export function scratch(): string {
   const memory = attempt(() => statfsSync('/dev/shm'));
   return memory !== undefined && memory.bavail * memory.bsize > 2 ** 30 ? '/dev/shm' : tmpdir();
 }

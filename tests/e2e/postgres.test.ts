@@ -1,0 +1,148 @@
+// examples/postgres under `reknit up`, with real servers.
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { freePortBlock } from '../support/ports.js';
+import { ACCOUNT, isRoot, scratch } from '../support/postgres-servers.js';
+import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
+
+const inExample = (name: string): string => fs.readFileSync(new URL(`../../examples/postgres/${name}`, import.meta.url), 'utf8');
+const EXAMPLE = inExample(isRoot ? 'as-root.yaml' : 'reknit.yaml');
+const PASSWORD = 'example-password';
+const PATIENCE = { timeout: 120_000, interval: 200 };
+const DATA = ['--data', '.reknit/postgres'];
+
+interface Status {
+  readonly conditions: readonly { readonly id: string; readonly state: string }[];
+}
+
+async function openSite() {
+  const site = new Workbench();
+  const first = await freePortBlock();
+  const data = fs.mkdtempSync(join(scratch(), 'reknit-pg-'));
+  /** Moves a port of the example into the block. */
+  const port = (ofExample: number): number => first + ofExample - 7479;
+  const command = (...words: readonly string[]) => site.start(...words).ended();
+  onTestFinished(async () => {
+    if (fs.existsSync(site.path('.reknit'))) await command('down', ...DATA);
+    await site.close();
+    fs.rmSync(data, { recursive: true, force: true });
+  });
+  fs.chmodSync(site.directory, 0o755);
+  if (ACCOUNT.ids !== undefined) fs.chownSync(data, ACCOUNT.ids.uid, ACCOUNT.ids.gid);
+  fs.symlinkSync(data, site.path('var'));
+  fs.writeFileSync(site.path('example.env'), inExample('example.env'));
+  const declare = (from: string = '', to: string = ''): void =>
+    fs.writeFileSync(
+      site.path('reknit.yaml'),
+      EXAMPLE.replace(from, to).replace(/\b74\d\d\b/g, (each) => `${port(Number(each))}`),
+    );
+  /** Runs one of PostgreSQL's programs as the user of the servers. */
+  const tool = async (name: string, ...args: readonly string[]): Promise<string> => {
+    const options = { ...ACCOUNT.ids, cwd: data, env: { PGPASSWORD: PASSWORD, PGCONNECT_TIMEOUT: '10' } };
+    return (await promisify(execFile)(join(findBinaries(undefined), name), args, options)).stdout.trim();
+  };
+  const sql = (ports: readonly number[], text: string, role: string = 'read-write'): Promise<string> =>
+    tool(
+      'psql',
+      '-XAtc',
+      text,
+      `postgresql://postgres@${ports.map((each) => `127.0.0.1:${port(each)}`).join()}/postgres?target_session_attrs=${role}`,
+    );
+  const condition = async () =>
+    (JSON.parse((await command('status', '--json', ...DATA)).output) as Status).conditions.find(
+      ({ id }) => id === 'component/db',
+    );
+  const up = async (): Promise<Running> => {
+    const running = site.start('up', '-f', 'reknit.yaml');
+    await running.said(/Ctrl-C stops/);
+    return running;
+  };
+  return { site, data, port, command, declare, tool, sql, condition, up };
+}
+
+const ALL = [7481, 7482, 7483];
+
+test('the two files of the example differ only in the user', () => {
+  const lines = (name: string): readonly string[] => inExample(name).split('\n').slice(1);
+  expect(lines('as-root.yaml').filter((line) => line !== '    user: postgres')).toEqual(lines('reknit.yaml'));
+});
+
+test('a commit survives the kill of the primary, and clients find the next one by a list of hosts and by the proxy', async () => {
+  const { command, declare, sql, condition, up } = await openSite();
+  declare();
+  const running = await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  await sql(ALL, "create table notes as select 'hello' as note");
+  killQuietly(Number.parseInt(await sql(ALL, "select pg_read_file('postmaster.pid')"), 10));
+  await running.said(/a write through the proxy is acknowledged[\s\S]*resolved +db /, running.output.length);
+  expect([await sql(ALL, 'table notes'), await sql([7490], 'table notes')]).toEqual(['hello', 'hello']);
+  await expect.poll(() => sql(ALL, "select count(*) from pg_stat_replication where state = 'streaming'"), PATIENCE).toBe('2');
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  const before = await sql(ALL, 'show port');
+  expect(await command('switchover', 'db', ...DATA)).toMatchObject({ code: 0 });
+  expect(await sql(ALL, 'show port')).not.toBe(before);
+  expect((await command('logs', ...DATA)).output + running.output).not.toMatch(/example-(replication-)?password/);
+});
+
+test('a server with its configuration outside the data is adopted, once nothing speaks against it', async () => {
+  const { site, data, port, declare, tool, sql, condition, up } = await openSite();
+  const [old, etc] = [join(data, 'db-2'), site.path('etc')];
+  await tool('initdb', '-D', old, '--username=postgres', '--no-sync');
+  for (const name of ['postgresql.conf', 'pg_hba.conf', 'pg_ident.conf']) fs.rmSync(join(old, name));
+  fs.mkdirSync(join(etc, 'conf.d'), { recursive: true });
+  const files = {
+    'postgresql.conf': `data_directory = '${old}'\nhba_file = '${etc}/pg_hba.conf'\nport = ${port(7485)}\nunix_socket_directories = ''\ninclude_dir 'conf.d'\n`,
+    'conf.d/tuning.conf': 'max_connections = 23\nwal_level = minimal\nmax_wal_senders = 0\n',
+    'pg_hba.conf': 'host all all 127.0.0.1/32 trust\n',
+    'start.conf': 'auto\n',
+  };
+  for (const [name, text] of Object.entries(files)) fs.writeFileSync(join(etc, name), text);
+  await tool('pg_ctl', 'start', '-D', old, '-l', join(data, 'old.log'), '-o', `-c config_file=${etc}/postgresql.conf`);
+  onTestFinished(() =>
+    tool('pg_ctl', 'stop', '-D', old, '-m', 'immediate').then(
+      () => undefined,
+      () => undefined,
+    ),
+  );
+  await sql([7485], `alter role postgres password '${PASSWORD}'; create table notes as select 'old' as note`);
+  fs.mkdirSync(join(data, 'db-3'));
+  fs.writeFileSync(join(data, 'db-3/notes.txt'), '');
+  fs.writeFileSync(site.path('example.env'), inExample('example.env').replace(PASSWORD, 'wrong-secret'));
+  declare('proxy: 7490', 'proxy: 7490, adopt: db-2');
+  const running = await up();
+  const says = (pattern: RegExp) => expect.poll(async () => JSON.stringify(await condition()), PATIENCE).toMatch(pattern);
+
+  await says(/db-3[^"]*is no PostgreSQL data directory/);
+  expect(fs.readdirSync(join(data, 'db-3'))).toEqual(['notes.txt']);
+  fs.rmSync(join(data, 'db-3/notes.txt'));
+  await says(/db-2[^"]*server/);
+  expect(await sql([7485], 'table notes')).toBe('old');
+  await tool('pg_ctl', 'stop', '-D', old);
+  await running.said(/write {2}manual {2}into .*start\.conf/);
+  fs.writeFileSync(join(etc, 'start.conf'), 'manual\n');
+  await running.said(/POSTGRES_PASSWORD is not the password of the user postgres/);
+  expect(fs.existsSync(join(old, 'postgresql.conf'))).toBe(false);
+  fs.writeFileSync(site.path('example.env'), inExample('example.env'));
+  await running.said(/db-2 +is the primary/);
+
+  const copy = () => sql([7481], "select note, current_setting('max_connections') from notes", 'any');
+  await expect.poll(copy, PATIENCE).toBe('old|23');
+  expect(running.output).not.toContain('wrong-secret');
+});
+
+test.each([
+  ['settings: { shared_buffers: 32MB }', 'bin: nowhere', /PostgreSQL 13 or later is not in \S+nowhere/],
+  ['envFile: example.env', '', /POSTGRES_PASSWORD is not set/],
+  ['shared_buffers: 32MB', 'fsync: off', /reknit\.yaml:\d+:\d+ .*settings\.fsync .*failover depends on it/],
+  ...(isRoot ? [['user: postgres', '', /does not run as root: add {2}user: postgres/] as const] : []),
+])('"%s" changed to "%s" is named before anything starts', async (from, to, message) => {
+  const { data, command, declare } = await openSite();
+  declare(from, to);
+  const { output, errors } = await command('config', 'check');
+  expect(output + errors).toMatch(message);
+  expect(fs.readdirSync(data)).toEqual([]);
+});
