@@ -27,7 +27,7 @@ function declare(cache?: object): void {
   const idle = { driver: 'process', command: ['sleep', '1000'], hosts: ['a'] };
   const own = {
     driver: 'redis',
-    data: 'data/${subject}',
+    data: `data/\${subject}`,
     ports: HOSTS.map(portOf),
     verify: [{ soak: '1s' }],
     rollout: { pause: '1s' },

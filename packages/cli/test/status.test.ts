@@ -163,5 +163,6 @@ test('no human is asked for while all conditions are ok', () => {
 test('the status says so if it is not that of the data directory in the current folder', () => {
   const noteOn = (dataDir: string, nearby: string) => noteOnOtherDirectory({ endpoints: [], dataDir }, nearby);
   expect(noteOn('/trial', home)).toBe(`this is the status of /trial; for the one in this folder, set  REKNIT_DATA=${home}`);
+  expect(noteOn(`${home}/postgres`, home)).toBeUndefined();
   expect([noteOn(home, home), noteOn('/trial', `${home}/absent`)]).toEqual([undefined, undefined]);
 });

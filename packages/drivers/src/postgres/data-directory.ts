@@ -95,7 +95,7 @@ export function readPostmaster(layout: Layout): Postmaster | undefined {
 }
 
 /** Every process of a server has the data as its working directory. That of another user cannot be read. */
-export function isServing(layout: Layout, pid: number): boolean {
+function isServing(layout: Layout, pid: number): boolean {
   if (entryOf(pid) === undefined || !/^post(gres|master)$/.test(readText(`/proc/${pid}/comm`).trim())) return false;
   const directory = readLink(`/proc/${pid}/cwd`);
   return directory === '' || directory === attempt(() => fs.realpathSync(layout.data));

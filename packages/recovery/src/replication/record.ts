@@ -3,7 +3,7 @@ import { type Millis, parseJson } from '@reknit/base';
 import type { Position, ReplicationMode } from './driver.js';
 
 export const ROLE_RECORD_FORMAT = 1;
-export const BUDGET_WINDOW_MS: Millis = 600_000;
+const BUDGET_WINDOW_MS: Millis = 600_000;
 
 export const rolePrefix = (component: string): string => `reknit/roles/${component}/`;
 export const recordKey = (component: string): string => `${rolePrefix(component)}record`;

@@ -19,7 +19,7 @@ const CRASH_LOOP_MS: Millis = 60_000;
 /** A stopped database states its final position at once. */
 const FINAL_LOOK_MS: Millis = 3000;
 
-export const deadlineOf = ({ heldAt, armedAt = heldAt, record }: Term): Millis =>
+const deadlineOf = ({ heldAt, armedAt = heldAt, record }: Term): Millis =>
   Math.min(heldAt, armedAt) + AGENT_KILLS_AT * record.leaseMs;
 
 export const serves = ({ self: { term }, now }: Step): boolean =>

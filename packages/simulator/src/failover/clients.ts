@@ -4,7 +4,7 @@ import type { ReplicationSettings } from '@reknit/recovery';
 import { type Database, WRITE_BYTES } from './database.js';
 import type { FailoverWorld } from './world.js';
 
-export const WRITE_EVERY_MS: Millis = 100;
+const WRITE_EVERY_MS: Millis = 100;
 
 interface Acknowledged {
   readonly id: number;
