@@ -135,9 +135,10 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
   const isKnown = ({ name }: { readonly name: string }): boolean =>
     name === primary ||
     (step.freshReport(name)?.revision === known?.revision && step.freshObservation(name)?.upstream === undefined);
-  const isChosen = own.fitness === 'lossless' && (election.to ?? own.name) === own.name;
-  const gatherMs = isChosen || step.others.every(isKnown) ? 0 : GATHER_MS;
-  return Math.max(pauseMs, returnMs + turnMs, gatherMs);
+  const gatherMs = own.fitness === 'lossless' || step.others.every(isKnown) ? 0 : GATHER_MS;
+  // The chosen successor ranks last until it has detached, and must not lose its turn by that.
+  const yieldMs = (election.to ?? own.name) === own.name ? 0 : TURN_MS;
+  return Math.max(pauseMs, returnMs + turnMs, gatherMs, yieldMs);
 }
 
 /** The restraints of the last primary's host count too. Nobody can lift them on a lost host, so an approval overrides them there. */

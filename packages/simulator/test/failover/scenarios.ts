@@ -248,6 +248,16 @@ export const SCENARIOS = {
     await failsOver(site, 1000);
     demand(site.primary === target, 'the chosen replica is promoted');
   }),
+  'a switchover waits for a chosen replica that is slow to detach': scenario(SYNC, async (site) => {
+    const target = third(site);
+    site.switchOver(site.primary, target.name);
+    await site.world.runUntil(() => site.record?.phase === 'electing', 10_000);
+    target.freeze('agent');
+    await site.world.run(1500);
+    target.thaw();
+    await site.world.run(5000);
+    demand(site.primary === target, 'the chosen replica is promoted');
+  }),
   'a switchover to a replica that does not catch up loses nothing': scenario(ASYNC, async (site) => {
     const old = site.primary;
     for (const { name } of replicas(site)) site.clients.lagging.add(name);

@@ -47,7 +47,7 @@ export async function switchOver(order: SwitchoverOrder, { clock, id, instance, 
   if (order.to !== undefined && target === undefined)
     return { refusal: `${component} has no instance "${order.to}"; there are ${peers.map(labelOf).join(', ')}` };
   const from = fresh().find(({ term }) => term?.serves === true);
-  if (from === undefined) return { refusal: `${component} has no primary that could hand over; see  reknit why ${component}` };
+  if (from === undefined) return { refusal: `${component} has no primary that could hand over` };
   if (instance.report().request !== undefined) return { refusal: `another switchover of ${component} is under way` };
   const begunAt = clock.now();
   let endsAt = begunAt + SWITCHOVER_WITHIN_MS;
@@ -62,13 +62,13 @@ export async function switchOver(order: SwitchoverOrder, { clock, id, instance, 
       if (next === undefined) continue;
       if (next.name === from.name || next.name !== (target?.name ?? next.name))
         return {
-          refusal: `the switchover went otherwise than asked, and ${next.subject} is the primary now; see  reknit why ${component}`,
+          refusal: `the switchover went otherwise than asked, and ${next.subject} is the primary now`,
         };
       const host = peers.find(({ name }) => name === next.name)?.host;
       return { from: from.subject, to: next.subject, host, epoch: next.epoch, tookMs: Math.round(clock.now() - begunAt) };
     }
     return {
-      refusal: `no new primary was verified within ${Math.round((endsAt - begunAt) / 1000)} s, and the switchover may still go on; see  reknit why ${component}`,
+      refusal: `no new primary was verified within ${Math.round((endsAt - begunAt) / 1000)} s, and the switchover may still go on`,
     };
   } finally {
     instance.role.requestSwitchover(undefined);
