@@ -238,7 +238,9 @@ function noteCall(step: Step, { kind, outcome }: Answered): void {
   const { isAborting } = self;
   self.isAborting = false;
   if (isAborting) return;
-  if ('error' in outcome && outcome.error !== self.failure?.text) step.tell(`${kind} has failed: ${outcome.error}`);
+  // One failure is usual while the primary changes.
+  if ('error' in outcome && (count === 2 || (count > 2 && outcome.error !== self.failure?.text)))
+    step.tell(`${kind} has failed: ${outcome.error}`);
   self.failure =
     'error' in outcome
       ? { text: outcome.error, count, retryAt: now + Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** count) }

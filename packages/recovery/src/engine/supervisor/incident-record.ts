@@ -257,10 +257,12 @@ export function reading(step: Step, check: Check, answer: Answer): void {
 
 /** A component has no replicas to compare: it is whole once this instance has proven itself and all others are well. */
 function momentsProvenBy({ view, now }: Step, check: Check): NonNullable<Amendment['moments']> {
+  // A running instance of a database proves neither a primary nor a replica.
+  if (view.policy.replication !== undefined) return {};
   const checks = view.checks();
   const isProof = checks?.has('redundancy') === false && PROOFS.find((proof) => checks.has(proof)) === check;
   const isWhole = check === 'redundancy' || (isProof && view.peers().every(({ isWell }) => isWell));
-  const isServed = check === 'canary' || (check === 'probe' && !view.role.servesStore && view.policy.replication === undefined);
+  const isServed = check === 'canary' || (check === 'probe' && !view.role.servesStore);
   return { ...(isServed ? { servedAgain: now } : {}), ...(isWhole ? { redundancyRestored: now } : {}) };
 }
 
