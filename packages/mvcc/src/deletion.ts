@@ -1,4 +1,5 @@
 // Deletes a key or a range for one entry. Readers see nothing of it before the entry ends, because its revision is published last.
+import type { ClearedRanges } from './cleared-ranges.js';
 import { select } from './interval.js';
 import { type KeyInterval, KeyScan } from './key-scan.js';
 import type { ReadLimit } from './read-limit.js';
@@ -31,10 +32,13 @@ export class Deletion {
     this.#limit = limit;
   }
 
-  *run(): Work<DeleteRangeResult> {
+  /** @param cleared what earlier deletions of the same entry have covered */
+  *run(cleared?: ClearedRanges): Work<DeleteRangeResult> {
     this.#writer.counts.deletes++;
     const selection = select(this.#request.key, this.#request.rangeEnd);
-    if (selection.kind === 'interval') yield* this.#deleteInterval(selection.interval);
+    if (selection.kind === 'interval') {
+      for (const part of cleared?.add(selection.interval) ?? [selection.interval]) yield* this.#deleteInterval(part);
+    }
     if (selection.kind === 'point') {
       const head = this.#writer.liveHead(selection.key);
       if (head !== undefined) this.#delete({ key: selection.key, head });

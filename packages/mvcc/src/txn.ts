@@ -3,6 +3,7 @@
 //
 // As in etcd, the conditions of a nested transaction do not see earlier writes of the outer one, but its reads do.
 import { assert, toBinaryString } from '@reknit/base';
+import { ClearedRanges } from './cleared-ranges.js';
 import { allHold } from './compare.js';
 import { Deletion } from './deletion.js';
 import { refuse } from './outcomes.js';
@@ -141,6 +142,7 @@ class TxnRun {
   readonly #unfinished: UnfinishedRange[] = [];
   /** These read at the transaction's own revision, where its next write would be visible. */
   readonly #seeingOwn: UnfinishedRange[] = [];
+  #cleared: ClearedRanges | undefined;
   #keysRead = 0;
 
   constructor(writer: Writer, results: TxnResults, slice: Slice) {
@@ -180,6 +182,7 @@ class TxnRun {
   }
 
   #put(request: PutRequest): PutResult {
+    this.#cleared?.remove(toBinaryString(request.key));
     const before = this.#writer.layerBytes;
     const result = this.#writer.put(request.prevKv && !this.#keepsPrevious ? { ...request, prevKv: false } : request);
     this.#slice.charge(extraCost(this.#writer.layerBytes - before));
@@ -192,7 +195,8 @@ class TxnRun {
   *#delete(request: DeleteRangeRequest): Work<DeleteRangeResult> {
     yield* this.#finishThoseThatWouldSeeMore();
     const wanted = { ...request, prevKv: request.prevKv && this.#keepsPrevious };
-    return yield* new Deletion(this.#writer, wanted, this.#slice, this.#limit).run();
+    if (request.rangeEnd.length > 0) this.#cleared ??= new ClearedRanges();
+    return yield* new Deletion(this.#writer, wanted, this.#slice, this.#limit).run(this.#cleared);
   }
 
   #range(request: RangeRequest): OpResult {

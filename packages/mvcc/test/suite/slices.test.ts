@@ -84,6 +84,22 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test.each([
+    ['are the same', () => opDelete('k', 'l')],
+    ['grow', (at: number) => opDelete('k', `k${20_000 - 10 * (127 - at)}`)],
+  ])('in 128 deletions whose ranges %s, which together take no longer than one', async (_, deletion) => {
+    const stepsOf = async (operations: RequestOp[]): Promise<number> => {
+      const space = await filled();
+      let steps = 0;
+      granted(inSteps(space.txnJob(txnOf(operations)), () => steps++));
+      expect(space.statistics().keys).toBe(1);
+      space.close();
+      return steps;
+    };
+    const once = await stepsOf([opDelete('k', 'l')]);
+    expect(await stepsOf(Array.from({ length: 128 }, (_, at) => deletion(at)))).toBeLessThan(1.1 * once);
+  });
+
   test('in a transaction during which a flush ends', async () => {
     const space = await filled();
     put(space, 'k5', 'in the frozen layer');
