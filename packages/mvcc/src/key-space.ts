@@ -459,7 +459,7 @@ class PagedKeySpace implements KeySpace {
     this.#keys = installed.state.keys;
     this.#configuration = installed.state.configuration;
     const view = this.#pages.view();
-    this.#leases = LeaseTable.read(view, installed.state.flush, this.#salt);
+    this.#leases = installed.leases;
     this.#overlay.close();
     this.#overlay = new Overlay(view, installed.state.revision, installed.longKeys, this.#salt, this.#cachedKeysMax);
     this.#keyCounts = new KeyCounts(installed.state);

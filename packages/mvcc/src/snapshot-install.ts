@@ -1,10 +1,12 @@
 // Writes a snapshot into a new generation of pages, which stays invisible until it is complete, verified and promoted. `finish`
 // reports any error along the way, and the old generation is then unharmed.
 //
-// Records and leases arrive in the order of their tables. The index is made from the records.
+// Records and leases arrive in the order of their tables. The index and the leases in memory are made as they arrive, so that
+// nothing has to be read back in the turn that adopts the new generation.
 import { builderOf } from './batch-builder.js';
 import { SnapshotError } from './errors.js';
-import { INSTALLED, leaseRowWrite } from './leases/lease-rows.js';
+import { INSTALLED, type LeaseRow, leaseRowWrite } from './leases/lease-rows.js';
+import { LeaseTable } from './leases/lease-table.js';
 import type { LongKeys } from './long-keys.js';
 import { compactedWrite, type StoredState, stateWrite } from './meta.js';
 import type { Pages, PagesBuilder, PagesHome, PageWrite } from './pages.js';
@@ -18,6 +20,7 @@ export interface Installed {
   readonly pages: Pages;
   readonly state: StoredState;
   readonly longKeys: LongKeys;
+  readonly leases: LeaseTable;
 }
 
 export interface InstallOptions {
@@ -32,6 +35,7 @@ export class SnapshotInstall implements SnapshotSink {
   readonly #options: InstallOptions;
   readonly #builder: PagesBuilder;
   readonly #records: RecordBuilder;
+  readonly #leases: LeaseTable;
   readonly #decoder: SnapshotDecoder;
   #failure: Error | undefined;
   #ended = false;
@@ -41,9 +45,10 @@ export class SnapshotInstall implements SnapshotSink {
     this.#options = options;
     this.#builder = builderOf(options.home);
     this.#records = new RecordBuilder(this.#builder, options.salt);
+    this.#leases = new LeaseTable(options.salt);
     this.#decoder = new SnapshotDecoder(options.salt, {
       record: (main, sub, record) => this.#records.add(main, sub, record),
-      lease: (row) => this.#append(leaseRowWrite(row, INSTALLED, options.salt)),
+      lease: (row) => this.#addLease(row),
     });
   }
 
@@ -83,6 +88,11 @@ export class SnapshotInstall implements SnapshotSink {
     else this.#fail(new SnapshotError('the snapshot was given up'));
   }
 
+  #addLease(row: LeaseRow): void {
+    this.#append(leaseRowWrite(row, INSTALLED, this.#options.salt));
+    this.#leases.restore(row, INSTALLED);
+  }
+
   /** Gives the generation up without waiting for the last piece, because the disk may be full. Returns the first failure. */
   #fail(error: Error | undefined): Error | undefined {
     this.#failure ??= error;
@@ -94,7 +104,7 @@ export class SnapshotInstall implements SnapshotSink {
   #promote(pages: Pages, state: StoredState, done: Done): void {
     this.#options.home.promote((error) => {
       this.#underWay = false;
-      if (error === undefined) this.#options.adopt({ pages, state, longKeys: this.#records.longKeys });
+      if (error === undefined) this.#options.adopt({ pages, state, longKeys: this.#records.longKeys, leases: this.#leases });
       else {
         pages.close();
         this.#options.home.discard?.();

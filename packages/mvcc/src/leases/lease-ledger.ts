@@ -2,7 +2,14 @@
 import { ByteReader, ByteWriter } from '@reknit/base';
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';
-import { type LeaseRow, leaseRowKey, leaseRowWrite, leftoverLeaseRows, storedLeaseRows } from './lease-rows.js';
+import {
+  type LeaseRow,
+  leaseRowKey,
+  leaseRowWrite,
+  leftoverLeaseRows,
+  type StoredLeaseRow,
+  storedLeaseRows,
+} from './lease-rows.js';
 
 /** The memory that a change takes until it is flushed: the row and its slot in the map. */
 const CHANGE_BYTES = 300;
@@ -26,9 +33,13 @@ export class LeaseLedger {
     return this.#changed.size * CHANGE_BYTES;
   }
 
-  /** Loads the stored rows and returns the live ones, grouped by lease, each lease before its keys. */
-  read(view: PagesView, flush: number): readonly LeaseRow[] {
-    const live: LeaseRow[] = [];
+  /** Notes that a live row is stored, and which flush wrote it. */
+  stored(row: LeaseRow, flush: number): void {
+    this.#flushOf.set(row, flush);
+  }
+
+  /** Reads the stored rows and yields the live ones, grouped by lease, each lease before its keys. */
+  *read(view: PagesView, flush: number): Generator<StoredLeaseRow, undefined> {
     let before: LeaseRow | undefined;
     let gone: Uint8Array | undefined;
     for (const key of leftoverLeaseRows(view, flush)) this.#garbage.bytes(key);
@@ -37,14 +48,10 @@ export class LeaseLedger {
       if (newest && gone !== undefined) this.#garbage.bytes(gone);
       if (newest) gone = row.content.kind === 'gone' ? row.at : undefined;
       if (!newest) this.#garbage.bytes(row.at);
-      else if (row.content.kind !== 'gone') {
-        live.push(row);
-        this.#flushOf.set(row, row.flush);
-      }
+      else if (row.content.kind !== 'gone') yield row;
       before = row;
     }
     if (gone !== undefined) this.#garbage.bytes(gone);
-    return live;
   }
 
   /** A later change of the same place replaces an earlier one. */

@@ -12,15 +12,14 @@ export class LeaseTable implements Leases {
   readonly #leases = new Map<bigint, HeldLease>();
   readonly #ledger: LeaseLedger;
 
-  private constructor(ledger: LeaseLedger) {
-    this.#ledger = ledger;
+  constructor(salt: number) {
+    this.#ledger = new LeaseLedger(salt);
   }
 
   /** Reads the leases as the pages hold them after the flush with this number. */
   static read(view: PagesView, flush: number, salt: number): LeaseTable {
-    const ledger = new LeaseLedger(salt);
-    const table = new LeaseTable(ledger);
-    for (const row of ledger.read(view, flush)) table.#restore(row);
+    const table = new LeaseTable(salt);
+    for (const row of table.#ledger.read(view, flush)) table.restore(row, row.flush);
     return table;
   }
 
@@ -42,6 +41,14 @@ export class LeaseTable implements Leases {
 
   [Symbol.iterator](): Iterator<Lease> {
     return this.#leases.values();
+  }
+
+  /** Adds a live row that the flush with this number has stored. A lease comes before its keys. */
+  restore(row: LeaseRow, flush: number): void {
+    const { id, ordinal, content } = row;
+    if (content.kind === 'lease') this.#leases.set(id, new HeldLease(id, content.granted, content.ttl));
+    else if (content.kind === 'key') this.#held(id).restore(content.key, ordinal);
+    this.#ledger.stored(row, flush);
   }
 
   grant({ id, ttl, index }: LeaseGrant): void {
@@ -79,11 +86,6 @@ export class LeaseTable implements Leases {
     const lease = this.#leases.get(id);
     assert(lease !== undefined, 'a key is attached to a lease that exists', () => id);
     return lease;
-  }
-
-  #restore({ id, ordinal, content }: LeaseRow): void {
-    if (content.kind === 'lease') this.#leases.set(id, new HeldLease(id, content.granted, content.ttl));
-    else if (content.kind === 'key') this.#held(id).restore(content.key, ordinal);
   }
 }
 

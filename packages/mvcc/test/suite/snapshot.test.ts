@@ -1,5 +1,6 @@
 import { type KeySpace, openKeySpace, type PagesHome, SnapshotError, type SnapshotSource } from '@reknit/mvcc';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { LeaseLedger } from '../../src/leases/lease-ledger.js';
 import {
   ALL,
   compactPhysically,
@@ -9,8 +10,10 @@ import {
   get,
   granted,
   hashOf,
+  leaseOf,
   positionAt,
   put,
+  putOf,
   rangeOf,
 } from '../support/requests.js';
 import { backEnds } from './back-ends.js';
@@ -44,6 +47,29 @@ const install = (space: KeySpace, taken: readonly Uint8Array[], index = 604): Pr
   });
 
 describe.each(backEnds())('snapshots on $name', ({ newHome }) => {
+  test('leases are taken in as their pieces arrive, and can be revoked afterwards', async () => {
+    const source = openKeySpace(newHome(), { branch: 'b' });
+    for (let id = 1n; id <= 300n; id++) {
+      granted(source.grantLease(leaseOf(id, 60)));
+      granted(source.put(putOf(`key ${id}`, 'v', { lease: id })));
+    }
+    source.end(positionAt(604));
+    await flush(source);
+    const home = newHome();
+    const space = openKeySpace(home, { branch: 'b' });
+    const reads = vi.spyOn(LeaseLedger.prototype, 'read');
+    await install(space, pieces(source.snapshot(), 1000));
+    expect(reads).not.toHaveBeenCalled();
+    reads.mockRestore();
+    expect([space.leases.size, space.leases.get(7n)!.attachedKeys()]).toEqual([300, ['key 7']]);
+
+    granted(space.revokeLease(7n));
+    space.end(positionAt(605));
+    await flush(space);
+    const again = openKeySpace(home, { branch: 'b' });
+    expect([again.leases.size, again.leases.has(7n), get(again, 'key 7')]).toEqual([299, false, undefined]);
+  });
+
   test.each([1, 1000, 1_000_000])('an installed snapshot of pieces of %i bytes is equal to its source', async (bytesMax) => {
     const source = await filled(newHome());
     const home = newHome();
