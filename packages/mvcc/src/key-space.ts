@@ -226,6 +226,7 @@ class PagedKeySpace implements KeySpace {
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done, () => this.#compactRevision === to && mayTakeTime?.() === true),
       advanced: () => this.#refresh(pages),
+      sweep: (removed) => this.#overlay.sweepLongKeys(removed),
       finished: () => this.#compactionEnded(pages, to, 'none'),
       cancelled: () => this.#compactionEnded(pages, from, 'interrupted'),
     });
@@ -290,13 +291,12 @@ class PagedKeySpace implements KeySpace {
     assert(!this.#midEntry, 'an entry is flushed whole');
     const pages = this.#pages;
     const state = this.#stateToStore();
-    const { longKeys, newest } = this.#overlay.readView;
     const parts = {
       leftovers: this.#leftovers,
       layer: this.#overlay.freeze(),
       leases: this.#leases.ledger.take(state.flush),
-      longKeys,
-      newest,
+      longKeys: this.#overlay.longKeys,
+      newest: this.#overlay.readView.newest,
       state,
       salt: this.#salt,
     };

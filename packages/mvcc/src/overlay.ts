@@ -3,14 +3,17 @@
 // A flush freezes the growing layer and writes it while a fresh one takes the new versions. Once it is durable, readers move to a
 // view of the pages that has it, and the frozen layer is dropped. Jobs that are already running keep their read view.
 import { assert } from '@reknit/base';
+import { hashOfKey } from './key-hash.js';
 import { Layer } from './layer.js';
-import type { LongKeys } from './long-keys.js';
+import { hasVersions, type LongKeys } from './long-keys.js';
 import type { PagesView } from './pages.js';
 import { ReadView, SharedView } from './read-view.js';
+import type { Work } from './slicing.js';
 import { VersionCache } from './version-cache.js';
 
 export class Overlay {
-  readonly #longKeys: LongKeys;
+  /** Flushes add to this table. Readers use the snapshot in their view. */
+  readonly longKeys: LongKeys;
   readonly #salt: number;
   readonly #newest: VersionCache;
   #active: Layer;
@@ -20,7 +23,7 @@ export class Overlay {
   /** @param view holds everything up to `flushedRevision`. The overlay closes this and all later views */
   constructor(view: PagesView, flushedRevision: number, longKeys: LongKeys, salt: number, cachedKeysMax?: number) {
     this.#newest = new VersionCache(cachedKeysMax);
-    this.#longKeys = longKeys;
+    this.longKeys = longKeys;
     this.#salt = salt;
     this.#active = new Layer(salt);
     this.#readView = this.#newReadView(new SharedView(view), flushedRevision);
@@ -60,6 +63,13 @@ export class Overlay {
     this.#replaceReadView(new SharedView(view), this.#readView.flushedRevision);
   }
 
+  /** A flush that is under way may already have stored a key under its number, although no view shows that yet. */
+  sweepLongKeys(removed: number): Work<void> | undefined {
+    const isFlushing = (key: string): boolean =>
+      this.#frozen?.newestAt(key, hashOfKey(key), Number.MAX_SAFE_INTEGER) !== undefined;
+    return this.longKeys.sweep(removed, (key, id) => isFlushing(key) || hasVersions(this.#readView.view, id));
+  }
+
   close(): void {
     this.#readView.release();
   }
@@ -72,7 +82,8 @@ export class Overlay {
 
   #newReadView(pages: SharedView, flushedRevision: number): ReadView {
     const layers = this.#frozen === undefined ? [this.#active] : [this.#active, this.#frozen];
-    const parts = { layers, pages, flushedRevision, longKeys: this.#longKeys, newest: this.#newest, salt: this.#salt };
+    const longKeys = this.longKeys.snapshot();
+    const parts = { layers, pages, flushedRevision, longKeys, newest: this.#newest, salt: this.#salt };
     return new ReadView(parts).retain();
   }
 }

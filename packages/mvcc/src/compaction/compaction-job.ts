@@ -5,9 +5,10 @@
 // simply repeated.
 import { unreachable } from '@reknit/base';
 import { compactedWrite } from '../meta.js';
-import { RECORDS } from '../page-keys.js';
+import { LONG, RECORDS } from '../page-keys.js';
 import type { PageWrite } from '../pages.js';
 import type { ReadView } from '../read-view.js';
+import type { Work } from '../slicing.js';
 import type { Job, OperationCounts } from '../types.js';
 import { collectedBytesFor, type RemovalScan, Removals } from './removals.js';
 import { isWorthScanningIndex, ScanByIndex } from './scan-by-index.js';
@@ -38,6 +39,8 @@ export interface CompactionTarget {
   write(batch: Iterable<PageWrite>, done: (error: Error | undefined) => void): void;
   /** Called when a batch is durable and more will follow. */
   advanced(): void;
+  /** Returns the work of forgetting long keys, if this many removed versions of them make it due. */
+  sweep?(removed: number): Work<void> | undefined;
   /** Called once, when all removals are durable. */
   finished(): void;
   /** Called once if it ends without having finished. */
@@ -47,6 +50,7 @@ export interface CompactionTarget {
 type State =
   | { readonly kind: 'scanning' }
   | { readonly kind: 'removing'; readonly scanEnded: boolean }
+  | { readonly kind: 'sweeping'; readonly sweep: Work<void> }
   | { readonly kind: 'failed'; readonly error: Error }
   | { readonly kind: 'finished' }
   | { readonly kind: 'closed' };
@@ -58,6 +62,7 @@ export class CompactionJob implements Job<true> {
   #scan: RemovalScan | undefined;
   #removals: Removals;
   #writing = false;
+  #removedOfLongKeys = 0;
   #state: State = { kind: 'scanning' };
 
   constructor(target: CompactionTarget) {
@@ -77,6 +82,9 @@ export class CompactionJob implements Job<true> {
         return undefined;
       case 'removing':
         this.#writeNext(state.scanEnded);
+        return undefined;
+      case 'sweeping':
+        if (state.sweep.next().done === true) this.#finish();
         return undefined;
       case 'failed':
         this.cancel();
@@ -121,6 +129,7 @@ export class CompactionJob implements Job<true> {
   *#batch(end: PageWrite | undefined): Generator<PageWrite> {
     for (const write of this.#removals.take(this.#batchWritesMax)) {
       if (write.table === RECORDS) this.#target.counts.compactedVersions++;
+      if (write.table === LONG) this.#removedOfLongKeys++;
       yield write;
     }
     if (end !== undefined) yield end;
@@ -129,9 +138,16 @@ export class CompactionJob implements Job<true> {
   #written(last: boolean): void {
     if (this.#removals.size === 0) {
       this.#removals = new Removals(this.#collectedBytesMax);
-      this.#state = { kind: last ? 'finished' : 'scanning' };
+      this.#state = { kind: 'scanning' };
     }
-    if (last) this.#target.finished();
+    const sweep = last ? this.#target.sweep?.(this.#removedOfLongKeys) : undefined;
+    if (sweep !== undefined) this.#state = { kind: 'sweeping', sweep };
+    if (last && sweep === undefined) this.#finish();
     else this.#target.advanced();
+  }
+
+  #finish(): void {
+    this.#state = { kind: 'finished' };
+    this.#target.finished();
   }
 }
