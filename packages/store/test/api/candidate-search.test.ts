@@ -1,9 +1,13 @@
 // A search for a candidate takes several turns, and the queue may change between them.
 import { createLockRequest, decodeLeaderResponse, encodeLeaderRequest, encodeLockRequest } from '@reknit/etcd-api';
 import { expect, it } from 'vitest';
+import { servicesOf } from '../../src/index.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
 import { OpenCall } from '../support/open-call.js';
 import { TestCluster } from '../support/test-cluster.js';
+
+const LOCK = '/v3lockpb.Lock/Lock';
+const lockRequest = (lease: bigint): Uint8Array => encodeLockRequest(createLockRequest({ name: bytes('l'), lease }));
 
 /** Searches wait until the test lets them go on. */
 function withHeldSearches(size = 1) {
@@ -13,8 +17,11 @@ function withHeldSearches(size = 1) {
   for (const ID of [1n, 2n]) kv.grant({ ID, TTL: 1000 });
   const held = [];
   member.member.slices.add = (work) => void held.push(work);
+  // The calls at one member know of each other only within one set of services.
+  const { handle } = servicesOf(member.member).get(LOCK)!;
+  const begin = (path: string, request: Uint8Array): OpenCall => new OpenCall(member, path === LOCK ? handle : path, request);
   const begun = (path: string, request: Uint8Array): OpenCall => {
-    const call = new OpenCall(member, path, request);
+    const call = begin(path, request);
     cluster.run(100);
     return call;
   };
@@ -23,7 +30,8 @@ function withHeldSearches(size = 1) {
     member,
     kv,
     held,
-    lock: (lease: bigint) => begun('/v3lockpb.Lock/Lock', encodeLockRequest(createLockRequest({ name: bytes('l'), lease }))),
+    beginLock: (lease: bigint) => begin(LOCK, lockRequest(lease)),
+    lock: (lease: bigint) => begun(LOCK, lockRequest(lease)),
     observe: () => begun('/v3electionpb.Election/Observe', encodeLeaderRequest({ name: bytes('l') })),
     exists: (key: string) => kv.range({ key: bytes(key) }).value!.count === 1,
     finishSearches: (): void => {
@@ -69,6 +77,41 @@ it('a call and its retry that both give up during their searches leave no key', 
   finishSearches();
   expect(exists('l/1')).toBe(false);
 });
+
+it.each([
+  [0, 1, 2],
+  [2, 1, 0],
+  [1, 2, 0],
+])('calls of one session that overlap and give up in the order %i, %i, %i leave no key', (...order) => {
+  const { lock, exists, finishSearches } = withHeldSearches();
+  const calls = order.map(() => lock(1n));
+  const next = lock(2n);
+  for (const at of order) calls[at]!.giveUp();
+  for (const _ of ['searches', 'of the next one again']) finishSearches();
+  expect([exists('l/1'), next.answers.length]).toEqual([false, 1]);
+});
+
+it('two calls that give up before their key is there leave none', () => {
+  const { cluster, beginLock, exists, finishSearches } = withHeldSearches(3);
+  const calls = [beginLock(1n), beginLock(1n)];
+  for (const call of calls) call.giveUp();
+  cluster.run(100);
+  finishSearches();
+  expect(exists('l/1')).toBe(false);
+});
+
+it.each(['the same', 'another'])(
+  'two calls that give up leave the key with which their session has won at %s member',
+  (where) => {
+    const { cluster, lock, exists, finishSearches } = withHeldSearches(3);
+    const winner = where === 'another' ? new OpenCall(cluster.leader(), LOCK, lockRequest(1n)) : lock(1n);
+    cluster.run(100);
+    const calls = [lock(1n), lock(1n)];
+    for (const call of calls) call.giveUp();
+    for (const _ of ['searches', 'of the winner again']) finishSearches();
+    expect([winner.answers.length, exists('l/1')]).toEqual([1, true]);
+  },
+);
 
 it('the searches under one name take one place among the slices', () => {
   const { observe, held } = withHeldSearches();

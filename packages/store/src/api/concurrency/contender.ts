@@ -3,7 +3,7 @@
 //
 // Calls of one session share a key, perhaps on several members, and a call that gives up must not delete the key of one that has
 // won. So every call writes the key on arrival, and the last writer owns it. Only the owner can win or delete the key. A call
-// that is not the owner when its turn comes writes the key again.
+// that is not the owner when its turn comes writes the key again. If all calls give up, shared-keys.ts removes what they leave.
 //
 // The answer is true as of a log entry at which the key exists and none precedes it. After that the lease decides. The client
 // should pass the key's create revision along as a fencing token.
@@ -31,6 +31,7 @@ import {
 import type { OpenCalls } from './open-calls.js';
 import { Predecessors } from './predecessors.js';
 import type { QueuePosition, SessionWaiter } from './session-waiters.js';
+import type { KeyUse, SharedKey } from './shared-keys.js';
 
 /** etcd's TTL in seconds for a client that brings no lease. */
 const SESSION_TTL = 60;
@@ -64,6 +65,7 @@ export class Contender implements SessionWaiter {
   readonly #options: ContenderOptions;
   readonly #callbacks: ContenderCallbacks;
   #state: State = { kind: 'entering' };
+  #use: KeyUse | undefined;
 
   constructor(member: ApiMember, group: Group, open: OpenCalls, options: ContenderOptions, callbacks: ContenderCallbacks) {
     this.group = group;
@@ -100,13 +102,33 @@ export class Contender implements SessionWaiter {
   #enter(lease: bigint, time: 'first' | 'once-more'): void {
     const key = candidateKey(this.#options.name, lease);
     const put = putting(key, this.#options.value, lease);
-    const outcome = { done: () => this.#entered(key, lease), failed: (failure: Failure) => this.#fail(failure) };
+    this.#use ??= this.#useKey(key);
+    const entry = this.#useKey(key);
+    const outcome = {
+      done: () => {
+        this.#entered(key, lease, entry.shared);
+        entry.end();
+      },
+      failed: (failure: Failure) => {
+        this.#fail(failure);
+        entry.end();
+      },
+    };
     changeIfCreatedAt(this.group, this.#options.caller, key, 0, put, outcome, time === 'first' ? put : touching(key, lease));
   }
 
-  #entered(key: Uint8Array, lease: bigint): void {
+  #useKey(key: Uint8Array): KeyUse {
+    return this.#open.keys.use(this.group, key, () => this.#mayWrite);
+  }
+
+  get #mayWrite(): boolean {
+    return !this.#member.closed && !this.group.closed;
+  }
+
+  #entered(key: Uint8Array, lease: bigint, shared: SharedKey): void {
     const kv = get(this.group, key);
     assert(kv !== undefined, 'a candidate stands once its entry is applied');
+    shared.written(kv);
     const { createRevision, modRevision } = kv;
     const own = { key, lease, createRevision, modRevision, revision: this.group.space.revision };
     if (this.#state.kind !== 'over') this.#state = { kind: 'searching', own };
@@ -170,6 +192,7 @@ export class Contender implements SessionWaiter {
   }
 
   #win(own: QueuePosition): void {
+    this.#use?.shared.won(own.createRevision);
     this.#end();
     this.#callbacks.won(own);
   }
@@ -192,12 +215,12 @@ export class Contender implements SessionWaiter {
     if (this.#state.kind === 'waiting') this.#open.waiters.delete(this.#state.own.key, this);
     this.#state = { kind: 'over' };
     this.#open.end();
+    this.#use?.end();
   }
 
   /** If this deletion fails too, the key goes when its lease expires. */
   #withdraw(own: QueuePosition): void {
-    if (!this.#member.closed && !this.group.closed && !this.#open.waiters.passOn(own, this.group))
-      deleteIfWrittenAt(this.group, own);
+    if (this.#mayWrite && !this.#open.waiters.passOn(own, this.group)) deleteIfWrittenAt(this.group, own);
   }
 }
 

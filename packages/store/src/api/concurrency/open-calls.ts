@@ -1,12 +1,14 @@
 // Calls of Lock, Campaign and Observe that one member keeps open. Each costs a few kilobytes; etcd has no limit.
 import { type Failure, Status, type UnaryReply } from '@reknit/grpc';
 import { SessionWaiters } from './session-waiters.js';
+import { SharedKeys } from './shared-keys.js';
 
 const OPEN_CALLS_MAX = 20_000;
 
 /** Counts calls from beginning to end. */
 export class OpenCalls {
   readonly waiters: SessionWaiters = new SessionWaiters();
+  readonly keys: SharedKeys = new SharedKeys();
   readonly #max: number;
   #count = 0;
 
