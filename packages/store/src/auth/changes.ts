@@ -128,7 +128,9 @@ function addRole(now: Access, name: string): Plan {
 function deleteRole(now: Access, name: string): Plan {
   if (now.enabled && name === ROOT) return AuthErrors.invalidManagement;
   if (!now.roles.has(name)) return AuthErrors.roleNotFound;
-  const users = now.record.users.map((user) => ({ ...user, roles: user.roles.filter((each) => each !== name) }));
+  const users = now.record.users.map((user) =>
+    user.roles.includes(name) ? { ...user, roles: user.roles.filter((each) => each !== name) } : user,
+  );
   return revised(now, { users, roles: lacking(now.record.roles, name) });
 }
 

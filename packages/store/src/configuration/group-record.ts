@@ -5,6 +5,7 @@ import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import type { AuthRecord } from '../auth/record.js';
+import { authText } from '../auth/record-text.js';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
 /** An epoch, and where it began. */
@@ -57,9 +58,18 @@ function readRecord(bytes: Uint8Array): GroupRecord {
 
 export const writeGroupRecord = (space: KeySpace, record: GroupRecord): void => space.configure(encodeGroupRecord(record));
 
+/** Replaces the users and roles. They are not parsed again, because they may be megabytes. */
+export function writeAuthRecord(space: KeySpace, auth: AuthRecord): void {
+  const record = { ...groupRecordOf(space), auth };
+  writeGroupRecord(space, record);
+  read.set(space.configuration, record);
+}
+
 export function encodeGroupRecord({ stage, configuration, alarms, auth }: GroupRecord): Uint8Array {
   const kept = configuration === undefined ? undefined : storedConfiguration(configuration);
-  return utf8Encode(JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}), auth }));
+  const others = JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}) });
+  if (auth === undefined) return utf8Encode(others);
+  return utf8Encode(`${others.slice(0, -1)}${others === '{}' ? '' : ','}"auth":${authText(auth)}}`);
 }
 
 function parse(bytes: Uint8Array): Partial<Record<keyof GroupRecord, unknown>> {
