@@ -1,7 +1,7 @@
 // Random histories of a hub whose revisions are often large enough to pause a feed.
 import { utf8Encode } from '@reknit/base';
 import { WatchHub } from '@reknit/mvcc';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 
 type Draw = (below: number) => number;
 
@@ -157,4 +157,42 @@ test('every watcher gets its events once, in order and in whole revisions, and n
     expect([seed, trial.woken, trial.history.openScans]).toEqual([seed, false, 0]);
   }
   expect(pauses).toBeGreaterThan(1000);
+});
+
+const watchOf = (key: string, rangeEnd: string) => ({
+  key: utf8Encode(key),
+  rangeEnd: utf8Encode(rangeEnd),
+  startRevision: 0,
+  filters: {},
+  previous: 'without-previous',
+});
+
+test('a request for progress, or a stream that has room again, looks at no other stream that waits for progress', () => {
+  const hub = new WatchHub(new History(), () => undefined);
+  const answered: number[] = [];
+  const streams = Array.from({ length: 200 }, (_, at) => hub.openStream({ progress: () => answered.push(at) }));
+  const looks = vi.spyOn(Object.getPrototypeOf(streams[0]), 'upToDate', 'get');
+  for (const stream of streams) {
+    stream.watch(watchOf('a', ''), {});
+    stream.block();
+    stream.requestProgress();
+  }
+  expect(answered).toEqual([]);
+  for (const stream of streams) stream.resume();
+  const count = looks.mock.calls.length;
+  looks.mockRestore();
+  expect(answered).toEqual(streams.map((_, at) => at));
+  expect(count).toBeLessThanOrEqual(2 * streams.length);
+});
+
+test('deferred watchers get their turn while large revisions keep deferring others', () => {
+  const history = new History();
+  const hub = new WatchHub(history, () => undefined);
+  const unserved = new Set(Array.from({ length: 2000 }, (_, at) => at));
+  for (const at of unserved) hub.openStream({}).watch(watchOf(`a${at}`, 'z'), { events: () => unserved.delete(at) || true });
+  for (let turns = 0; unserved.size > 0 && turns < 100; turns++) {
+    if (!hub.midRevision) history.records.push({ main: ++history.revision, key: 'k', bytes: 1 << 20 });
+    hub.catchUp();
+  }
+  expect(unserved.size).toBe(0);
 });

@@ -57,3 +57,17 @@ it('events that were encoded ahead give fragments that are full but not too larg
     }),
   );
 });
+
+it('the watchers of a batch share its fragments, unless their ids leave different room', () => {
+  const kv = { key: Uint8Array.of(1), createRevision: 1, modRevision: 1, version: 1, value: new Uint8Array(100), lease: 0n };
+  const events = Array.from({ length: 6 }, () => ({ type: 0 as const, kv, prevKv: undefined }));
+  const batch = new WatchBatch(events, 300, 0);
+  const fitsTwo =
+    encodeWatchResponse(createWatchResponse({ header, watchId: 1n, fragment: true, events: events.slice(4) })).length + 1;
+  const [first, second, wide] = [1n, 2n, 1n << 40n].map((id) => encodeFragments(batch, header, id, fitsTwo));
+  expect([first!.length, wide!.length]).toEqual([3, 6]);
+  for (const [at, { start, events }] of second!.entries()) {
+    expect(events).toBe(first![at]!.events);
+    expect(decodeWatchResponse(start).watchId).toBe(2n);
+  }
+});
