@@ -1,16 +1,17 @@
 // The units under a real systemd with cgroup version 2, installed from the standalone tarball as docs/operating.md says. The tests
-// share one machine, and each goes on where the one before it ended.
-import { execFileSync } from 'node:child_process';
+// share one machine. All need the first, and those of a mistake in the file also need each other.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { buildImage } from './image.js';
+import { buildTarball, releasedTarball } from './tarballs.js';
 import { VirtualMachine } from './virtual-machine.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
+const RELEASE = 'cdf68679';
 const SLOWLY = { interval: 2000, timeout: 400_000 };
 const LIMIT = `${64 * 2 ** 20}`;
 
@@ -39,8 +40,9 @@ const workerLimit = () =>
   machine.try('cat "/sys/fs/cgroup$(cut -d: -f3 /proc/$(cat /run/worker.pid)/cgroup)/memory.max"').then(({ output }) => output);
 const stops = async () => Number(await machine.run('wc -l < /root/stops'));
 
-const CURL =
-  'cd /root/fleet/clients/root && curl -fsS --cacert ca.pem --cert cert.pem --key key.pem https://127.0.0.1:2379/v3/kv';
+const MEMBER = 'cd /root/fleet/clients/root && curl -fsS --cacert ca.pem --cert cert.pem --key key.pem https://127.0.0.1:2379';
+const CURL = `${MEMBER}/v3/kv`;
+const VERSION = `${MEMBER}/version`;
 const stored = () => machine.try(`${CURL}/range -d '{"key":"aw=="}'`).then(({ output }) => output);
 const servesItsData = () => expect.poll(stored, SLOWLY).toContain('"value":"dg=="');
 
@@ -53,21 +55,33 @@ async function replacesMain(signal: string): Promise<void> {
   expect(await show('SubState')).toBe('running');
 }
 
-beforeAll(async () => {
-  const tarball = join(scratch, 'reknit.tar.gz');
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build-tarball.mjs'), tarball], { stdio: ['ignore', 'ignore', 'inherit'] });
-  machine = new VirtualMachine(buildImage(scratch, [tarball]));
-  await machine.run(`
-    cd /root && touch stops
-    tar -xzC /opt < reknit.tar.gz && ln -s /opt/reknit/bin/reknit /usr/local/bin/
+const install = (tarball: string) =>
+  machine.run(`
+    cd /root && tar -xzC /opt < ${tarball}
     reknit init --hosts a=127.0.0.1
     cp -r fleet/machines/a /etc/reknit
     echo '${COMPONENTS}' >> /etc/reknit/reknit.yaml
-    cat > /etc/reknit/worker.sh <<'END'\n${WORKER}\nEND
+    cat > /etc/reknit/worker.sh <<'END'\n${WORKER}\nEND`);
+
+async function startsAndStores(): Promise<void> {
+  await machine.run('systemctl enable --now /etc/reknit/reknit.service');
+  await expect.poll(() => machine.try(`${CURL}/put -d '{"key":"aw==","value":"dg=="}'`), SLOWLY).toMatchObject({ code: 0 });
+  await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
+}
+
+beforeAll(async () => {
+  machine = new VirtualMachine(buildImage(scratch, [buildTarball(ROOT, join(scratch, 'new.tar.gz')), releasedTarball(RELEASE)]));
+  await machine.run(`
+    touch /root/stops && ln -s /opt/reknit/bin/reknit /usr/local/bin/
     echo '${SLOW_MOUNT}' >> /etc/fstab
     echo '${SLOW_NETWORK}' > /etc/systemd/system/slow-network.service
     mkdir -p /srv/backup /mnt/backup && mount --bind /srv/backup /mnt/backup && systemctl daemon-reload`);
+  await install('new.tar.gz');
 }, 1_800_000);
+
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await machine.diagnosis());
+});
 
 afterAll(async () => {
   await machine?.powerOff();
@@ -76,9 +90,7 @@ afterAll(async () => {
 
 test('the unit starts a member and a program with its memory limit', async () => {
   expect(await machine.run('stat -fc %T /sys/fs/cgroup; ls /sys/class/net')).toBe('cgroup2fs\nlo');
-  await machine.run('systemctl enable --now /etc/reknit/reknit.service');
-  await expect.poll(() => machine.try(`${CURL}/put -d '{"key":"aw==","value":"dg=="}'`), SLOWLY).toMatchObject({ code: 0 });
-  await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
+  await startsAndStores();
 });
 
 test('a killed main process is replaced beside its children, which keep their limits', async () => {
@@ -113,24 +125,20 @@ test('with nothing running, a mistake in the file fails the start once', async (
 });
 
 test("a reboot stops in order, and the start waits for the backup's share", async () => {
+  await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
+  const before = await stops();
   await machine.reboot();
   await servesItsData();
-  expect(await stops()).toBe(2);
+  expect(await stops()).toBe(before + 1);
   const mountedAt = Number(await show('ActiveEnterTimestampMonotonic', 'mnt-backup.mount'));
   expect(mountedAt).toBeGreaterThan(0);
   expect(Number(await show('ExecMainStartTimestampMonotonic'))).toBeGreaterThan(mountedAt);
   await expect.poll(() => machine.try('reknit status'), SLOWLY).toMatchObject({ code: 0 });
 });
 
-test('the documented upgrade leaves no old process, also if systemd has lost the main process', async () => {
-  const before = (await running()).split('\n');
-  await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/reknit.tar.gz`);
-  await servesItsData();
-  expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
-});
-
 test('reknit-node@ serves the same data without an agent, and comes back after a kill', async () => {
   await machine.run('systemctl disable --now reknit && cp /etc/reknit/reknit-node@.service /etc/systemd/system/');
+  expect(await running()).toBe('');
   await machine.run('systemctl daemon-reload && systemctl start reknit-node@a');
   expect(await stored()).toContain('"value":"dg=="');
   await machine.run('systemctl kill --kill-who=main -s KILL reknit-node@a');
@@ -138,6 +146,27 @@ test('reknit-node@ serves the same data without an agent, and comes back after a
   await servesItsData();
   await machine.run('systemctl stop reknit-node@a');
   expect([await show('Result', 'reknit-node@a'), await running()]).toEqual(['success', '']);
+});
+
+test('the documented upgrade from the last release leaves no old process, also if systemd has lost the main process', async () => {
+  await machine.run('rm -rf /opt/reknit /etc/reknit /var/lib/reknit /mnt/backup/reknit /root/fleet');
+  await install(`reknit-${RELEASE}.tar.gz`);
+  await startsAndStores();
+  expect(await machine.run(VERSION)).toContain('"knows":4');
+  const before = (await running()).split('\n');
+  await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/new.tar.gz`);
+  await servesItsData();
+  expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
+  expect(await machine.run(VERSION)).toContain('"knows":5');
+  await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
+
+  // With the unit of the release, a main process cannot be replaced beside children that have limits.
+  await machine.run(`
+    cd /root && rm fleet/machines/*/*.service && reknit init --hosts a=127.0.0.1
+    cp fleet/machines/a/*.service /etc/reknit/ && systemctl daemon-reload`);
+  await replacesMain('KILL');
+  await machine.run('systemctl disable --now reknit');
+  expect(await running()).toBe('');
 });
 
 test('the unit of a user who is not root starts at boot, with its limit', async () => {

@@ -1,6 +1,7 @@
 // A machine in QEMU, emulated in software and without a network device, that runs shell commands one after the other.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Image } from './image.js';
 
@@ -18,12 +19,15 @@ export interface Outcome {
 export class VirtualMachine {
   readonly #qemu: ChildProcess;
   readonly #lines: AsyncIterator<string>;
+  readonly #console: string;
   #last: Promise<unknown>;
+  #unanswered = 0;
 
   constructor({ kernel, initrd, disk }: Image) {
-    const machine = '-accel tcg -cpu Westmere -smp 2 -m 2G -nic none -display none -monitor none'.split(' ');
+    this.#console = `${disk}.console`;
+    const machine = '-accel tcg -cpu Westmere -smp 1 -m 2G -nic none -display none -monitor none'.split(' ');
     const boot = ['-kernel', kernel, '-initrd', initrd, '-append', KERNEL_ARGUMENTS];
-    const devices = ['-drive', `file=${disk},format=raw,if=virtio`, '-serial', `file:${disk}.console`, '-serial', 'stdio'];
+    const devices = ['-drive', `file=${disk},format=raw,if=virtio`, '-serial', `file:${this.#console}`, '-serial', 'stdio'];
     this.#qemu = spawn('qemu-system-x86_64', [...machine, ...boot, ...devices], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#lines = createInterface(this.#qemu.stdout!)[Symbol.asyncIterator]();
     this.#last = this.#line(/booted$/);
@@ -43,6 +47,13 @@ export class VirtualMachine {
     throw new Error(`${script}\nended with ${code}:\n${output}\n${(await this.try('journalctl -b -n 40 -o cat')).output}`);
   }
 
+  /** Returns the end of the journal, or of the console if the shell is stuck in a command. */
+  async diagnosis(): Promise<string> {
+    if (this.#unanswered > 0) return readFileSync(this.#console, 'utf8').slice(-4000);
+    return (await this.try('journalctl -n 80 -o short-monotonic; systemctl list-jobs; ps -eo pid,etimes,args | grep -v ]$'))
+      .output;
+  }
+
   async reboot(): Promise<void> {
     await this.#ask('systemctl reboot', /booted$/);
   }
@@ -57,7 +68,8 @@ export class VirtualMachine {
       return this.#line(answer);
     });
     this.#last = asked;
-    return asked;
+    this.#unanswered++;
+    return asked.finally(() => this.#unanswered--);
   }
 
   async #line(pattern: RegExp): Promise<RegExpExecArray> {
