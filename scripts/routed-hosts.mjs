@@ -45,18 +45,19 @@ export async function routedHosts(count) {
       `link set ${port} up`,
     ]);
     ip(pid, ['link set lo up', `address add ${address}/24 dev eth0`, 'link set eth0 up', `route add default via ${gateway}`]);
-    return { address, wrapper: ['nsenter', ...inside(pid)] };
+    return { address, pid, wrapper: ['nsenter', ...inside(pid)] };
   });
-  /** Drops every packet between any two of these hosts. @returns what heals the cut */
-  const cut = (between) => {
-    const rules = between.flatMap((from) => between.map((to) => `from ${from.address} to ${to.address} blackhole`));
+  /** Drops the packets that match any of these selectors of `ip rule`. @returns what lets them pass again */
+  const drop = (selectors) => {
     const change = (verb) =>
       ip(
         router,
-        rules.map((rule) => `rule ${verb} ${rule}`),
+        selectors.map((selector) => `rule ${verb} ${selector} blackhole`),
       );
     change('add');
     return () => change('del');
   };
-  return { hosts, cut };
+  /** Drops every packet between any two of these hosts. @returns what heals the cut */
+  const cut = (between) => drop(between.flatMap((from) => between.map((to) => `from ${from.address} to ${to.address}`)));
+  return { hosts, cut, drop };
 }

@@ -8,8 +8,11 @@ import { ENTRY_POINTS } from './entry-points.mjs';
 /** This is how a module names a worker thread, a program, a data file or a site's directory. */
 const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
 
-/** @returns the paths of all bundled modules */
-export async function bundleCode(root, output) {
+/**
+ * @param plugins more plugins of rolldown
+ * @returns the paths of all bundled modules
+ */
+export async function bundleCode(root, output, plugins = []) {
   const { version, dependencies, peerDependencies } = manifestIn(root);
   requireSameVersions(root, version, dependencies);
   const outside = Object.keys({ ...dependencies, ...peerDependencies });
@@ -19,7 +22,7 @@ export async function bundleCode(root, output) {
     platform: 'node',
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),
-    plugins: [filesByUrl(root, output)],
+    plugins: [...plugins, filesByUrl(root, output)],
     output: { dir: output, format: 'esm' },
     logLevel: 'warn',
   });

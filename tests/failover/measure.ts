@@ -1,0 +1,58 @@
+// One sample of the benchmark: a fault hits the primary, and is healed once clients write again.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { both, HOSTS, type Host, type Undo } from './machines.js';
+import type { Site } from './site.js';
+import { Reknit } from './systems/reknit.js';
+
+/** The store is stopped for this much longer than the contender's lease. */
+const BEYOND_LEASE_MS = 3000;
+/** Without a random wait, each fault would come at the same point of a contender's cycle. */
+const JITTER_MS = 2000;
+
+const FAULTS = {
+  killed: async (site, primary) => {
+    site.machines.kill(primary, site.database.mainProcess);
+    // The orphaned backends of PostgreSQL may commit for a moment.
+    await sleep(200);
+    await site.service();
+  },
+  switchover: async (site, primary) => {
+    const refusal = await site.system.switchover(primary, (await site.replicas())[0]!);
+    if (refusal !== undefined) throw new Error(`the switchover failed: ${refusal}`);
+    await site.service(without(primary));
+  },
+  hang: async (site, primary) => {
+    const { machines, database } = site;
+    const [frozen] = machines.pids(primary, database.mainProcess);
+    machines.freeze(primary, database.processes);
+    await sleep(200);
+    await site.service();
+    // The peers leave a frozen server alone. If it continued, a Patroni that waited for it could take the lock back.
+    if (machines.pids(primary, database.mainProcess).includes(frozen!)) await machines.powerOff([primary]);
+  },
+  lost: async (site, primary) => {
+    const undo = both(site.machines.isolate(primary), () => site.boot());
+    await site.machines.powerOff([primary]);
+    await until(undo, site.service(without(primary)));
+  },
+  isolated: (site, primary) => until(site.machines.isolate(primary), site.service(without(primary))),
+  store: (site) => until(site.system.stopStore(), sleep(site.system.leaseMs + BEYOND_LEASE_MS)),
+} satisfies Record<string, (site: Site, primary: Host) => Promise<void>>;
+
+/** @returns the longest pause between two kept writes, in milliseconds */
+export async function measure(site: Site, fault: keyof typeof FAULTS): Promise<number> {
+  await sleep(Math.random() * JITTER_MS);
+  const from = performance.now();
+  site.machines.note(`fault: ${fault} on ${site.primary}`);
+  await FAULTS[fault](site, site.primary);
+  site.boot();
+  await site.settle();
+  const { pauseMs, lost, bySecondWriter } = await site.judge(from);
+  if (site.system.isSynchronous && lost.length > 0) throw new Error(`${lost.length} acknowledged commits were lost`);
+  // Sentinel does not fence, so only Reknit is held to this.
+  if (site.system instanceof Reknit && bySecondWriter.length > 0) throw new Error('two instances acknowledged writes');
+  return Math.round(pauseMs);
+}
+
+const without = (host: Host): Host[] => HOSTS.filter((other) => other !== host);
+const until = (undo: Undo, end: Promise<void>): Promise<void> => end.finally(undo);

@@ -1,0 +1,85 @@
+// One round of the soak: a fault, its healing, and the verdict.
+import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { FAULTS } from './faults.js';
+import type { Write } from './judge.js';
+import { HOSTS, type Host } from './machines.js';
+import type { Site, Verdict } from './site.js';
+import { PROXY_PORT, type Reknit } from './systems/reknit.js';
+
+/** The operator looks for approvals once clients have waited this long, which is longer than an ordinary failover. */
+const OPERATOR_AFTER_MS = 13_000;
+
+export interface Report {
+  readonly line: string;
+  readonly objections: readonly string[];
+  readonly figures: Readonly<Record<string, number>>;
+}
+
+export async function runRound(site: Site, { fault, seed }: { fault: string; seed: string }): Promise<Report> {
+  const reknit = site.system as Reknit;
+  const [story, objections, approved]: [string[], string[], string[]] = [[], [], []];
+  const say = (text: string): void => {
+    story.push(text);
+    site.machines.note(`fault: ${text}`);
+  };
+  const scene = { site, reknit, primary: site.primary, replicas: await site.replicas(), random: randomOf(seed), say };
+  const from = performance.now();
+  const operator = new AbortController();
+  // A synchronous database must return by itself, so nobody approves anything for it.
+  const approving = reknit.isSynchronous ? undefined : approveWhileDown(site, reknit, approved, operator.signal);
+  try {
+    await FAULTS[fault]!({ ...scene, object: (text) => objections.push(text) });
+    site.machines.note('healed');
+    site.boot();
+    await site.settle();
+    const verdict = await site.judge(from);
+    objections.push(...objectionsTo(verdict, reknit.isSynchronous || fault === 'switchover' || fault === 'stop-store'));
+    if (reknit.options.hasProxy) await checkProxy(site, HOSTS[Math.floor(scene.random() * HOSTS.length)]!);
+    const { acknowledged, lost, promotions, pauseMs } = verdict;
+    const outcome = [`pause ${Math.round(pauseMs)} ms`, `${lost.length} lost`, `primary ${site.primary}`, ...approved];
+    return {
+      line: `${story.join(', ')}: ${outcome.join(', ')}`,
+      objections,
+      figures: { promotions, acknowledged, lost: lost.length, approvals: approved.length },
+    };
+  } catch (error) {
+    return { line: `${story.join(', ')}: failed`, objections: [...objections, (error as Error).message], figures: {} };
+  } finally {
+    operator.abort();
+    await approving;
+  }
+}
+
+function objectionsTo({ bySecondWriter, lost, differing }: Verdict, isLossless: boolean): string[] {
+  const list = (writes: readonly Write[]): string => `${writes.length}, the first is ${writes[0]!.id} on ${writes[0]!.host}`;
+  return [
+    ...(bySecondWriter.length > 0 ? [`two instances acknowledged writes (${list(bySecondWriter)})`] : []),
+    ...(isLossless && lost.length > 0 ? [`acknowledged writes were lost (${list(lost)})`] : []),
+    ...differing.map((host) => `the data on ${host} are not those of the primary`),
+  ];
+}
+
+async function checkProxy(site: Site, host: Host): Promise<void> {
+  await site.waitFor(`the proxy on ${host}`, async () => {
+    const id = await site.checker.writeThrough(host, PROXY_PORT);
+    return (await site.checker.ask(site.primary, (connection) => connection.has(id))) ? undefined : 'the primary lacks its write';
+  });
+}
+
+async function approveWhileDown(site: Site, reknit: Reknit, approved: string[], signal: AbortSignal): Promise<void> {
+  for (let turn = 0; !signal.aborted; await sleep(500)) {
+    if (site.checker.writeAfter(performance.now() - OPERATOR_AFTER_MS) !== undefined) continue;
+    const host = HOSTS[turn++ % HOSTS.length]!;
+    // Only the first is approved, because several hosts may each offer their own replica.
+    const [incident] = await reknit.pendingApprovals(host);
+    if (incident !== undefined && (await reknit.approve(host, incident)))
+      approved.push(`approved ${incident.id} (${incident.plan?.expectedLoss})`);
+    await sleep(4000);
+  }
+}
+
+function randomOf(seed: string): () => number {
+  let drawn = 0;
+  return () => createHash('sha256').update(`${seed} ${drawn++}`).digest().readUInt32BE() / 2 ** 32;
+}
