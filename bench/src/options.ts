@@ -25,6 +25,8 @@ export interface Options {
   /** A built checkout of another version, with which the suite `shards` compares `default`. */
   readonly baseline: string | undefined;
   readonly leases: number;
+  /** The suite `failover` starts no fault after this time. */
+  readonly minutes: number | undefined;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
   readonly zooKeeper: string | undefined;
@@ -60,6 +62,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
   shards   sharded keyspaces on 3 to 9 members, beside their targets
+  failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none
@@ -77,6 +80,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --megabytes N       of keys and values that are saved and restored (default 2000), or that shards lose with a member (1000)
   --baseline DIR      a built checkout of another version; shards compares the cost of a put in default with it
   --leases N          that are kept alive (default 10000)
+  --minutes N         after which failover starts no more faults (default 17)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
@@ -108,6 +112,7 @@ export function readCommand(words: readonly string[]): Command {
       megabytes: { type: 'string' },
       baseline: { type: 'string' },
       leases: { type: 'string', default: '10000' },
+      minutes: { type: 'string' },
       data: { type: 'string', default: tmpdir() },
       'cpu-prof': { type: 'string' },
       zookeeper: { type: 'string' },
@@ -140,6 +145,7 @@ export function readCommand(words: readonly string[]): Command {
       baseline: values.baseline,
       megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),
+      minutes: values.minutes === undefined ? undefined : count(values.minutes),
       directory: values.data,
       zooKeeper: values.zookeeper,
       profiles: values['cpu-prof'],

@@ -47,7 +47,8 @@ function originOf(machine: string, results: readonly Result[]): string {
 }
 
 function renderSection<K extends Kind>(kind: K, result: Results[K]): string {
-  const { title, how, unit, figures: figuresOf } = SECTIONS[kind];
+  const { title, how, unit = '', figures: figuresOf, render } = SECTIONS[kind];
+  if (figuresOf === undefined) return `## ${title}\n\n${how}\n\n${render(result)}\n`;
   const figures = figuresOf(result);
   const systems = unique(figures.map(({ system }) => system));
   const medianOf = (row: string, system: string): number | undefined => {

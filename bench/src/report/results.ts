@@ -249,6 +249,38 @@ export interface ShardsResult extends Run {
   readonly samples: readonly ShardsSample[];
 }
 
+export const FAILOVER_FAULTS = ['killed', 'switchover', 'hang', 'lost', 'isolated', 'store'] as const;
+export type FailoverFault = (typeof FAILOVER_FAULTS)[number];
+
+/** Reknit, or the database's peer (Patroni or Sentinel) with these settings. */
+export interface Contender {
+  readonly database: 'postgres' | 'redis';
+  readonly system: 'reknit' | 'default' | 'fastest';
+}
+
+/** The pauses of one contender after one kind of fault. */
+export interface FailoverSeries extends Contender {
+  readonly fault: FailoverFault;
+  readonly pausesMs: readonly number[];
+}
+
+/** The transactions per second of one round of pgbench. */
+export interface ProxySample {
+  readonly load: string;
+  readonly direct: number;
+  readonly proxied: number;
+}
+
+export interface FailoverResult extends Run {
+  readonly kind: 'failover';
+  /** The versions of the databases and of Patroni. */
+  readonly programs: readonly string[];
+  readonly series: readonly FailoverSeries[];
+  readonly proxy: readonly ProxySample[];
+  /** The faults that gave no sample, each with the reason. */
+  readonly failures: readonly string[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -265,6 +297,7 @@ export interface Results {
   readonly scale: ScaleResult;
   readonly snapshot: SnapshotResult;
   readonly shards: ShardsResult;
+  readonly failover: FailoverResult;
 }
 
 export type Kind = keyof Results;
@@ -283,6 +316,7 @@ export const KINDS: readonly Kind[] = [
   'scale',
   'snapshot',
   'shards',
+  'failover',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

@@ -15,6 +15,7 @@ import {
   watchFigures,
 } from './figures.js';
 import { renderComponent } from './render-component.js';
+import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
 import { renderLease } from './render-lease.js';
@@ -31,8 +32,9 @@ export interface Section<R> {
   readonly title: string;
   readonly how: string;
   /** The heading of the table's first column. */
-  readonly unit: string;
-  readonly figures: (result: R) => readonly Figure[];
+  readonly unit?: string;
+  /** Without them the page shows what `render` returns. */
+  readonly figures?: (result: R) => readonly Figure[];
   readonly render: (result: R) => string;
   /** Nothing is missing from it, and everything counts. */
   readonly isWhole: (result: R) => boolean;
@@ -155,5 +157,14 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     figures: shardsFigures,
     render: renderShards,
     isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
+  },
+  failover: {
+    title: 'How long do writes stop when a database fails over?',
+    how: [
+      'Each figure is the longest pause between two acknowledged writes that were kept, with a write to each instance every 50 ms.',
+      "PostgreSQL is synchronous. A ratio is Reknit's median divided by the peer's. [The method](../bench/README.md#failover) has the settings.",
+    ].join('\n'),
+    render: renderFailover,
+    isWhole: ({ failures }) => failures.length === 0,
   },
 };

@@ -3,6 +3,7 @@ import { describeMissing, H2LOAD, isInstalled, type System } from '../cluster/sy
 import type { Options } from '../options.js';
 import { type Body, type Kind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { measureComponents } from './component.js';
+import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
@@ -156,6 +157,13 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
         baseline,
       }),
     }),
+  },
+  failover: {
+    peers: [],
+    rounds: 20,
+    quickRounds: 2,
+    dialects: 'etcd',
+    measure: (common, { minutes, quick }) => measureFailovers({ ...common, minutes: minutes ?? (quick ? 3 : 17) }),
   },
 };
 

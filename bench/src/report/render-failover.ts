@@ -1,0 +1,65 @@
+// The tables of database failovers: one for each database, and one for the proxy.
+import { type Contender, FAILOVER_FAULTS, type FailoverFault, type FailoverResult } from './results.js';
+import { median } from './statistics.js';
+import { fixed, table, whole } from './table.js';
+
+const ROWS: Readonly<Record<FailoverFault, string>> = {
+  killed: 'process killed',
+  switchover: 'switchover',
+  hang: 'process frozen',
+  lost: 'host lost',
+  isolated: 'host isolated',
+  store: 'store stopped',
+};
+
+/** The targets are for the median, with the default lease of 10 s. */
+const DATABASES = {
+  postgres: {
+    title: 'PostgreSQL',
+    peer: 'Patroni',
+    targets: { killed: '3', switchover: '3', hang: 'detection + 3', lost: '13', isolated: '13', store: 'no pause' },
+  },
+  redis: {
+    title: 'Redis',
+    peer: 'Sentinel',
+    targets: { killed: '1', switchover: '1', hang: 'detection + 1', lost: '12', isolated: '12', store: 'no pause' },
+  },
+} as const;
+
+export function renderFailover(result: FailoverResult): string {
+  const failures = result.failures.map((failure) => `- ${failure}`).join('\n');
+  return [
+    `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
+    pauseTable(result, 'postgres'),
+    pauseTable(result, 'redis'),
+    proxyTable(result),
+    ...(failures === '' ? [] : [`Not counted:\n\n${failures}`]),
+  ].join('\n\n');
+}
+
+function pauseTable({ series }: FailoverResult, database: Contender['database']): string {
+  const { title, peer, targets } = DATABASES[database];
+  const seconds = (ms: number): string => fixed(ms / 1000, ms < 1000 ? 2 : 1);
+  const rows = FAILOVER_FAULTS.map((fault) => {
+    const pausesOf = (system: Contender['system']): readonly number[] =>
+      series.find((each) => each.database === database && each.system === system && each.fault === fault)?.pausesMs ?? [];
+    const cell = (pauses: readonly number[]): string =>
+      pauses.length === 0 ? '' : `${seconds(median(pauses))} / ${seconds(Math.max(...pauses))} (${pauses.length})`;
+    const ours = pausesOf('reknit');
+    const beside = (theirs: readonly number[]): string[] => [
+      cell(theirs),
+      ours.length === 0 || theirs.length === 0 ? '' : fixed(median(ours) / median(theirs), 2),
+    ];
+    return [ROWS[fault], targets[fault], cell(ours), ...beside(pausesOf('default')), ...beside(pausesOf('fastest'))];
+  });
+  return table([title, 'target', 'Reknit', `${peer}, default`, 'ratio', `${peer}, fastest`, 'ratio'], rows);
+}
+
+function proxyTable({ proxy }: FailoverResult): string {
+  const rows = [...new Set(proxy.map(({ load }) => load))].map((load) => {
+    const samples = proxy.filter((sample) => sample.load === load);
+    const [direct, proxied] = [median(samples.map((each) => each.direct)), median(samples.map((each) => each.proxied))];
+    return [load, whole(direct), whole(proxied), fixed(proxied / direct, 2)];
+  });
+  return table(['pgbench, transactions per second', 'direct', 'through the proxy', 'ratio'], rows);
+}
