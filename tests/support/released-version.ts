@@ -1,7 +1,7 @@
 // An older version of Reknit, as it was released: its sources from the history of this checkout, built once, beside the dependencies that are
 // installed here.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withLock } from '../../packages/cli/bin/build-if-stale.mjs';
@@ -34,14 +34,15 @@ function unpack(commit: string, home: string): void {
   renameSync(unfinished, home);
 }
 
-/** Its own packages are its own. All others are the ones installed here, where its version of lmdb has another name. */
+/** Its own packages are its own. All others are the ones installed here, where lmdb 3 has another name. */
 function linkDependencies(home: string): void {
   const installed = join(ROOT, 'node_modules');
   const modules = join(home, 'node_modules');
   mkdirSync(join(modules, '@reknit'), { recursive: true });
   for (const name of readdirSync(installed))
     if (!['@reknit', 'reknit', '.bin', 'lmdb'].includes(name)) symlinkSync(join(installed, name), join(modules, name));
-  symlinkSync(join(installed, 'lmdb-3'), join(modules, 'lmdb'));
+  const hasLmdb3 = /"lmdb": "\^?3\./.test(readFileSync(join(home, 'packages/mvcc/package.json'), 'utf8'));
+  symlinkSync(join(installed, hasLmdb3 ? 'lmdb-3' : 'lmdb'), join(modules, 'lmdb'));
   for (const name of readdirSync(join(home, 'packages')))
     if (name !== 'cli') symlinkSync(join('../../packages', name), join(modules, '@reknit', name));
   symlinkSync('../packages/cli', join(modules, 'reknit'));
