@@ -105,7 +105,7 @@ test('a changed setting reaches the replicas first, so the primary changes once'
   await whole();
   for (const host of HOSTS) expect(await send(host, 'CONFIG', 'GET', 'maxmemory')).toBe('maxmemory,67108864');
   const [primary] = await writable();
-  expect(await json('a', 'switchover', 'cache', '--to', 'b')).toMatchObject({
+  expect(await json('a', 'switchover', 'cache', '--to', 'b', '--host', 'c')).toMatchObject({
     from: `cache-${HOSTS.indexOf(primary!) + 1}`,
     epoch: 4,
   });
@@ -129,13 +129,25 @@ test('a passive failover waits for an approval, which any host can give', async 
     .toMatchObject({ state: 'down', reason: expect.stringMatching(/needs an approval/) });
   expect(await writable()).toEqual([]);
   const asking = (await condition('b')).nextOn;
-  const { id, phase, plan } = (await json(asking, 'status')).agent.open.find(({ phase }) => phase.kind === 'awaiting-approval');
-  expect(plan.expectedLoss).toMatch(/of changes/);
+  const id = /cache-\d-\w+-\w{8}/.exec((await on(asking, 'status')).output)![0];
+  const { output } = await on('b', 'incident', id);
+  const [, fingerprint] = /of changes.*--plan (\w{8})/s.exec(output) ?? expect.unreachable(output);
   expect(await on('b', 'approve', id, '--plan', '00000000')).toMatchObject({ code: 1 });
-  expect(await on('b', 'approve', id, '--plan', phase.fingerprint)).toMatchObject({ code: 0 });
+  expect(await on('b', 'approve', id, '--plan', fingerprint)).toMatchObject({ code: 0 });
   await expect.poll(writable, PATIENCE).toEqual([asking]);
   expect(await send(asking, 'GET', 'greeting')).toBe('hello');
   for (const host of ['a', 'c']) await on(host, 'mode', 'declared');
+});
+
+test('a pause holds a failover, and the advised command ends it', async () => {
+  await whole();
+  const [primary] = await writable();
+  expect(await on('a', 'pause', 'cache', '--for', '10m')).toMatchObject({ code: 0 });
+  killQuietly(await pidOn(primary!));
+  await expect.poll(() => condition('a'), PATIENCE).toMatchObject({ state: 'down', next: 'reknit resume cache' });
+  expect(await writable()).toEqual([]);
+  expect(await on('a', 'resume', 'cache')).toMatchObject({ code: 0 });
+  await expect.poll(writable, PATIENCE).toHaveLength(1);
 });
 
 test('a host that goes down hands its primary over first', async () => {

@@ -101,3 +101,14 @@ it('an instance that must not run twice is fenced when its host is cut off durin
   await world.clock.until(() => world.living('n1') === undefined);
   expect(world.fenced).toMatchObject([{ subject: 'n1' }]);
 });
+
+it('an exit whose notice comes after the end of the agent is no crash for the next one', async () => {
+  const { world, agent } = await chain();
+  void agent.engine.stopAll('the test');
+  for (const subject of ['n1', 'n2', 'n3']) world.kill(subject);
+  void agent.engine.stop();
+  agent.kill();
+  const { engine } = world.startAgent();
+  await world.clock.advance(10_000);
+  expect([world.starts.length, engine.incidents()]).toEqual([6, []]);
+});

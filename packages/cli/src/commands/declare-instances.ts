@@ -51,5 +51,6 @@ export function addInstances(program: ReknitCommand): void {
     .locates()
     .json('switchover')
     .examples('switchover db', 'switchover db --to b')
+    .routes()
     .runs(async (name, options) => (await import('./switchover.js')).switchover(name, options));
 }

@@ -20,7 +20,7 @@ export function switchOver(name: string, request: SwitchoverRequest, cluster?: C
     throw invalidError(
       `this host has no database "${name}"`,
       databases.length === 0
-        ? 'type the command on a host that runs an instance of it'
+        ? 'type the command on a host that runs an instance of it, or name that host with  --host'
         : `there ${databases.length === 1 ? 'is' : 'are'} ${databases.join(', ')}`,
     );
   return askAgent(cluster, name, (agent) => agent.switchover(name, request));

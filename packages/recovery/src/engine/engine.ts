@@ -106,6 +106,7 @@ export class Engine {
   stop(): Promise<void> {
     this.#replication?.end();
     this.#health?.end();
+    this.#shutdown.noteUnannouncedExits();
     const supervisors = [...this.#host.supervisors.values()];
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
     for (const { subject } of supervisors) this.#executor.send(subject, { kind: 'release' });

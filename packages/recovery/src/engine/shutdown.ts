@@ -47,6 +47,19 @@ export class Shutdown {
     }
   }
 
+  /** The agent may end before the notice of a last exit has come. The next agent would take that exit for a crash. */
+  noteUnannouncedExits(): void {
+    const host = this.#host;
+    for (const { subject, state } of host.supervisors.values())
+      if (
+        state.kind === 'stopping' &&
+        state.next === 'park' &&
+        host.recall(subject).mark?.endsWithAgent === true &&
+        host.driver.state(state.process) === 'gone'
+      )
+        host.journal.note({ kind: 'gone', at: host.stamp(), subject, process: state.process, planned: true });
+  }
+
   /** A second request joins the one that is under way. */
   stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     this.#underWay ??= this.#stopUntilNoneIsLeft(by).finally(() => {

@@ -112,12 +112,18 @@ function withoutPrimary(base: Judgement, all: readonly Known[], epoch: number, i
   });
   const lead = silent === undefined ? 'no primary takes writes' : `its primary, ${labelIn(silent)}, does not report`;
   const isBeginning = isStarting && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
+  const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
+  const advice =
+    asking !== undefined
+      ? { next: 'reknit incidents', nextOn: nameIfRemote(asking.host) }
+      : held !== undefined
+        ? { next: held.report.restraint?.next, nextOn: nameIfRemote(held.host) }
+        : { next: base.next ?? `reknit why ${all[0]?.report.component}` };
   return {
     ...base,
     state: silent === undefined ? 'down' : 'unknown',
     reason: [lead, ...reasons, ...(base.state === 'ok' || reasons.length >= reporting.length ? [] : [base.reason])].join('; '),
-    next: asking === undefined ? (base.next ?? `reknit why ${all[0]?.report.component}`) : 'reknit incidents',
-    nextOn: asking === undefined ? base.nextOn : nameIfRemote(asking.host),
+    ...advice,
     outage: true,
     // A stop of one replica does not excuse the loss of the primary.
     expected:

@@ -8,6 +8,8 @@ import type { Election, RoleRecord } from './record.js';
 export interface RoleRestraint {
   readonly kind: 'off' | 'held' | 'passive';
   readonly text: string;
+  /** The command that lifts it. */
+  readonly next?: string | undefined;
   /** The time that is left, if it ends by itself. */
   readonly leftMs?: Millis | undefined;
 }

@@ -34,7 +34,9 @@ export const ROLE_REPORT: Fields<RoleReport> = {
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
   observation: v.optional(v.object(OBSERVATION)),
   term: v.optional(v.object(TERM)),
-  restraint: v.optional(v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), leftMs: v.optional(time) })),
+  restraint: v.optional(
+    v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), next: prose, leftMs: v.optional(time) }),
+  ),
   request: v.optional(v.object({ id: text, epoch: v.number(), to: prose, by: v.string() })),
   refusal: v.optional(v.object({ id: text, text: v.string() })),
 };

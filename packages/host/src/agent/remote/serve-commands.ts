@@ -27,7 +27,7 @@ export interface CommandServer {
 const SERVED: ReadonlySet<string> = new Set([
   ...['status', 'why', 'incidents', 'incident', 'logs', 'history', 'bundle', 'pages'],
   ...['apply', 'scale', 'rollback', 'restart', 'reload', 'repair', 'recreate', 'replace', 'stop', 'start'],
-  ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack', 'down'],
+  ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack', 'down', 'switchover'],
 ]);
 /** Each is a process, and this is enough for the operators of a fleet. */
 const RUNNING_MAX = 16;

@@ -106,12 +106,14 @@ export class RoleInstance {
     const { subject } = this.self;
     const view = { ...agentView(host), policy: host.policy(subject) };
     const reasons = whyNot('promote', { subject, asker: 'engine', view });
-    const { kind, text, until } = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval') ?? {};
+    const { kind, text, until, next } = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval') ?? {};
     if (text === undefined) return undefined;
     if (kind === 'approval') return { kind: 'passive', text: 'its mode is passive' };
     return {
       kind: kind === 'kill-switch' ? 'off' : 'held',
       text,
+      // One instance alone would not be enough for a failover.
+      next: next?.replace(new RegExp(` ${subject}$`), ` ${this.component}`),
       leftMs: until === undefined ? undefined : Math.round(until - view.at),
     };
   }
