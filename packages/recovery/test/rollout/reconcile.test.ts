@@ -22,6 +22,7 @@ const ASK = { kind: 'ask-probes' } as const;
 const RESTART = { kind: 'restart', ifRefused: 'fail' } as const;
 const STOP_FIRST = { kind: 'restart', ifRefused: 'stop-first' } as const;
 const [DONE, SKIPPED, FAILED] = (['done', 'skipped', 'failed'] as const).map((outcome) => ({ kind: 'finish', outcome }) as const);
+const joining = (isFailing: boolean): Partial<StepView> => ({ joining: { text: 'no stream', isFailing } });
 const bad = (times: number): Partial<StepView> => ({ probes: { kind: 'bad', times, detail: '503' } });
 
 it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
@@ -36,6 +37,9 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['an open incident is waited for', 'restart', { isOrdered: true, hasOpenIncident: true }, WAIT],
   ['the soak is waited for', 'start', { hasSoaked: false }, WAIT],
   ['a verified instance is done', 'restart', { isOrdered: true }, DONE],
+  ['a replica is not done before it streams', 'restart', { ...joining(false), ageMs: 600_000 }, WAIT],
+  ['a replica that is being copied is not skipped', 'start', { ...joining(false), state: 'held', ageMs: 600_000 }, WAIT],
+  ['a replica that cannot stream fails the step', 'restart', { ...joining(true), ageMs: 31_000 }, FAILED],
   ['an exit fails the step, though the instance is back', 'restart', { failure: 'it exited' }, FAILED],
   ['new probes are asked before the soak is over', 'probe', { hasSoaked: false, probes: { kind: 'unasked' } }, ASK],
   ['new probes get a few tries', 'probe', bad(3), ASK],
