@@ -27,9 +27,11 @@ const DATABASES = {
 } as const;
 
 export function renderFailover(result: FailoverResult): string {
+  const { loadBefore, cores } = result.machine;
   const failures = result.failures.map((failure) => `- ${failure}`).join('\n');
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
+    `The load average before the run was ${loadBefore} on ${cores} cores. Other work lengthens the pauses, the short ones most.`,
     pauseTable(result, 'postgres'),
     pauseTable(result, 'redis'),
     proxyTable(result),
