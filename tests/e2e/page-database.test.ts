@@ -74,7 +74,10 @@ test('a switchover and an approved failover are made and told on the page', asyn
   await page.getByText('Resolved', { exact: true }).waitFor();
   expect(await card(page, 'Time line').innerText()).toMatch(/Detect.*db-3.*Election.*Approved by.*promote.*Verify.*canary/s);
 
-  expect(bench.run('why', 'db').output).toMatch(/db-3 +incident \S+ crash.*db +incident \S+ failover, resolved/s);
+  // Each incident has its own estimate of the onset, so either may come first.
+  const story = bench.run('why', 'db').output;
+  expect(story).toMatch(/db-3 +incident \S+ crash/);
+  expect(story).toMatch(new RegExp(`db +incident ${id}: failover, resolved`));
   expect(bench.run('incident', id).output).toMatch(/db · failover · resolved.*May lose.*db-[12] is the primary/s);
   expect(bench.run('incident', id, '--evidence').output).toMatch(/db · failover.*Election.*db-3 .*Plan/s);
   await go(page, 'Overview');
