@@ -73,6 +73,18 @@ test('a primary without persistence that is killed and restarts empty erases not
   expect(logs.output + running.output).not.toContain(PASSWORD);
 });
 
+test('apply says why a start is refused, and goes on once it is not', async () => {
+  const { site, declare, condition, up } = await openSite();
+  declare('256mb', '256mb');
+  await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  declare('256mb }', '128mb }\n    hooks: { beforeStart: [cat, permission] }');
+  const apply = site.start('apply', '-f', 'reknit.yaml');
+  await apply.said(/waiting for another start, because the last one failed: .*permission: No such file/);
+  writeFileSync(site.path('permission'), '');
+  expect(await apply.ended()).toMatchObject({ code: 0 });
+});
+
 test('the snapshot of an existing server is adopted, and data that were not adopted are left alone', async () => {
   const { site, port, declare, send, condition, up } = await openSite();
   for (const [at, name] of [
