@@ -1,4 +1,5 @@
 // Queries the agent for a command that must answer even if the agent hangs.
+import { availableParallelism, loadavg } from 'node:os';
 import { type AgentConnection, readAgentFile } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { findAgent, unlessSilent } from './agent-launcher.js';
@@ -14,13 +15,16 @@ export interface AgentReply<Answer> {
 const ANSWER_BY_MS = 2000;
 /** On a machine that is so slow, a healthy agent needs time as well. */
 const WAIT_MIN_MS = 1000;
+/** On an overloaded machine the agent waits for its turn, so the patience grows with the load, by this factor at the most. */
+const LOAD_FACTOR_MAX = 5;
 /** An agent that the kernel shows as stopped can answer only if it is continued right now. */
 const WAIT_FOR_STOPPED_MS = 100;
 
 function patienceFor(dataDir: string): number {
   const agent = readAgentFile(dataDir)?.process;
   if (agent !== undefined && createNodeProcesses().state(agent) === 'stopped') return WAIT_FOR_STOPPED_MS;
-  return Math.max(WAIT_MIN_MS, ANSWER_BY_MS - performance.now());
+  const factor = Math.min(LOAD_FACTOR_MAX, Math.max(1, loadavg()[0]! / availableParallelism()));
+  return factor * Math.max(WAIT_MIN_MS, ANSWER_BY_MS - performance.now());
 }
 
 export async function queryAgent<Answer>(
