@@ -105,11 +105,15 @@ function withoutPrimary(base: Judgement, all: readonly Known[], epoch: number, i
     ({ report, observation }) => report.epoch === epoch && report.term?.serves === true && observation === undefined,
   );
   const asking = reporting.find(({ report }) => report.whyNotPromoted?.includes('approval') === true);
-  const reasons = reporting.flatMap((known) => {
-    const { problem, whyNotPromoted, activity } = known.report;
-    const text = problem ?? activity ?? whyNotPromoted;
-    return text === undefined ? [] : [`${labelIn(known)}: ${text}`];
-  });
+  const reasonOf = ({ report }: Known): string | undefined => report.problem ?? report.activity ?? report.whyNotPromoted;
+  const telling = reporting.filter((known) => reasonOf(known) !== undefined);
+  const reasons = [...new Set(telling.map(reasonOf))].map(
+    (text) =>
+      `${telling
+        .filter((known) => reasonOf(known) === text)
+        .map(labelIn)
+        .join(', ')}: ${text}`,
+  );
   const lead = silent === undefined ? 'no primary takes writes' : `its primary, ${labelIn(silent)}, does not report`;
   const isBeginning = isStarting && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
   const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
@@ -122,7 +126,7 @@ function withoutPrimary(base: Judgement, all: readonly Known[], epoch: number, i
   return {
     ...base,
     state: silent === undefined ? 'down' : 'unknown',
-    reason: [lead, ...reasons, ...(base.state === 'ok' || reasons.length >= reporting.length ? [] : [base.reason])].join('; '),
+    reason: [lead, ...reasons, ...(base.state === 'ok' || telling.length >= reporting.length ? [] : [base.reason])].join('; '),
     ...advice,
     outage: true,
     // A stop of one replica does not excuse the loss of the primary.
