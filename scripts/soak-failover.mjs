@@ -7,9 +7,11 @@ import { limitsOf, runSoak } from './soak-frame.mjs';
 
 /** A frozen host escapes fencing, so only a synchronous replica keeps it from acknowledging. */
 const ONLY_SYNCHRONOUS = ['freeze-host'];
+/** The synchronous modes get no approval. */
+const ONLY_ASYNCHRONOUS = ['stale-replicas'];
 const FAULTS =
   `kill-database freeze-database kill-agent freeze-agent freeze-host lose-host fill-disk cut cut-outgoing cut-incoming
-  cut-link brief replica stop-store power-loss second-fault switchover`.split(/\s+/);
+  cut-link brief replica stop-store power-loss second-fault stale-replicas switchover`.split(/\s+/);
 const MODES = { postgres: ['sync', 'strict', 'async'], redis: ['async'] };
 const STORES = ['etcd', 'members'];
 const DISK_MEGABYTES = { faults: 4096, pgbench: 8192 };
@@ -60,9 +62,9 @@ const [modes, stores, faults] = [chosen('mode', MODES[database]), chosen('store'
 const [seed, count] = [whole('seed', 1), whole('sites', 1)];
 const isPgbench = values.pgbench !== undefined;
 if (isPgbench && !(Number(values.pgbench) > 0 && database === 'postgres')) refuse('--pgbench needs minutes, and PostgreSQL.');
-const faultsIn = (mode) => faults.filter((fault) => mode !== 'async' || !ONLY_SYNCHRONOUS.includes(fault));
+const faultsIn = (mode) => faults.filter((fault) => !(mode === 'async' ? ONLY_SYNCHRONOUS : ONLY_ASYNCHRONOUS).includes(fault));
 if (modes.slice(0, count).some((mode) => faultsIn(mode).length === 0))
-  refuse(`--only ${values.only} needs --mode sync or strict.`);
+  refuse(`--only ${values.only} needs --mode ${faultsIn('async').length === 0 ? 'sync or strict' : 'async'}.`);
 
 /** A site takes every fault once, in an order of its own, before it repeats any. */
 function faultOf({ name, mode, turn }) {

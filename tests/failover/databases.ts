@@ -11,6 +11,8 @@ export interface Connection {
   prepare(): Promise<void>;
   /** Resolves with the server's history (its timeline or replication id), which every promotion changes. */
   write(id: number): Promise<string>;
+  /** Adds at least this many bytes to what the replicas must copy. */
+  writeBallast(bytes: number): Promise<void>;
   has(id: number): Promise<boolean>;
   readAll(): Promise<number[]>;
   /** The addresses of the replicas for which commits wait. */
@@ -45,6 +47,8 @@ async function connectPostgres(host: string, port: number): Promise<Connection> 
   return {
     prepare: async () => void (await column('create table if not exists writes (id int primary key, padding text)')),
     write: async (id) => (await column<string>(insert, [id, PADDING]))[0]!,
+    writeBallast: async (bytes) =>
+      void (await column(`select pg_logical_emit_message(true, 'ballast', repeat('x', $1))`, [bytes])),
     has: async (id) => (await column('select 1 from writes where id = $1', [id])).length > 0,
     readAll: () => column('select id from writes'),
     synchronous: () => column(`select host(client_addr) from pg_stat_replication where sync_state in ('sync', 'quorum')`),
@@ -64,6 +68,7 @@ async function connectRedis(host: string, port: number): Promise<Connection> {
   return {
     prepare: async () => void (await client.set('prepared', '')),
     write: async (id) => String(await client.eval(script, 1, 'writes', id, PADDING)),
+    writeBallast: async (bytes) => void (await client.set('ballast', 'x'.repeat(bytes))),
     has: async (id) => (await client.hexists('writes', String(id))) === 1,
     readAll: async () => (await client.hkeys('writes')).map(Number),
     synchronous: async () => [],

@@ -8,6 +8,9 @@ import { AGENT, type Reknit } from './systems/reknit.js';
 /** The default lease is 10 s, so whatever follows from its end has happened by then. */
 const BEYOND_LEASE_MS = 14_000;
 
+/** This is twice the default of `maxLag`. */
+const BEYOND_MAX_LAG_BYTES = 2 * 2 ** 20;
+
 export interface Scene {
   readonly site: Site;
   readonly reknit: Reknit;
@@ -16,6 +19,8 @@ export interface Scene {
   readonly replicas: readonly Host[];
   /** Returns a number from 0 to below 1. */
   readonly random: () => number;
+  /** The plans that were approved in this round. */
+  readonly approved: readonly string[];
   readonly say: (text: string) => void;
   readonly object: (text: string) => void;
 }
@@ -141,6 +146,23 @@ async function secondFault(scene: Scene): Promise<void> {
   both(undoFirst, undoSecond)();
 }
 
+/** Both replicas fall behind by more than `maxLag`, and then the primary is lost. */
+async function staleReplicas(scene: Scene): Promise<void> {
+  const { site, reknit, primary, replicas } = scene;
+  scene.say('the replicas fall behind');
+  const undoLag = site.machines.drop([primary], replicas, `ipproto tcp sport ${site.database.port}`);
+  await site.checker.ask(primary, (connection) => connection.writeBallast(BEYOND_MAX_LAG_BYTES));
+  for (const host of replicas)
+    await site.waitFor(`the warning on ${host}`, async () => ((await reknit.whyNoFailover(host)) ? undefined : 'there is none'));
+  const undo = await strike(scene, 'lose-host', primary);
+  await site.service(replicas);
+  // The command that approves may end after the promotion.
+  await site.waitFor('the approval', async () =>
+    scene.approved.length > 0 ? undefined : 'a stale replica was promoted without one',
+  );
+  both(undoLag, undo)();
+}
+
 async function switchover(scene: Scene): Promise<void> {
   const target = pick(scene, scene.replicas);
   scene.say(`switchover from ${scene.primary} to ${target}`);
@@ -157,5 +179,6 @@ export const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> =
   'stop-store': stopStore,
   'power-loss': powerLoss,
   'second-fault': secondFault,
+  'stale-replicas': staleReplicas,
   switchover,
 };

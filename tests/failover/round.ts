@@ -23,7 +23,7 @@ export async function runRound(site: Site, { fault, seed }: { fault: string; see
     story.push(text);
     site.machines.note(`fault: ${text}`);
   };
-  const scene = { site, reknit, primary: site.primary, replicas: await site.replicas(), random: randomOf(seed), say };
+  const scene = { site, reknit, primary: site.primary, replicas: await site.replicas(), random: randomOf(seed), approved, say };
   const from = performance.now();
   const operator = new AbortController();
   // A synchronous database must return by itself, so nobody approves anything for it.

@@ -94,6 +94,10 @@ export class Reknit implements System {
     return primariesIn(await this.#status(host));
   }
 
+  async whyNoFailover(host: Host): Promise<string | undefined> {
+    return (await this.#status(host)).conditions.find(({ id }) => id === 'component/db')?.whyNoFailover;
+  }
+
   /** The database's incidents that wait for an approval. */
   async pendingApprovals(host: Host): Promise<Incident[]> {
     const { incidents = [] } = JSON.parse((await this.#run(host, ['incidents', '--json'])).output || '{}');
