@@ -64,6 +64,7 @@ test('a switchover and an approved failover are made and told on the page', asyn
   await failover.waitFor();
   const [, rejected = ''] = advice.exec(bench.run('status').output) ?? [];
   expect(bench.run('reject', rejected, '--reason', 'not yet').output).toContain(`reknit approve ${rejected}`);
+  expect(bench.run('mode', 'active')).toMatchObject({ code: 0 });
   const [, id = ''] = /offered again.*reknit approve (\S+) --plan/s.exec(bench.run('approve', rejected).errors) ?? [];
   await failover.and(page.locator(`[href$="/${id}"]`)).click();
   await button(page, 'Approve').waitFor();

@@ -148,4 +148,11 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     REDIS,
     edit('replica.ts', 'isForeign(current, dataset) || ', ''),
   ),
+  mutant(
+    'forgotten-rejection',
+    'a rejection holds every candidate back when the mode becomes active',
+    'A rejection binds only the instance whose plan it was.',
+    MODES,
+    edit('report.ts', 'rejectedEpoch: view.rejectedEpoch,', ''),
+  ),
 ];

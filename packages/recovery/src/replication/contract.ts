@@ -67,6 +67,7 @@ export interface RoleReport {
   /** Why it is not promoted while there is no primary. */
   readonly whyNotPromoted?: string | undefined;
   readonly restraint?: RoleRestraint | undefined;
+  readonly rejectedEpoch?: number | undefined;
   readonly promised?: Ask | undefined;
   readonly request?: SwitchoverRequest | undefined;
   readonly refusal?: { readonly id: string; readonly text: string } | undefined;
@@ -96,6 +97,8 @@ export interface RoleView {
   readonly restraint: RoleRestraint | undefined;
   /** The grounds of the plan that an operator has approved. */
   readonly approvedGrounds: string | undefined;
+  /** The epoch that the last plan which an operator has rejected would have begun. */
+  readonly rejectedEpoch: number | undefined;
 }
 
 /** What an agent keeps on its own disk, so that it notices a record that is lost or older than it should be. */

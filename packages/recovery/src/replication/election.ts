@@ -103,7 +103,7 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   const own = ranking.find(({ name }) => name === step.name)!;
   if (own.fitness === 'unfit') return `it ${own.why}`;
   const isInPlace = own.name === record.primary && own.fitness !== 'risky';
-  const restraint = isInPlace ? undefined : restraintOn(step, record, election);
+  const restraint = isInPlace ? undefined : (restraintOn(step, record, election) ?? rejectionOf(step, record));
   if (restraint !== undefined && restraint.kind !== 'passive') return restraint.text;
   const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint?.text;
   const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
@@ -158,6 +158,12 @@ function restraintOn(step: Step, record: RoleRecord, { cause }: Election): RoleR
     };
   const count = recentFailovers(record, wall).length;
   return cause !== 'stop' && count >= settings.failoversMax ? { kind: 'passive', text: spentBudget(count) } : undefined;
+}
+
+/** A rejection binds all candidates until the election is over, whatever becomes of the mode or the budget that made them ask. */
+function rejectionOf({ view }: Step, { epoch }: RoleRecord): RoleRestraint | undefined {
+  const isRejected = [view, ...view.reports.map(({ report }) => report)].some(({ rejectedEpoch }) => rejectedEpoch === epoch + 1);
+  return isRejected ? { kind: 'passive', text: 'a plan for this failover was rejected' } : undefined;
 }
 
 /**

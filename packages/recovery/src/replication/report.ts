@@ -51,6 +51,7 @@ export function reportOf(step: Step): RoleReport {
     activity: isWorking ? [self.hold, self.progress].filter(Boolean).join(': ') : undefined,
     whyNotPromoted: self.known === undefined ? 'it waits for the store' : self.whyNotPromoted,
     restraint: view.restraint,
+    rejectedEpoch: view.rejectedEpoch,
     promised: self.promised,
     request: self.request,
     refusal: self.refusal,

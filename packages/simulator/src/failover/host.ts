@@ -60,6 +60,7 @@ export class Host {
   #stopping: string | undefined;
   #frozen: { readonly what: 'agent' | 'host'; readonly actions: (() => void)[] } | undefined;
   #approvedEpoch: number | undefined;
+  #rejectedEpoch: number | undefined;
 
   constructor(site: Site, self: Peer, database: Database) {
     this.#site = site;
@@ -142,6 +143,10 @@ export class Host {
     return true;
   }
 
+  reject(): void {
+    if (this.failover?.stage === 'awaiting-approval') this.#rejectedEpoch = this.failover.epoch;
+  }
+
   endProcess(how: 'in order' | 'now', reason: string): void {
     const { world, clients } = this.#site;
     const { process } = this.database;
@@ -166,6 +171,7 @@ export class Host {
       reports: [...heard.values()].map(({ report, at }) => ({ report, ageMs: world.now - at })),
       restraint: this.restraint,
       approvedGrounds: this.agent?.approvedGrounds,
+      rejectedEpoch: this.#rejectedEpoch,
     };
   }
 

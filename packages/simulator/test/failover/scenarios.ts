@@ -294,6 +294,18 @@ export const SCENARIOS = {
     site.primary.powerOff();
     await needsApproval(site, /no acknowledged write/);
   }),
+  'a rejection holds every candidate back when the mode becomes active': scenario(ASYNC, async (site) => {
+    for (const host of site.hosts) host.restraint = { kind: 'passive', text: 'its mode is passive' };
+    const [old, others] = [site.primary, replicas(site)];
+    old.restraint = undefined;
+    await site.world.run(3000);
+    old.powerOff();
+    await site.world.run(30_000);
+    for (const host of others) host.reject();
+    await site.world.run(2000);
+    for (const host of others) host.restraint = undefined;
+    await needsApproval(site, /of changes/);
+  }),
   'a spent budget asks for an approval': scenario(
     { ...SYNC, failoversMax: 1 },
     async (site) => {

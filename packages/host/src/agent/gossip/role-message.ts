@@ -32,6 +32,7 @@ export const ROLE_REPORT: Fields<RoleReport> = {
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
   ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
+  rejectedEpoch: v.optional(v.number()),
   observation: v.optional(v.object(OBSERVATION)),
   term: v.optional(v.object(TERM)),
   restraint: v.optional(

@@ -27,6 +27,7 @@ export class FailoverIncident {
   readonly #options: FailoverIncidentOptions;
   #id: string | undefined;
   #epoch: number | undefined;
+  #rejectedEpoch: number | undefined;
   #seenAt: Millis;
   #seen: Failover | undefined;
 
@@ -36,6 +37,13 @@ export class FailoverIncident {
     this.#seenAt = host.runtime.clock.now();
     const isOwn = (each: Incident): boolean => each.subject === component && each.id.startsWith(`${self.subject}-`);
     this.#id = host.incidents().findLast((each) => isOwn(each) && isFailover(each) && !isFinal(each))?.id;
+    // A rejection outlasts the agent.
+    if (this.open?.phase.kind === 'rejected') this.#rejectedEpoch = epochOf(this.open.plan);
+    this.#epoch = this.#rejectedEpoch;
+  }
+
+  get rejectedEpoch(): number | undefined {
+    return this.#rejectedEpoch;
   }
 
   get open(): Incident | undefined {
@@ -96,6 +104,7 @@ export class FailoverIncident {
     const { open } = this;
     if (open?.phase.kind !== 'awaiting-approval') return NOT_WAITING;
     const incident = enter(open, { kind: 'rejected', at: this.#options.host.stamp(), by, reason });
+    this.#rejectedEpoch = epochOf(open.plan);
     this.#publish(incident, `the plan is rejected by ${by}: ${reason}`);
     return { kind: 'accepted', incident };
   }
@@ -218,5 +227,9 @@ export class FailoverIncident {
 }
 
 const NOT_WAITING: Response = { kind: 'refused', reason: 'no plan of this failover waits for an approval: see  reknit status' };
+
+/** The grounds of a plan begin with its epoch. */
+const epochOf = (plan: Plan | undefined): number | undefined =>
+  plan?.grounds === undefined ? undefined : Number.parseInt(plan.grounds, 10);
 
 const describe = (plan: Plan | undefined): string => `${plan?.steps[0]?.text}; may be lost: ${plan?.expectedLoss}`;

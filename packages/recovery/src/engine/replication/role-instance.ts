@@ -98,6 +98,7 @@ export class RoleInstance {
       ...others(this),
       restraint: this.#restraint(),
       approvedGrounds: this.incident.approvedGrounds,
+      rejectedEpoch: this.incident.rejectedEpoch,
     };
   }
 
