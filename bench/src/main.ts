@@ -19,7 +19,7 @@ import {
   saveResult,
   type Versions,
 } from './report/results.js';
-import { QUICK_PEERS, SUITES } from './suites/all.js';
+import { SUITES } from './suites/all.js';
 
 const say = (line: string): void => console.log(line);
 
@@ -52,13 +52,13 @@ async function measure(options: Options): Promise<number> {
       const result = await measureSuite(suite, { ...options, directory });
       say(`\n${suite}: kept in ${saveResult(result)}`);
       results.push(result);
+      if (options.docs) publish([result]);
     } catch (error) {
       // One suite that cannot be measured must not cost the hour that the others take.
       say(`\n${suite}: FAILED: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
   show(results);
-  if (options.docs) publish(results);
   return results.length === options.suites.length && results.every(isWhole) ? 0 : 1;
 }
 
@@ -92,7 +92,9 @@ async function measureSuite<K extends Kind>(kind: K, options: Options): Promise<
 }
 
 const peersOf = (kind: Kind, { peers, quick }: Options): readonly SystemName[] =>
-  (peers ?? (quick ? QUICK_PEERS : SUITES[kind].peers)).filter((peer) => peer !== 'h2load') as SystemName[];
+  (peers ?? SUITES[kind].peers.filter((peer) => !quick || peer !== 'zookeeper')).filter(
+    (peer) => peer !== 'h2load',
+  ) as SystemName[];
 
 function requirePublishable(systems: readonly Versions[]): void {
   const cause = whyNotPublishable(systems);

@@ -17,9 +17,9 @@ export interface Options {
   readonly rates: readonly number[] | undefined;
   readonly loads: readonly KillLoad[];
   readonly perSecond: number | undefined;
-  /** The number of keys for the suites `loop`, `scale` and `shards`. */
-  readonly keys: number | undefined;
-  readonly parts: readonly (ScalePart | ShardsPart)[];
+  /** The numbers of keys for the suite `scale`. `loop` and `shards` take the first. */
+  readonly keys: readonly number[] | undefined;
+  readonly parts: readonly (ScalePart | ShardsPart)[] | undefined;
   /** The size of the data for the suites `snapshot` and `shards`. */
   readonly megabytes: number | undefined;
   /** A built checkout of another version, with which the suite `shards` compares `default`. */
@@ -59,13 +59,13 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   watch    events per second and latency
   lease    processor time of leases kept alive
   loop     pings of members that are kept busy
-  scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
+  scale    what grows with the data: loading, single operations, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
   shards   sharded keyspaces on 3 to 9 members, beside their targets
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
-  --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none
+  --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), reknit-tuned, zookeeper, h2load, or none
                       (default: each suite's own)
   --peers-only        not Reknit itself
   --protocol A,B      which of Reknit's run, beside each other: raft, paxos, zab, or all (default raft)
@@ -74,9 +74,11 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --rates A,B         puts due a second in the open loop (default 2000,5000,8000)
   --load idle,half    what else goes on when a leader is killed or hangs (default both)
   --rate N            puts per second that make half load (default: measured for each system)
-  --keys N            of loop and scale, which also takes N/100 values of 100 KiB and N/20 leases (default 1000000);
+  --keys A,B          of scale, which also takes a hundredth as many values of 100 KiB and a twentieth as many leases
+                      (default 200000,1000000,10000000); the first also of loop (default 1000000) and
                       of shards, which also measures with ten times as many (default 100000)
-  --parts A,B         of scale: ${SCALE_PARTS.join(', ')}; of shards: ${SHARDS_PARTS.join(', ')} (default all)
+  --parts A,B         of scale: ${SCALE_PARTS.join(', ')}; of shards: ${SHARDS_PARTS.join(', ')}
+                      (default all, but above a million keys scale takes load, operations and stream)
   --megabytes N       of keys and values that are saved and restored (default 2000), or that shards lose with a member (1000)
   --baseline DIR      a built checkout of another version; shards compares the cost of a put in default with it
   --leases N          that are kept alive (default 10000)
@@ -84,13 +86,13 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
-  --quick             fewer rounds and keys, leaders lost when idle only: all suites beside etcd in about half an hour
-  --docs              publishes the results in bench/results and writes docs/bench.md; not beside an etcd older than 3.6
+  --quick             fewer rounds and keys, leaders lost when idle only, and no ZooKeeper
+  --docs              publishes the results in bench/results and writes docs/bench.md; not beside an etcd older than 3.7
 
   npm run bench -- put --rounds 3 --peers etcd
   npm run bench -- kill hang --rounds 10 --load idle
   npm run bench -- put kill --protocol all --peers none
-  npm run bench -- --quick --docs`;
+  npm run bench -- scale --keys 200000 --parts operations,stream`;
 
 /** Throws TypeError for what cannot be understood. */
 export function readCommand(words: readonly string[]): Command {
@@ -140,8 +142,8 @@ export function readCommand(words: readonly string[]): Command {
       rates: values.rates?.split(',').map(count),
       loads: (values.load ?? (values.quick ? 'idle' : 'idle,half')).split(',').map((load) => oneOf(LOADS, load)),
       perSecond: values.rate === undefined ? undefined : count(values.rate),
-      keys: values.keys === undefined ? undefined : count(values.keys),
-      parts: values.parts?.split(',').map((part) => oneOf(PARTS, part)) ?? PARTS,
+      keys: values.keys?.split(',').map(count),
+      parts: values.parts?.split(',').map((part) => oneOf(PARTS, part)),
       baseline: values.baseline,
       megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),
@@ -157,7 +159,7 @@ export function readCommand(words: readonly string[]): Command {
 
 const PARTS = [...SCALE_PARTS, ...SHARDS_PARTS];
 const LOADS = ['idle', 'half'] as const;
-const PEERS = ['etcd', 'etcd-tuned', 'zookeeper', 'h2load'] as const satisfies readonly (SystemName | 'h2load')[];
+const PEERS = ['etcd', 'etcd-tuned', 'reknit-tuned', 'zookeeper', 'h2load'] as const satisfies readonly (SystemName | 'h2load')[];
 
 const REKNITS = { raft: 'reknit', paxos: 'reknit-paxos', zab: 'reknit-zab' } as const;
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;

@@ -230,6 +230,28 @@ test('the page names the versions, and every machine and commit that a result is
   expect(page).toContain('## How long do writes stop when the leader is killed?');
 });
 
+test('the page compares the tuned systems with each other, and names one commit and each version once', () => {
+  const outages = [
+    ['reknit', 300],
+    ['reknit-tuned', 100],
+    ['etcd', 1200],
+    ['etcd-tuned', 200],
+  ] as const;
+  const page = renderPage([
+    throughput,
+    {
+      ...kill,
+      kind: 'hang',
+      systems: [...run.systems, { name: 'etcd-tuned', version: '3.4.23' }],
+      rounds: outages.map(([system, outageMs]) => ({ system, load: 'idle', outageMs, extraTerms: 0, falseElections: 0 })),
+      fullLoad: outages.map(([system], at) => ({ system, seconds: 20, accepted: 1, elections: at === 3 ? 2 : 0 })),
+    },
+  ]);
+  expect(page).toContain('with reknit 0.1.0 and etcd 3.4.23 on Test, 2 cores, ext4 /dev/x, Node.js v20, at commit abc.');
+  expect(cellsOf(page, 'idle')).toEqual(['300', '100', '1,200', '200', '0.25', '0.50']);
+  expect(cellsOf(page, 'false elections in 20 s of full load')).toEqual(['0.0', '0.0', '0.0', '2.0', '', '0.00']);
+});
+
 test('the command line: suites, peers and what cannot be understood', () => {
   expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS, peers: undefined } });
   expect(readCommand(['kill', '--rounds', '3', '--peers=none', '--load=idle'])).toMatchObject({

@@ -74,6 +74,34 @@ export class Control implements MemberControl {
     if (status !== '0') throw new Error(`a snapshot ended with code ${status}`);
   }
 
+  /** Makes a call with a stream of replies, and hands over each message. */
+  async readStream(path: string, request: Uint8Array, onMessage: (message: Uint8Array) => void): Promise<void> {
+    if (this.#session.connecting) await once(this.#session, 'connect');
+    this.#session.settings({ initialWindowSize: SNAPSHOT_WINDOW_BYTES });
+    this.#session.setLocalWindowSize(SNAPSHOT_WINDOW_BYTES);
+    const stream = this.#session.request({ ...GRPC_HEADERS, ':path': path });
+    let status: unknown;
+    const note = (headers: Record<string, unknown>): void => {
+      status = headers['grpc-status'] ?? status;
+    };
+    stream.on('response', note).on('trailers', note);
+    stream.end(framed(request));
+    let [chunks, buffered, needed]: [Buffer[], number, number] = [[], 0, GRPC_PREFIX_BYTES];
+    for await (const chunk of stream as AsyncIterable<Buffer>) {
+      chunks.push(chunk);
+      buffered += chunk.length;
+      while (buffered >= needed) {
+        const bytes = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
+        needed = GRPC_PREFIX_BYTES + bytes.readUInt32BE(1);
+        chunks = [bytes];
+        if (buffered < needed) break;
+        onMessage(bytes.subarray(GRPC_PREFIX_BYTES, needed));
+        [chunks, buffered, needed] = [[bytes.subarray(needed)], buffered - needed, GRPC_PREFIX_BYTES];
+      }
+    }
+    if (status !== '0') throw new Error(`${path}: code ${status}`);
+  }
+
   /** Resolves when the member watches this key, which it does until the connection is closed. */
   async watch(key: Uint8Array): Promise<void> {
     const stream = this.#session.request({ ...GRPC_HEADERS, ':path': '/etcdserverpb.Watch/Watch' });

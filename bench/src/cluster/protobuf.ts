@@ -25,6 +25,32 @@ export function countField(bytes: Uint8Array, wanted: number): number {
   return count;
 }
 
+/** Counts a repeated field of bytes without big integers, which would make the harness slower than the server that it times. */
+export function repeatedField(bytes: Uint8Array, wanted: number): { readonly count: number; readonly last: Uint8Array } {
+  let [at, count, lastFrom, lastTo] = [0, 0, 0, 0];
+  const varint = (): number => {
+    let value = 0;
+    for (let unit = 1; ; unit *= 0x80) {
+      const byte = bytes[at++];
+      if (byte === undefined) throw new Error('a message ends in the middle of a field');
+      value += (byte & 0x7f) * unit;
+      if (byte < 0x80) return value;
+    }
+  };
+  while (at < bytes.length) {
+    const tag = varint();
+    const length = varint();
+    if ((tag & 7) !== BYTES) continue;
+    if (tag >>> 3 === wanted) {
+      count++;
+      lastFrom = at;
+      lastTo = at + length;
+    }
+    at += length;
+  }
+  return { count, last: bytes.subarray(lastFrom, lastTo) };
+}
+
 function eachField(bytes: Uint8Array, onField: OnField): void {
   let at = 0;
   const varint = (): bigint => {

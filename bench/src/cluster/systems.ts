@@ -8,7 +8,7 @@ import { zooKeeper } from '../zookeeper/system.js';
 
 /** Reknit with its default protocol, which is Raft, and with the others. */
 export type ReknitName = 'reknit' | 'reknit-paxos' | 'reknit-zab';
-export type SystemName = ReknitName | 'etcd' | 'etcd-tuned' | 'zookeeper';
+export type SystemName = ReknitName | 'reknit-tuned' | 'etcd' | 'etcd-tuned' | 'zookeeper';
 
 export interface MemberPlace {
   readonly name: string;
@@ -46,6 +46,9 @@ export interface Tool {
 
 export const H2LOAD: Tool = { file: 'h2load', install: 'apt-get install nghttp2-client' };
 const ETCD: Tool = { file: 'etcd', install: 'apt-get install etcd-server' };
+const ETCD_TUNING = { 'heartbeat-interval': '10', 'election-timeout': '100' };
+/** docs/operating.md recommends these flags. */
+const REKNIT_TUNING = { 'heartbeat-interval': '10', 'election-timeout': '500' };
 const MAIN = 'packages/cli/dist/main.js';
 const REKNIT = fileURLToPath(new URL(`../../../${MAIN}`, import.meta.url));
 
@@ -57,10 +60,10 @@ export interface SystemOptions {
 }
 
 export function findSystem(name: SystemName, options: SystemOptions): System | Tool {
-  if (name === 'reknit' || name === 'reknit-paxos' || name === 'reknit-zab') return reknit(name, options.nodeFlags);
   if (name === 'zookeeper') return zooKeeper(options.zooKeeper);
+  if (name !== 'etcd' && name !== 'etcd-tuned') return reknit(name, options.nodeFlags);
   if (!isInstalled(ETCD)) return ETCD;
-  const timing = name === 'etcd' ? {} : { 'heartbeat-interval': '10', 'election-timeout': '100' };
+  const timing = name === 'etcd' ? {} : ETCD_TUNING;
   return {
     name,
     version: firstLine(ETCD.file, '--version').replace(/^\w+ Version: /, ''),
@@ -120,17 +123,18 @@ function memberFlags(self: MemberPlace, all: readonly MemberPlace[], more: Reado
 }
 
 /** The launcher is left out: it would build again in the middle of a run when a source was edited. */
-function reknit(name: ReknitName, nodeFlags: readonly string[]): System | Tool {
+function reknit(name: ReknitName | 'reknit-tuned', nodeFlags: readonly string[]): System | Tool {
   if (!existsSync(REKNIT)) return { file: REKNIT, install: 'npm run build' };
   const version = firstLine(process.execPath, REKNIT, 'node', '--version').replace(/^\w+ Version: /, '');
-  const protocol = name === 'reknit' ? 'raft' : name.slice('reknit-'.length);
+  const protocol = name === 'reknit' || name === 'reknit-tuned' ? 'raft' : name.slice('reknit-'.length);
+  const timing = name === 'reknit-tuned' ? REKNIT_TUNING : {};
   return {
     name,
     version,
     dialect: 'etcd',
     termsAnElection: protocol === 'paxos' ? 'up-to-members' : 'one',
     file: process.execPath,
-    words: (self, all) => [...nodeFlags, REKNIT, 'node', ...memberFlags(self, all, { protocol, 'log-level': 'warn' })],
+    words: (self, all) => [...nodeFlags, REKNIT, 'node', ...memberFlags(self, all, { ...timing, protocol, 'log-level': 'warn' })],
     healed: [REKNIT, 'up', '--protocol', protocol],
     restore: [process.execPath, ...nodeFlags, REKNIT, 'restore'],
     prepare: () => {},

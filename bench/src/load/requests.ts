@@ -53,6 +53,23 @@ export function keyAt(index: number): Uint8Array {
   return key;
 }
 
+/** The load's first keys in the order of the store. */
+export class KeyOrder {
+  readonly #scattered: Uint32Array;
+
+  constructor(keys: number) {
+    this.#scattered = new Uint32Array(keys).map((_, index) => Math.imul(index, SCATTER)).sort();
+  }
+
+  get length(): number {
+    return this.#scattered.length;
+  }
+
+  keyAt(rank: number): Uint8Array {
+    return keyAt(Math.imul(this.#scattered[rank] ?? 0, GATHER));
+  }
+}
+
 const FILLER = Uint8Array.from({ length: VALUE_BYTES }, (_, at) => (at * 167 + (at >> 3) * 59) & 0xff);
 
 export function valueAt(index: number): Uint8Array {

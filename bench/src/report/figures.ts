@@ -6,7 +6,6 @@ import {
   type KillResult,
   type LeaseResult,
   type LoopResult,
-  type ScaleResult,
   type ShardsResult,
   type SnapshotResult,
   type StartResult,
@@ -35,12 +34,18 @@ export const latencyFigures = ({ samples }: ThroughputResult): readonly Figure[]
   );
 
 /** A round in which no write was accepted counts as endless. */
-export const outageFigures = ({ rounds }: KillResult): readonly Figure[] =>
-  rounds.map(({ system, load, outageMs = Number.POSITIVE_INFINITY }) => ({
+export const outageFigures = ({ rounds, fullLoad = [] }: KillResult): readonly Figure[] => [
+  ...rounds.map(({ system, load, outageMs = Number.POSITIVE_INFINITY }) => ({
     row: load === 'idle' ? 'idle' : 'half load',
     system,
     value: outageMs,
-  }));
+  })),
+  ...fullLoad.map(({ system, seconds, elections }) => ({
+    row: `false elections in ${seconds} s of full load`,
+    system,
+    value: elections,
+  })),
+];
 
 export const startFigures = ({ samples }: StartResult): readonly Figure[] =>
   samples.map(({ system, members, readyMs }) => ({ row: `${members} at once`, system, value: readyMs }));
@@ -75,9 +80,6 @@ export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
     const pings = phases.filter((phase) => phase.system === system).flatMap(({ members }) => members);
     return { row: `${whole(keys)} keys`, system, value: Math.max(...pings.map(({ latency }) => latency.max)) / 1000 };
   });
-
-export const scaleFigures = ({ samples }: ScaleResult): readonly Figure[] =>
-  valid(samples).flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));
 
 export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonly Figure[] =>
   valid(samples).flatMap(({ system, saveSeconds, restoreSeconds, quiet, duringSnapshot }) => [

@@ -13,7 +13,7 @@ export interface Machine {
   readonly memoryGigabytes: number;
   readonly kernel: string;
   readonly node: string;
-  /** The commit has a `+` appended if the checkout had changes. */
+  /** The commit has a `+` appended if the checkout had changes beyond documents and published results. */
   readonly commit: string;
   /** The load average at the start of the run, because other work shows in the figures. */
   readonly loadBefore: number;
@@ -27,7 +27,7 @@ export function describeMachine(dataDirectory: string): Machine {
     memoryGigabytes: Math.round(totalmem() / 2 ** 30),
     kernel: `${type()} ${release()}`,
     node: process.version,
-    commit: `${git('rev-parse', '--short', 'HEAD')}${git('status', '--porcelain') === '' ? '' : '+'}`,
+    commit: `${git('rev-parse', '--short', 'HEAD')}${git('status', '--porcelain', '--', ':!*.md', ':!bench/results') === '' ? '' : '+'}`,
     loadBefore: Math.round(loadavg()[0]! * 100) / 100,
     disk: diskOf(dataDirectory),
   };

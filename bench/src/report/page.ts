@@ -3,9 +3,14 @@ import { fileURLToPath } from 'node:url';
 import type { Kind, Result, Results } from './results.js';
 import { SECTIONS } from './sections.js';
 import { median } from './statistics.js';
-import { fixed, table, whole } from './table.js';
+import { figure, ratio, table } from './table.js';
 
 export const PAGE: string = fileURLToPath(new URL('../../../docs/bench.md', import.meta.url));
+
+const RATIOS = [
+  { head: 'ratio', ours: 'reknit', theirs: 'etcd' },
+  { head: 'ratio, tuned', ours: 'reknit-tuned', theirs: 'etcd-tuned' },
+] as const;
 
 export const renderResult = (result: Result): string => renderBy(result.kind, result);
 
@@ -24,7 +29,9 @@ export function describeRun({ machine, systems, startedAt }: Result): string {
 export function renderPage(results: readonly Result[]): string {
   const sections = results.map((result) => renderSection(result.kind, result));
   const origins = unique(results.map(machineOf)).map((machine) => originOf(machine, results));
-  const versions = unique(results.flatMap(({ systems }) => systems.map(({ name, version }) => `${name} ${version}`)));
+  const versions = unique(
+    results.flatMap(({ systems }) => systems.map(({ name, version }) => `${name.replace(/-tuned$/, '')} ${version}`)),
+  );
   return `# Benchmarks
 
 \`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round. [The method](../bench/README.md) is the same for all
@@ -52,21 +59,14 @@ function renderSection<K extends Kind>(kind: K, result: Results[K]): string {
   const figures = figuresOf(result);
   const systems = unique(figures.map(({ system }) => system));
   const medianOf = (row: string, system: string): number | undefined => {
-    const values = figures.filter((figure) => figure.row === row && figure.system === system).map(({ value }) => value);
+    const values = figures.filter((each) => each.row === row && each.system === system).map(({ value }) => value);
     return values.length === 0 ? undefined : median(values);
   };
-  const ratio = (ours: number | undefined, theirs: number | undefined): string =>
-    ours === undefined || theirs === undefined ? '' : fixed(ours / theirs, 2);
-  const hasRatio = systems.includes('etcd');
+  const pairs = RATIOS.filter(({ ours, theirs }) => systems.includes(ours) && systems.includes(theirs));
   const rows = unique(figures.map(({ row }) => row)).map((row) => [
     row,
-    ...systems.map((system) => format(medianOf(row, system))),
-    ...(hasRatio ? [ratio(medianOf(row, 'reknit'), medianOf(row, 'etcd'))] : []),
+    ...systems.map((system) => figure(medianOf(row, system))),
+    ...pairs.map(({ ours, theirs }) => ratio(medianOf(row, ours), medianOf(row, theirs))),
   ]);
-  return `## ${title}\n\n${how}\n\n${table([unit, ...systems, ...(hasRatio ? ['ratio'] : [])], rows)}\n`;
-}
-
-function format(value: number | undefined): string {
-  if (value === undefined) return '';
-  return value < 100 ? fixed(value, 1) : whole(value);
+  return `## ${title}\n\n${how}\n\n${table([unit, ...systems, ...pairs.map(({ head }) => head)], rows)}\n`;
 }

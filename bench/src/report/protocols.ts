@@ -13,7 +13,7 @@ export interface Measured {
   readonly values: ReadonlyMap<number, number>;
 }
 
-const isReknit = ({ system, values }: Measured): boolean => /^reknit(-|$)/.test(system) && values.size > 0;
+const isReknit = ({ system, values }: Measured): boolean => /^reknit(-paxos|-zab)?$/.test(system) && values.size > 0;
 
 /** 'reknit-zab' → 'zab'; plain 'reknit' runs Raft. */
 const protocolOf = (system: string): string => (system === 'reknit' ? 'raft' : system.slice('reknit-'.length));

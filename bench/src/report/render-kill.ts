@@ -38,6 +38,11 @@ export function renderKill(result: KillResult): string {
       `- ${system}: ${whole(perSecond)} puts/s over all members; ${whole(accepted)} accepted, ${whole(refused)} refused, ${whole(skipped)} not sent`,
   );
   if (background.length > 0) parts.push(`Half load, for each block of them:\n\n${background.join('\n')}`);
+  const fullLoad = (result.fullLoad ?? []).map(
+    ({ system, seconds, accepted, elections }) =>
+      `- ${system}: ${elections} in ${seconds} s, with ${whole(accepted)} accepted puts`,
+  );
+  if (fullLoad.length > 0) parts.push(`Elections under full load, without a fault:\n\n${fullLoad.join('\n')}`);
   return parts.join('\n\n');
 }
 

@@ -1,23 +1,42 @@
-// The table of costs that grow with the data, each with Reknit's ratio to etcd.
-import { scaleFigures } from './figures.js';
-import type { ScaleResult } from './results.js';
+// The tables of costs that grow with the data: the sizes side by side, and how the cost of one operation grows between the largest two.
+import type { ScalePart, ScaleResult } from './results.js';
 import { median } from './statistics.js';
-import { fixed, table } from './table.js';
+import { figure, ratio, table, whole } from './table.js';
 
-export function renderScale(result: ScaleResult): string {
-  const figures = scaleFigures(result);
-  const medianOf = (row: string, system: string): number => {
-    const values = figures.filter((figure) => figure.row === row && figure.system === system).map(({ value }) => value);
-    return values.length === 0 ? Number.NaN : median(values);
+/** The rows of these parts are costs of one operation or one key. */
+const OPERATIONS: readonly ScalePart[] = ['load', 'operations', 'stream'];
+
+export function renderScale({ samples, systems }: ScaleResult): string {
+  const counted = samples.filter(({ fault }) => fault === undefined);
+  const names = systems.map(({ name }) => name);
+  const sizes = [...new Set(samples.map(({ keys }) => keys))].sort((left, right) => left - right);
+  const rowsOf = (some: typeof samples): readonly string[] => [...new Set(some.flatMap(({ figures }) => Object.keys(figures)))];
+  const medianOf = (row: string, system: string, keys: number): number | undefined => {
+    const values = counted.flatMap((each) => (each.system === system && each.keys === keys ? (each.figures[row] ?? []) : []));
+    return values.length === 0 ? undefined : median(values);
   };
-  const systems = result.systems.map(({ name }) => name);
-  const rows = [...new Set(figures.map(({ row }) => row))].map((row) => {
-    const values = [...systems.map((system) => medianOf(row, system)), medianOf(row, 'reknit') / medianOf(row, 'etcd')];
-    return [row, ...values.map((value) => (Number.isFinite(value) ? fixed(value, 2) : ''))];
-  });
-  const faults = result.samples.flatMap(({ system, round, part, fault }) =>
-    fault === undefined ? [] : [`- ${system}, round ${round}, ${part}: ${fault}`],
+  const cellsOf = (row: string, keys: number): readonly string[] => [
+    ...names.map((name) => figure(medianOf(row, name, keys))),
+    ratio(medianOf(row, 'reknit', keys), medianOf(row, 'etcd', keys)),
+  ];
+  const head = sizes.flatMap((keys) => [...names.map((name, at) => (at === 0 ? `${whole(keys)} keys: ${name}` : name)), 'ratio']);
+  const rows = rowsOf(counted).map((row) => [row, ...sizes.flatMap((keys) => cellsOf(row, keys))]);
+  const parts = [table(['less is better', ...head], rows)];
+
+  const [small, large] = sizes.slice(-2);
+  const growing = rowsOf(counted.filter(({ part, keys }) => keys === large && OPERATIONS.includes(part)));
+  if (small !== undefined && large !== undefined && growing.length > 0) {
+    const growth = growing.map((row) => [
+      row,
+      ...names.map((name) => ratio(medianOf(row, name, large), medianOf(row, name, small))),
+    ]);
+    parts.push(
+      `The next table divides the cost at ${whole(large)} keys by that at ${whole(small)}. Reknit's target for an operation is at most 1.5.`,
+      table(['growth', ...names], growth),
+    );
+  }
+  const faults = samples.flatMap(({ system, round, keys, part, fault }) =>
+    fault === undefined ? [] : [`- ${system}, round ${round}, ${whole(keys)} keys, ${part}: ${fault}`],
   );
-  const notCounted = faults.length > 0 ? [`Not counted:\n\n${faults.join('\n')}`] : [];
-  return [table(['less is better', ...systems, 'ratio'], rows), ...notCounted].join('\n\n');
+  return [...parts, ...(faults.length > 0 ? [`Not counted:\n\n${faults.join('\n')}`] : [])].join('\n\n');
 }

@@ -80,10 +80,20 @@ export interface BackgroundLoad {
   readonly skipped: number;
 }
 
+/** The elections of a cluster that had as many puts as it could take, and no fault. */
+export interface FullLoadRound {
+  readonly system: SystemName;
+  readonly seconds: number;
+  readonly accepted: number;
+  readonly elections: number;
+}
+
 export interface KillResult<K extends OutageKind = OutageKind> extends Run {
   readonly kind: K;
   readonly rounds: readonly KillRound[];
   readonly background: readonly BackgroundLoad[];
+  /** Only the suite `hang` has it. */
+  readonly fullLoad?: readonly FullLoadRound[];
 }
 
 /** One heavy request, and how long pings waited during it. */
@@ -193,13 +203,14 @@ export interface ComponentResult extends Run {
   readonly samples: readonly ComponentSample[];
 }
 
-export type ScalePart = 'list' | 'compact' | 'behind' | 'large' | 'leases';
-export const SCALE_PARTS: readonly ScalePart[] = ['list', 'compact', 'behind', 'large', 'leases'];
+export const SCALE_PARTS = ['load', 'operations', 'stream', 'list', 'behind', 'compact', 'large', 'leases'] as const;
+export type ScalePart = (typeof SCALE_PARTS)[number];
 
-/** One system, one round, one part, on a cluster of its own. */
+/** One system, one round, one size, one part. */
 export interface ScaleSample {
   readonly system: SystemName;
   readonly round: number;
+  readonly keys: number;
   readonly part: ScalePart;
   /** The costs, by the name of their row. */
   readonly figures: Readonly<Record<string, number>>;

@@ -8,7 +8,6 @@ import {
   loopFigures,
   outageFigures,
   rateFigures,
-  scaleFigures,
   shardsFigures,
   snapshotFigures,
   startFigures,
@@ -81,7 +80,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   hang: {
     title: 'How long do writes stop when the leader hangs?',
-    how: 'The leader gets SIGSTOP, so its sockets stay open.',
+    how: 'The leader gets SIGSTOP, so its sockets stay open. A tuned system has [shorter time-outs](operating.md#replace-a-hung-leader-sooner).',
     unit: 'ms',
     figures: outageFigures,
     ...outages,
@@ -136,9 +135,10 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   scale: {
     title: 'What does much data cost?',
-    how: 'Processor time is the sum over all members.',
-    unit: 'less is better',
-    figures: scaleFigures,
+    how: [
+      'Less is better, and processor time is the sum over all members. There is one value of 100 KiB for every 100 keys, and one lease for every 20.',
+      '[The method](../bench/README.md#scale) describes the rows, and what bounds those in which Reknit is behind.',
+    ].join('\n'),
     render: renderScale,
     isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
   },

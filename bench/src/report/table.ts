@@ -14,5 +14,14 @@ export const whole = (value: number): string => Math.round(value).toLocaleString
 
 export const fixed = (value: number, digits: number): string => value.toFixed(digits);
 
+/** Shows about three digits, and nothing if there is no figure. */
+export function figure(value: number | undefined): string {
+  if (value === undefined) return '';
+  return value < 100 ? fixed(value, 1) : whole(value);
+}
+
+export const ratio = (ours: number | undefined, theirs: number | undefined): string =>
+  ours === undefined || theirs === undefined || theirs === 0 ? '' : fixed(ours / theirs, 2);
+
 /** Formats microseconds as milliseconds. */
 export const milliseconds = (micros: number): string => fixed(micros / 1000, micros < 10_000 ? 2 : 0);

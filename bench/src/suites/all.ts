@@ -8,7 +8,7 @@ import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
 import { measureLoops } from './loop.js';
-import { measureScale } from './scale.js';
+import { measureScale } from './scale/scale.js';
 import { measureShards } from './shards/shards.js';
 import { measureSnapshots } from './snapshot.js';
 import { measureStarts } from './start.js';
@@ -32,10 +32,10 @@ export interface Suite<K extends Kind> {
   readonly measure: (common: Common, options: Options) => Promise<Body<K>>;
 }
 
-/** A quick run uses only these peers, in every suite. */
-export const QUICK_PEERS: readonly string[] = ['etcd', 'h2load'];
 const KEYS = 1_000_000;
 const QUICK_KEYS = 300_000;
+const SIZES = [200_000, 1_000_000, 10_000_000];
+const QUICK_SIZES = [200_000];
 const MEGABYTES = 2000;
 const QUICK_MEGABYTES = 200;
 
@@ -62,14 +62,14 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     measure: (common, options) => throughput('range', common, options),
   },
   kill: {
-    peers: ['etcd', 'etcd-tuned', 'zookeeper'],
+    peers: ['reknit-tuned', 'etcd', 'etcd-tuned', 'zookeeper'],
     rounds: 30,
     quickRounds: 10,
     dialects: 'all',
     measure: (common, { loads, perSecond }) => measureKills({ ...common, kind: 'kill', loads, perSecond }),
   },
   hang: {
-    peers: ['etcd', 'etcd-tuned', 'zookeeper'],
+    peers: ['reknit-tuned', 'etcd', 'etcd-tuned', 'zookeeper'],
     rounds: 30,
     quickRounds: 10,
     dialects: 'all',
@@ -116,7 +116,7 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     quickRounds: 1,
     dialects: 'etcd',
     measure: async (common, { keys, quick }) => {
-      const count = keys ?? (quick ? QUICK_KEYS : KEYS);
+      const count = keys?.[0] ?? (quick ? QUICK_KEYS : KEYS);
       return { keys: count, phases: await measureLoops({ ...common, keys: count }) };
     },
   },
@@ -128,8 +128,8 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     measure: async (common, { keys, parts, quick }) => ({
       samples: await measureScale({
         ...common,
-        parts: SCALE_PARTS.filter((part) => parts.includes(part)),
-        keys: keys ?? (quick ? QUICK_KEYS : KEYS),
+        parts: parts && SCALE_PARTS.filter((part) => parts.includes(part)),
+        sizes: keys ?? (quick ? QUICK_SIZES : SIZES),
       }),
     }),
   },
@@ -151,8 +151,8 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     measure: async (common, { keys, parts, baseline, quick, megabytes = 1000 }) => ({
       samples: await measureShards({
         ...common,
-        parts: SHARDS_PARTS.filter((part) => parts.includes(part)),
-        keys: keys ?? (quick ? 30_000 : 100_000),
+        parts: SHARDS_PARTS.filter((part) => parts?.includes(part) ?? true),
+        keys: keys?.[0] ?? (quick ? 30_000 : 100_000),
         megabytes,
         baseline,
       }),

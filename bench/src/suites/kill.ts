@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import type { System } from '../cluster/systems.js';
 import { LoadProcess, spawnLoad } from '../load/spawn-load.js';
-import type { BackgroundLoad, KillLoad, KillRound, OutageKind } from '../report/results.js';
+import type { BackgroundLoad, FullLoadRound, KillLoad, KillRound, OutageKind } from '../report/results.js';
 import { Prober } from './prober.js';
 
 export interface KillSettings {
@@ -23,6 +23,7 @@ export interface KillSettings {
 export interface KillOutcome {
   readonly rounds: readonly KillRound[];
   readonly background: readonly BackgroundLoad[];
+  readonly fullLoad?: readonly FullLoadRound[];
 }
 
 /** One system is killed this many times in a row before the next one takes its turn. */
@@ -38,6 +39,7 @@ const HANG_MS_MIN = 1000;
 const PROBING_BEFORE_KILL_MS = 200;
 /** These keys are far from those of the background load. */
 const PROBE_KEYS = 0x4000_0000;
+const FULL_LOAD_SECONDS = 20;
 
 export async function measureKills(settings: KillSettings): Promise<KillOutcome> {
   const rounds: KillRound[] = [];
@@ -52,8 +54,33 @@ export async function measureKills(settings: KillSettings): Promise<KillOutcome>
       }
     }
   }
-  return { rounds, background };
+  if (settings.kind === 'kill') return { rounds, background };
+  const fullLoad: FullLoadRound[] = [];
+  for (const system of settings.systems.filter(({ dialect }) => dialect === 'etcd'))
+    fullLoad.push(await countFalseElections(settings, system));
+  return { rounds, background, fullLoad };
 }
+
+/** Shorter time-outs find a hung leader sooner, but may take a busy one for hung. */
+async function countFalseElections({ directory, report }: KillSettings, system: System): Promise<FullLoadRound> {
+  const cluster = await Cluster.start(system, join(directory, system.name));
+  try {
+    const before = await termOf(cluster, await cluster.whole());
+    const puts = { kind: 'put', dialect: 'etcd', requests: PROBE_KEYS, firstKey: 0, keys: PROBE_KEYS } as const;
+    const load = new LoadProcess('unary', { ...puts, ports: portsOf(cluster), connections: 9, pace: { inFlight: 999 } });
+    await sleep(FULL_LOAD_SECONDS * 1000);
+    const { requests, refused } = await load.stop();
+    const elections = electionsIn(cluster, Number((await termOf(cluster, await cluster.whole())) - before));
+    report(`${system.name.padEnd(10)} full load: ${elections} elections, ${refused} of ${requests} puts refused`);
+    return { system: system.name, seconds: FULL_LOAD_SECONDS, accepted: requests - refused, elections };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** This is a lower bound, because Paxos ballots do not show the exact number from outside. */
+const electionsIn = ({ system, members }: Cluster, terms: number): number =>
+  Math.ceil(terms / (system.termsAnElection === 'one' ? 1 : members.length));
 
 class Block {
   readonly #settings: KillSettings;
@@ -128,15 +155,9 @@ class Block {
       system: this.#system.name,
       load: this.#load,
       outageMs,
-      extraTerms: this.#electionsBeyondOne(cluster, Number(termAfter - termBefore)),
+      extraTerms: Math.max(0, electionsIn(cluster, Number(termAfter - termBefore)) - 1),
       falseElections: Number(termBefore - wholeTerm),
     };
-  }
-
-  /** This is a lower bound, because Paxos ballots do not show the exact number from outside. */
-  #electionsBeyondOne(cluster: Cluster, terms: number): number {
-    const each = this.#system.termsAnElection === 'one' ? 1 : cluster.members.length;
-    return Math.max(0, Math.ceil(terms / each) - 1);
   }
 
   /** Afterwards the old leader runs again, or is starting. */

@@ -1,10 +1,10 @@
 // The requests of the suite `scale`. Each function throws if the store refuses a request or answers with less than it should hold.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster, MemberProcess } from '../cluster/cluster.js';
-import { Control } from '../cluster/control.js';
-import { bytesField, bytesIn, countField, decodeFields, numberField, numberIn } from '../cluster/protobuf.js';
-import { keyAt, valueAt } from '../load/requests.js';
-import { percentile } from '../report/statistics.js';
+import type { MemberProcess } from '../../cluster/cluster.js';
+import { Control } from '../../cluster/control.js';
+import { bytesField, bytesIn, decodeFields, numberField, numberIn, repeatedField } from '../../cluster/protobuf.js';
+import { indexAt, type KeyOrder, keyAt, valueAt } from '../../load/requests.js';
+import { percentile } from '../../report/statistics.js';
 
 export const KV = '/etcdserverpb.KV';
 export const PAGE_KEYS = 500;
@@ -17,12 +17,7 @@ const PROBE_PAUSE_MS = 5;
 
 /** One connection to each member. */
 export class Calls {
-  readonly #cluster: Cluster;
   readonly #controls = new Map<MemberProcess, Control>();
-
-  constructor(cluster: Cluster) {
-    this.#cluster = cluster;
-  }
 
   close(): void {
     for (const control of this.#controls.values()) control.close();
@@ -30,9 +25,13 @@ export class Calls {
   }
 
   call(member: MemberProcess, method: string, ...fields: readonly Uint8Array[]): Promise<Uint8Array> {
+    return this.#controlOf(member).call(method, Buffer.concat(fields), WITHIN_MS);
+  }
+
+  #controlOf(member: MemberProcess): Control {
     const control = this.#controls.get(member) ?? new Control(member.place.clientPort);
     this.#controls.set(member, control);
-    return control.call(method, Buffer.concat(fields), WITHIN_MS);
+    return control;
   }
 
   /** Makes `count` calls, of which `inFlight` are under way at a time. */
@@ -44,40 +43,48 @@ export class Calls {
     await Promise.all(Array.from({ length: inFlight }, work));
   }
 
-  /** Writes the load's first keys in transactions. */
-  putBatches(member: MemberProcess, keys: number): Promise<void> {
+  /** Writes the load's keys from `from` up to `keys` in transactions. */
+  putBatches(member: MemberProcess, from: number, keys: number): Promise<void> {
     const putOf = (index: number): Uint8Array =>
       bytesField(2, bytesField(2, Buffer.concat([bytesField(1, keyAt(index)), bytesField(2, valueAt(index))])));
-    return this.repeat(Math.ceil(keys / BATCH_PUTS), 8, (batch) => {
-      const first = batch * BATCH_PUTS;
+    return this.repeat(Math.ceil((keys - from) / BATCH_PUTS), 8, (batch) => {
+      const first = from + batch * BATCH_PUTS;
       const puts = Array.from({ length: Math.min(BATCH_PUTS, keys - first) }, (_, at) => putOf(first + at));
       return this.call(member, `${KV}/Txn`, ...puts);
     });
   }
 
-  /** Asks for the load's keys, and checks the count in the reply. */
-  async expectCount(member: MemberProcess, keys: number, ask: 'count-only' | 'first-page'): Promise<void> {
-    const how = ask === 'count-only' ? numberField(9, 1) : numberField(3, PAGE_KEYS);
-    const reply = await this.call(member, `${KV}/Range`, bytesField(1, FIRST), bytesField(2, END), how);
+  async expectCount(member: MemberProcess, keys: number): Promise<void> {
+    const reply = await this.call(member, `${KV}/Range`, bytesField(1, FIRST), bytesField(2, END), numberField(9, 1));
     expectStored(Number(numberIn(decodeFields(reply), 4)), keys, 'keys');
   }
 
-  /** Reads the load's keys at the revision of the first page. Each page comes from the next member, after a write. */
-  async listInPages(keys: number): Promise<void> {
-    const { members } = this.#cluster;
-    let [from, revision, listed]: [Uint8Array, bigint, number] = [FIRST, 0n, 0];
-    for (let page = 0; listed < keys; page++) {
-      const member = members[page % members.length]!;
-      await this.call(member, `${KV}/Put`, bytesField(1, Buffer.from(`/bench/page/${page}`)));
-      const range = [bytesField(1, from), bytesField(2, END), numberField(3, PAGE_KEYS), numberField(4, revision)];
-      const reply = await this.call(member, `${KV}/Range`, ...range);
-      const fields = decodeFields(reply);
-      expectStored(Number(numberIn(fields, 4)), keys - listed, 'remaining keys');
-      expectStored(countField(reply, 2), Math.min(PAGE_KEYS, keys - listed), 'keys of a page');
-      listed += PAGE_KEYS;
-      if (page === 0) revision = numberIn(decodeFields(bytesIn(fields, 1)), 3);
-      from = Buffer.concat([bytesIn(decodeFields(bytesIn(fields, 2)), 1), Uint8Array.of(0)]);
-    }
+  /** Reads the page that begins at this rank, and checks its length, its last key and the count. Revision 0 is the newest. */
+  async expectPage(member: MemberProcess, order: KeyOrder, rank: number, revision: bigint): Promise<void> {
+    const range = [bytesField(1, order.keyAt(rank)), bytesField(2, END), numberField(3, PAGE_KEYS), numberField(4, revision)];
+    const reply = await this.call(member, `${KV}/Range`, ...range);
+    const length = Math.min(PAGE_KEYS, order.length - rank);
+    const { count, last } = repeatedField(reply, 2);
+    expectStored(Number(numberIn(decodeFields(reply), 4)), order.length - rank, 'remaining keys');
+    expectStored(count, length, 'keys of a page');
+    expectPair(last, order, rank + length - 1);
+  }
+
+  /** Reads all of the load's keys with RangeStream, and checks their number and the last pair of each message. */
+  async expectStream(member: MemberProcess, order: KeyOrder): Promise<void> {
+    const request = Buffer.concat([bytesField(1, FIRST), bytesField(2, END)]);
+    let received = 0;
+    await this.#controlOf(member).readStream(`${KV}/RangeStream`, request, (message) => {
+      const { count, last } = repeatedField(bytesIn(decodeFields(message), 1), 2);
+      received += count;
+      if (count > 0) expectPair(last, order, received - 1);
+    });
+    expectStored(received, order.length, 'streamed keys');
+  }
+
+  /** Writes a key that is not one of the load. */
+  probe(member: MemberProcess): Promise<unknown> {
+    return this.call(member, `${KV}/Put`, bytesField(1, Buffer.from('/bench/probe')));
   }
 
   /** Deletes by the keys' first two digits, because etcd times out if one request deletes a million keys. */
@@ -111,7 +118,7 @@ export class Calls {
     const probe = async (): Promise<void> => {
       while (working) {
         const begun = performance.now();
-        await this.call(member, `${KV}/Put`, bytesField(1, Buffer.from('/bench/probe')));
+        await this.probe(member);
         latencies.push(performance.now() - begun);
         await sleep(PROBE_PAUSE_MS);
       }
@@ -126,4 +133,11 @@ export class Calls {
 
 export function expectStored(found: number, expected: number, what: string): void {
   if (found !== expected) throw new Error(`found ${found} ${what} instead of ${expected}`);
+}
+
+function expectPair(pair: Uint8Array, order: KeyOrder, rank: number): void {
+  const fields = decodeFields(pair);
+  const key = order.keyAt(rank);
+  if (Buffer.compare(bytesIn(fields, 1), key) !== 0 || Buffer.compare(bytesIn(fields, 5), valueAt(indexAt(key, 0))) !== 0)
+    throw new Error(`the pair at position ${rank} is not ${Buffer.from(key)} with its value`);
 }

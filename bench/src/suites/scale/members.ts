@@ -1,0 +1,105 @@
+// These measurements start a member: with all the data, behind the others, or empty.
+import { rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster, MemberProcess } from '../../cluster/cluster.js';
+import { bytesField, numberField } from '../../cluster/protobuf.js';
+import { spawnLoad } from '../../load/spawn-load.js';
+import { whole } from '../../report/table.js';
+import { expectStored } from './calls.js';
+import { costOf, settled, type Trial } from './trial.js';
+
+/** This is more than the catch-up entries of both systems. Only beside a large state does Reknit keep the log for longer. */
+const PUTS_BEHIND = 20_000;
+/** A member has this long to catch up, and more for much data. */
+const CATCH_UP_WITHIN_MS = 20_000;
+const CATCH_UP_MS_PER_KEY = 0.15;
+const STATUS_WITHIN_MS = 300;
+const CATCH_UP_POLL_MS = 50;
+/** etcd refuses changes until its members have been connected for five seconds. */
+const CONNECTED_MS = 6000;
+const CLUSTER = '/etcdserverpb.Cluster';
+
+export async function behind(trial: Trial): Promise<void> {
+  await catchUp(trial, 'small');
+  await refill(trial, 'small');
+}
+
+/** Kills a follower that has stored everything, and starts it again. */
+export async function restart(trial: Trial): Promise<void> {
+  const { cluster, calls } = trial;
+  const leader = await cluster.whole();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  calls.close();
+  cluster.kill(follower);
+  await cluster.ended(follower);
+  await timeStart(trial, 'start of a member', follower);
+}
+
+/** Stops a follower, writes, and measures from its start until it has applied everything. */
+export async function catchUp(trial: Trial, values: 'small' | 'large'): Promise<void> {
+  const { cluster, calls, held } = trial;
+  const leader = await cluster.whole();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  calls.close();
+  cluster.kill(follower);
+  await cluster.ended(follower);
+  const puts = { kind: 'put', dialect: 'etcd', requests: PUTS_BEHIND, firstKey: held.keys, keys: PUTS_BEHIND } as const;
+  const job = { ...puts, ports: [leader.place.clientPort], connections: 4, pace: { inFlight: 100 } };
+  expectStored(PUTS_BEHIND - (await spawnLoad('unary', job)).refused, PUTS_BEHIND, 'accepted puts');
+  held.keys += PUTS_BEHIND;
+  await settled(cluster);
+  await timeStart(trial, `catch up ${whole(PUTS_BEHIND)} puts, ${values} values`, follower);
+}
+
+/** Replaces a follower by an empty member at the same address, in the way that etcd asks for. */
+export async function refill(trial: Trial, values: 'small' | 'large'): Promise<void> {
+  const { cluster, calls } = trial;
+  const leader = await cluster.whole();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  const { memberId } = await cluster.status(follower);
+  await Promise.all([settled(cluster), sleep(CONNECTED_MS)]);
+  calls.close();
+  cluster.kill(follower);
+  await cluster.ended(follower);
+  rmSync(follower.place.directory, { recursive: true });
+  await calls.call(leader, `${CLUSTER}/MemberRemove`, numberField(1, memberId));
+  await calls.call(leader, `${CLUSTER}/MemberAdd`, bytesField(1, Buffer.from(`http://127.0.0.1:${follower.place.peerPort}`)));
+  // The new member may ask either of the others for its id, so both must know of it.
+  for (const member of cluster.members) if (member !== follower) await cluster.serves(member);
+  await timeStart(trial, `fill an emptied member, ${values} values`, follower, ['--initial-cluster-state=existing']);
+}
+
+async function timeStart(
+  { cluster, calls, note, keys: size, held }: Trial,
+  row: string,
+  follower: MemberProcess,
+  flags: readonly string[] = [],
+): Promise<void> {
+  const other = cluster.members.find((member) => member !== follower)!;
+  const { applied } = await cluster.status(other);
+  const begun = performance.now();
+  cluster.start(follower, flags);
+  const { seconds, cpu } = await costOf(cluster, async () => {
+    while ((await appliedBy(cluster, follower)) < applied) {
+      if (performance.now() - begun > CATCH_UP_WITHIN_MS + CATCH_UP_MS_PER_KEY * size)
+        throw new Error(`a member did not catch up: ${cluster.lastWords(follower)}`);
+      cluster.expectAllRunning();
+      // A new member of etcd reports its snapshot as applied only after a further write.
+      await cluster.serves(other);
+      await sleep(CATCH_UP_POLL_MS);
+    }
+  });
+  // Reknit's new member is a learner until it has caught up.
+  await cluster.serves(follower);
+  await calls.expectCount(follower, held.keys);
+  note(`${row}: s`, seconds);
+  note(`${row}: CPU s`, cpu);
+}
+
+/** A starting member of etcd may never answer on a connection that came too early. */
+async function appliedBy(cluster: Cluster, member: MemberProcess): Promise<bigint> {
+  const status = await cluster.with(member, (control) =>
+    Promise.race([control.status().catch(() => undefined), sleep(STATUS_WITHIN_MS, undefined)]),
+  );
+  return status?.applied ?? 0n;
+}
