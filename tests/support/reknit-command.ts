@@ -1,6 +1,6 @@
 // The `reknit` command as a real process, in a directory and with a state of its own; what it leaves running is ended by its pid.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -78,6 +78,8 @@ export class Workbench {
     // The agent first: it would start its nodes again.
     const left = this.processes().toSorted((a, b) => Number(isAgent(b)) - Number(isAgent(a)));
     for (const pid of left) killQuietly(pid);
+    // The workers of nginx overwrite their command lines.
+    for (const pid of processesIn(this.directory)) killQuietly(pid);
     rmSync(this.directory, { recursive: true, force: true });
   }
 
@@ -85,6 +87,21 @@ export class Workbench {
     const { REKNIT_ENDPOINTS: _, REKNIT_DATA: __, ...env } = process.env;
     return { cwd: this.directory, env: { ...env, XDG_STATE_HOME: this.path('state'), ...this.environment } };
   }
+}
+
+/** The processes whose working directory is this one. */
+function processesIn(directory: string): readonly number[] {
+  const isIn = (pid: number): boolean => {
+    try {
+      return readlinkSync(`/proc/${pid}/cwd`) === directory;
+    } catch {
+      // It has just exited, or belongs to another user.
+      return false;
+    }
+  };
+  return readdirSync('/proc')
+    .map(Number)
+    .filter((pid) => pid > 0 && pid !== process.pid && isIn(pid));
 }
 
 /** A launcher in a checkout may have had to build first. */
