@@ -31,6 +31,8 @@ export interface FailoverOptions {
 
 /** One site of each contender keeps about one core busy. More would measure the wait for a processor. */
 const SITES_EACH = Math.min(4, Math.ceil(availableParallelism() / 2));
+/** Reknit gets twice as many, because its targets are medians of 20 faults. The peers' times follow from their timeouts. */
+const sitesOf = ({ system }: Contender): number => (system === 'reknit' ? 2 : 1) * SITES_EACH;
 /** These take seconds, so they come twice as often as the others until they are complete. */
 const QUICK: readonly FailoverFault[] = ['killed', 'switchover'];
 const PROXY_RUN = { rounds: 3, seconds: 3 };
@@ -54,7 +56,7 @@ export async function measureFailovers(options: FailoverOptions): Promise<Body<'
     };
     // No fault starts while another site is still being made, which takes much processor time.
     const opened = await Promise.all(
-      CONTENDERS.map((contender) => Promise.all(Array.from({ length: SITES_EACH }, () => open(contender, false)))),
+      CONTENDERS.map((contender) => Promise.all(Array.from({ length: sitesOf(contender) }, () => open(contender, false)))),
     );
     const deadline = performance.now() + options.minutes * 60_000;
     const runs = await Promise.all(
