@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { endianness } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt, messageOf } from '@reknit/base';
-import { entryOf, listPids, readLink, readText } from '../process/proc-table.js';
+import { entryOf, listPids, meansOtherFile, readLink, readText } from '../process/proc-table.js';
 import type { Layout } from './layout.js';
 
 const SHUT_DOWN_AS_PRIMARY = 1;
@@ -98,7 +98,7 @@ export function readPostmaster(layout: Layout): Postmaster | undefined {
 function isServing(layout: Layout, pid: number): boolean {
   if (entryOf(pid) === undefined || !/^post(gres|master)$/.test(readText(`/proc/${pid}/comm`).trim())) return false;
   const directory = readLink(`/proc/${pid}/cwd`);
-  return directory === '' || directory === attempt(() => fs.realpathSync(layout.data));
+  return directory === '' || (directory === attempt(() => fs.realpathSync(layout.data)) && !meansOtherFile(pid, directory));
 }
 
 export function runningPostmaster(layout: Layout): Postmaster | undefined {

@@ -8,7 +8,7 @@ import { basename, delimiter, dirname, join } from 'node:path';
 import { attempt, formatDuration, type Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import { KILL_GRACE_MS } from '../process/end-process.js';
-import { listDirectory, listPids } from '../process/proc-table.js';
+import { listDirectory, listPids, meansOtherFile } from '../process/proc-table.js';
 import { variableOf } from '../process/process-group.js';
 import type { Layout } from './layout.js';
 import { until } from './session.js';
@@ -147,7 +147,7 @@ const toolMark = (layout: Layout): string => layout.inOwn('tool-running');
 export async function endLeftovers(layout: Layout): Promise<void> {
   if (!fs.existsSync(toolMark(layout))) return;
   const killAll = (): boolean => {
-    const left = listPids().filter((pid) => variableOf(pid, TOOL_VARIABLE) === layout.own);
+    const left = listPids().filter((pid) => variableOf(pid, TOOL_VARIABLE) === layout.own && !meansOtherFile(pid, layout.own));
     for (const pid of left) attempt(() => process.kill(pid, 'SIGKILL'));
     return left.length === 0;
   };

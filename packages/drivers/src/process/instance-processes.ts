@@ -170,7 +170,8 @@ export class InstanceProcesses {
 export const markedIn = (groups: ProcessGroups, scope: string): readonly (readonly [string, readonly MarkedProcess[]])[] =>
   [...groups.marked(OWNER_VARIABLE)].flatMap(([owner, entries]) => {
     const [subject, ...rest] = owner.split('@');
-    return subject !== undefined && rest.join('@') === scope ? [[subject, entries] as const] : [];
+    const own = rest.join('@') === scope ? entries.filter(({ pid }) => groups.meansOtherFile?.(pid, scope) !== true) : [];
+    return subject !== undefined && own.length > 0 ? [[subject, own] as const] : [];
   });
 
 export const oldestLeader = (processes: Processes, entries: readonly MarkedProcess[]): ProcessIdentity | undefined =>

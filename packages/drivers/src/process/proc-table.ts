@@ -1,6 +1,6 @@
 // Reads /proc. A process that has ended meanwhile, or that this user may not inspect, yields empty results.
 
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 
@@ -33,6 +33,12 @@ export const childrenOf = ({ pid }: ProcessIdentity): readonly ProcessIdentity[]
     .filter(({ parent }) => parent === pid);
 
 export const environmentOf = (pid: number): readonly string[] => readText(`/proc/${pid}/environ`).split('\0');
+
+/** The processes of containers are in this table too, and a path that they name may lead to a file of their own. */
+export function meansOtherFile(pid: number, path: string): boolean {
+  const [theirs, ours] = [`/proc/${pid}/root${path}`, path].map((each) => attempt(() => statSync(each, { bigint: true })));
+  return theirs !== undefined && (theirs.dev !== ours?.dev || theirs.ino !== ours.ino);
+}
 
 /** Returns an id that changes with each reboot. */
 export const machineBoot = (): string => readText('/proc/sys/kernel/random/boot_id').trim();

@@ -3,7 +3,7 @@
 //
 // The kernel counts zombies as part of the group until they are reaped. They hold nothing, so this file ignores them.
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
-import { entryOf, environmentOf, listPids } from './proc-table.js';
+import { entryOf, environmentOf, listPids, meansOtherFile } from './proc-table.js';
 
 /** The mark in the environment tells the group's processes from unrelated ones that were given the same id later. */
 export interface Group {
@@ -25,6 +25,8 @@ export interface ProcessGroups {
   marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]>;
   /** Reads a variable from the environment of a process. */
   variableOf(pid: number, name: string): string | undefined;
+  /** Whether this path leads to another file for that process, as in a container. */
+  meansOtherFile?(pid: number, path: string): boolean;
 }
 
 export const createProcessGroups = (processes: Processes): ProcessGroups => ({
@@ -32,6 +34,7 @@ export const createProcessGroups = (processes: Processes): ProcessGroups => ({
   isAlive: (group) => isGroupAlive(processes, group),
   marked: findMarked,
   variableOf,
+  meansOtherFile,
 });
 
 function signalGroup(processes: Processes, group: Group, signal: NodeJS.Signals): boolean {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { connect } from 'node:net';
 import { attempt } from '@reknit/base';
-import { listPids, readLink, readText } from '../process/proc-table.js';
+import { listPids, meansOtherFile, readLink, readText } from '../process/proc-table.js';
 import type { Endpoint } from './connection.js';
 
 const CONNECT_MS_MAX = 500;
@@ -24,7 +24,10 @@ export function hasServerIn(directory: string): boolean {
   return (
     path !== undefined &&
     listPids().some(
-      (pid) => readLink(`/proc/${pid}/cwd`) === path && /^(redis|valkey)-server/.test(readText(`/proc/${pid}/comm`)),
+      (pid) =>
+        readLink(`/proc/${pid}/cwd`) === path &&
+        /^(redis|valkey)-server/.test(readText(`/proc/${pid}/comm`)) &&
+        !meansOtherFile(pid, path),
     )
   );
 }

@@ -1,0 +1,23 @@
+// The processes of a container are in the host's process table, and may name the same paths as the host's own.
+import { mkdirSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { markedIn } from '../../packages/drivers/src/process/instance-processes.js';
+import { createProcessGroups } from '../../packages/drivers/src/process/process-group.js';
+import { hasServerIn } from '../../packages/drivers/src/redis/other-server.js';
+import { createNodeProcesses } from '../../packages/runtime/src/node/index.js';
+import { Workbench } from '../support/reknit-command.js';
+
+test.each([
+  ['a directory of its own at the same path is left alone', 'mount -t tmpfs tmpfs "$0"', false],
+  ['the same directory is found', 'true', true],
+])('a process in another mount namespace with %s', async (_, mount, isFound) => {
+  const site = new Workbench();
+  onTestFinished(() => site.close());
+  const directory = site.path('data');
+  mkdirSync(directory);
+  const server = 'redis-server --port 0 --unixsocket socket --set-proc-title no';
+  const script = `${mount}; cd "$0"; REKNIT_INSTANCE="cache-1@$0" exec ${server}`;
+  await site.startProgram('unshare', '--map-root-user', '--mount', 'sh', '-ec', script, directory).said(/ready to accept/i);
+  const subjects = markedIn(createProcessGroups(createNodeProcesses()), directory).map(([subject]) => subject);
+  expect([subjects, hasServerIn(directory)]).toEqual([isFound ? ['cache-1'] : [], isFound]);
+});
