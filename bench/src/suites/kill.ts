@@ -165,7 +165,7 @@ class Block {
     const survivors = cluster.members.filter((member) => member !== leader);
     const prober = new Prober(this.#system.dialect, survivors, this.#nextProbe);
     await sleep(PROBING_BEFORE_KILL_MS);
-    if (prober.accepted === 0)
+    if (prober.accepted === 0 && (await prober.firstAcceptedSince(0, ANSWER_WITHIN_MS)) === undefined)
       throw new Error(`${this.#system.name} accepted no write of the prober before the ${this.#settings.kind}`);
     const struckAt = performance.now();
     if (this.#settings.kind === 'kill') cluster.kill(leader);
