@@ -1,5 +1,4 @@
 // All live keys of a range at one revision, in order, merged from the layers, the pages' index and the long keys.
-import { copyOf } from '@reknit/base';
 import { hashOfKey } from './key-hash.js';
 import type { Layer } from './layer.js';
 import { INDEX, indexCeiling, indexFloor, isSameKey, keyOfIndex, mainOfIndex } from './page-keys.js';
@@ -137,9 +136,15 @@ const within = (key: string | undefined, to: string | undefined): string | undef
 
 /** After stepping over this many entries that are too old or too new, the scan seeks. */
 const STEPS_BEFORE_SEEK = 8;
+/**
+ * After this many keys without a seek, the scan reads the checked pages directly, which costs more to begin and less for each key.
+ * A batch that this shows early adds only later versions, and removes only those that no reader of the view may ask for.
+ */
+const KEYS_BEFORE_DIRECT = 64;
 
 const NO_ENTRY = new Uint8Array(0);
 
+type Reading = 'by-view' | 'direct';
 type IndexIterator = IterableIterator<readonly [Uint8Array, Uint8Array]>;
 
 class PagesSource implements KeySource {
@@ -151,12 +156,13 @@ class PagesSource implements KeySource {
   #passed: Uint8Array = NO_ENTRY;
   #key: string | undefined = undefined;
   #head: Head | undefined = undefined;
+  #keysSinceSeek = 0;
 
   constructor(readView: ReadView, interval: KeyInterval, revision: number) {
     this.#readView = readView;
     this.#revision = Math.min(revision, readView.flushedRevision);
     this.#end = interval.to === undefined ? undefined : indexFloor(interval.to);
-    this.#iterator = this.#open(indexFloor(interval.from));
+    this.#iterator = this.#open(indexFloor(interval.from), 'by-view');
     this.advance();
   }
 
@@ -170,6 +176,7 @@ class PagesSource implements KeySource {
 
   /** Moves to a later key, and passes none that has a version at the revision. */
   advance(): void {
+    if (this.#keysSinceSeek++ === KEYS_BEFORE_DIRECT && this.#key !== undefined) this.#seek(indexCeiling(this.#key), 'direct');
     let steps = 0;
     for (let next = this.#iterator.next(); next.done !== true; next = this.#iterator.next()) {
       const [at, value] = next.value;
@@ -178,7 +185,8 @@ class PagesSource implements KeySource {
       if (++steps < STEPS_BEFORE_SEEK) continue;
       steps = 0;
       if (!passed) return this.#lookUp(at);
-      this.#seek(indexCeiling(keyOfIndex(at)));
+      this.#keysSinceSeek = 0;
+      this.#seek(indexCeiling(keyOfIndex(at)), 'by-view');
     }
     this.#key = undefined;
     this.#head = undefined;
@@ -189,24 +197,29 @@ class PagesSource implements KeySource {
   }
 
   #take(at: Uint8Array, value: Uint8Array): void {
-    this.#passed = copyOf(at);
-    this.#key = keyOfIndex(at);
-    this.#head = decodeIndexEntry(this.#key, at, value, this.#readView.salt);
+    this.#head = decodeIndexEntry(this.#pass(at), at, value, this.#readView.salt);
   }
 
   /** Stops at this entry's key even if it has no version at the revision, so that the caller can pause among many new keys. */
   #lookUp(at: Uint8Array): void {
-    this.#passed = copyOf(at);
+    this.#head = this.#readView.pagesHeadAt(this.#pass(at), this.#revision);
+  }
+
+  /** Makes this entry's key the current one. Neighbours often have the same length, so the copy reuses its bytes. */
+  #pass(at: Uint8Array): string {
+    if (this.#passed.length !== at.length) this.#passed = new Uint8Array(at.length);
+    this.#passed.set(at);
     this.#key = keyOfIndex(at);
-    this.#head = this.#readView.pagesHeadAt(this.#key, this.#revision);
+    return this.#key;
   }
 
-  #seek(from: Uint8Array): void {
+  #seek(from: Uint8Array, reading: Reading): void {
     this.#iterator.return?.();
-    this.#iterator = this.#open(from);
+    this.#iterator = this.#open(from, reading);
   }
 
-  #open(from: Uint8Array): IndexIterator {
-    return this.#readView.view.range(INDEX, this.#end === undefined ? { from } : { from, to: this.#end });
+  #open(from: Uint8Array, reading: Reading): IndexIterator {
+    const range = reading === 'direct' ? { from, verified: true, direct: true } : { from };
+    return this.#readView.view.range(INDEX, this.#end === undefined ? range : { ...range, to: this.#end });
   }
 }

@@ -2,6 +2,7 @@ import { type KeySpace, type KeyValue, openKeySpace } from '@reknit/mvcc';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   ALL,
+  compactPhysically,
   deleteOf,
   errorOf,
   finish,
@@ -206,6 +207,20 @@ describe.each(cases)('ranges on $name, data in $place', ({ newHome, place }) => 
     job.cancel();
     expect(granted(await finish(space.rangeJob(request))).count).toBe(0);
     expect(errorOf(await finish(space.rangeJob(rangeOf({ ...ALL, revision: 99 }))))).toBe('future-revision');
+  });
+
+  test('a long scan gives each key once, past keys with many versions and a compaction that runs meanwhile', async () => {
+    const names = Array.from({ length: 600 }, (_, at) => `f${String(at).padStart(3, '0')}${'\0'.repeat(at % 3)}`);
+    for (const [at, name] of names.entries())
+      for (let older = at % 150 === 64 ? 20 : at % 2; older >= 0; older--) put(space, name, `${name} ${older}`);
+    await flushAt(2);
+    const job = space.rangeJob(rangeOf({ key: 'f', rangeEnd: 'f590' }));
+    expect(job.step()).toBeUndefined();
+    granted(space.deleteRange(deleteOf('f', 'g')));
+    granted(space.compact(space.revision));
+    await flushAt(3);
+    await compactPhysically(space);
+    expect(granted(await finish(job)).kvs.map((kv) => text(kv.value))).toEqual(names.slice(0, 590).map((name) => `${name} 0`));
   });
 
   test('what a range gave does not change afterwards', async () => {
