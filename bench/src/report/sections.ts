@@ -137,7 +137,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     title: 'What does much data cost?',
     how: [
       'Less is better, and processor time is the sum over all members. There is one value of 100 KiB for every 100 keys, and one lease for every 20.',
-      '[The method](../bench/README.md#scale) describes the rows, and what bounds those in which Reknit is behind.',
+      '[The method](../bench/README.md#scale) describes the rows, and what bounds some of them.',
     ].join('\n'),
     render: renderScale,
     isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
