@@ -1,10 +1,12 @@
 export { AccessError, CorruptRecordError, DamagedStateError, FormatError, SnapshotError } from './errors.js';
 export { selectsNothing } from './interval.js';
-export { openKeySpace } from './key-space.js';
+export { keySpaceOpening, openKeySpace } from './key-space.js';
 export { type LoadOutcome, type LoadSource, loadKeySpace } from './load.js';
 export { type MemoryPagesHome, type MemoryPagesHomeOptions, memoryPagesHome } from './memory-pages.js';
 export type * from './pages.js';
 export { SlicedSort } from './sliced-sort.js';
+export { atOnce, type Work } from './slicing.js';
+export { SortedMap } from './sorted-map.js';
 export type * from './types.js';
 export { type WatchedSpace, WatchHub } from './watch/hub.js';
 export type { Watcher, WatchStream } from './watch/stream.js';

@@ -3,14 +3,14 @@ import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base'
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction/compaction-job.js';
 import { Deletion } from './deletion.js';
-import { flushBytesFor, flushWrites, LEISURELY_SHARE, leftoverRemovals, OVERLAY_BYTES_MAX } from './flush.js';
+import { flushBytesFor, flushWrites, LEISURELY_SHARE, OVERLAY_BYTES_MAX } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
 import { KeyCounts } from './key-counts.js';
-import { LeaseTable } from './leases/lease-table.js';
+import type { LeaseTable } from './leases/lease-table.js';
 import { REVOKED_PER_STEP, RevocationJob } from './leases/revocation-job.js';
-import { LongKeys } from './long-keys.js';
-import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
+import type { StoredState } from './meta.js';
+import { type OpenedPages, openPages } from './open-pages.js';
 import { DONE, PUT_DONE, refuse, succeeding } from './outcomes.js';
 import { Overlay } from './overlay.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
@@ -18,13 +18,14 @@ import { RangeJob, readRange } from './range-task.js';
 import { ReadLimit } from './read-limit.js';
 import { RewritablePages } from './rewritable-pages.js';
 import { ScrubJob } from './scrub-job.js';
-import { finish, finishedJob, Slice, type Work, WorkJob } from './slicing.js';
+import { atOnce, finish, finishedJob, Slice, type Work, WorkJob } from './slicing.js';
 import { ViewSnapshot } from './snapshot.js';
 import { type Installed, SnapshotInstall } from './snapshot-install.js';
 import { checkPut, checkRange, isPlainPut, mayWrite, runTxn, type TxnState } from './txn.js';
 import type {
   AppliedPosition,
   AppliedTxn,
+  CallerRecord,
   DeleteRangeRequest,
   DeleteRangeResult,
   HashResult,
@@ -54,7 +55,13 @@ import { Writer } from './writer.js';
 const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
 
 /** Opens the current generation of `home`. The caller replays the log from `flushed.index` + 1. */
-export const openKeySpace = (home: PagesHome, options: KeySpaceOptions): KeySpace => new PagedKeySpace(home, options);
+export function* keySpaceOpening(home: PagesHome, options: KeySpaceOptions): Work<KeySpace> {
+  const salt = crc32c(utf8Encode(options.keyspace ?? ''));
+  return new PagedKeySpace(home, options, salt, yield* openPages(home, options.branch, salt));
+}
+
+/** Runs all slices of `keySpaceOpening` at once. */
+export const openKeySpace = (home: PagesHome, options: KeySpaceOptions): KeySpace => atOnce(keySpaceOpening(home, options));
 
 class PagedKeySpace implements KeySpace {
   readonly #home: PagesHome;
@@ -74,7 +81,8 @@ class PagedKeySpace implements KeySpace {
   #compactRevision: number;
   #keys: number;
   readonly counts: OperationCounts = { puts: 0, deletes: 0, ranges: 0, txns: 0, compactedVersions: 0 };
-  #configuration: Uint8Array;
+  #configured: CallerRecord;
+  #encoded: Uint8Array | undefined;
   /** How far the pages are physically compacted, and whether a job goes on with it or may have stopped halfway. */
   #compacted: { readonly revision: number; readonly job: 'none' | 'running' | 'interrupted' };
   #closed = false;
@@ -82,33 +90,27 @@ class PagedKeySpace implements KeySpace {
   #writer: Writer;
   #keyCounts: KeyCounts;
 
-  constructor(home: PagesHome, options: KeySpaceOptions) {
+  constructor(home: PagesHome, options: KeySpaceOptions, salt: number, opened: OpenedPages) {
     this.#home = home;
     this.#cachedKeysMax = options.cachedKeysMax;
-    this.#salt = crc32c(utf8Encode(options.keyspace ?? ''));
+    this.#salt = salt;
     this.#overlayBytesMax = options.overlayBytesMax ?? OVERLAY_BYTES_MAX;
     this.#flushBytes = () => options.flushBytes ?? flushBytesFor(this.#keys);
     this.#level = options.level ?? (() => FIRST_LEVEL);
-    this.#pages = new RewritablePages(home.openCurrent());
-    const view = this.#pages.view();
-    try {
-      this.#stored = readState(view, this.#salt) ?? emptyState(options.branch);
-      const revision = readCompacted(view, this.#salt);
-      this.#compacted = { revision, job: revision < this.#stored.compactRevision ? 'interrupted' : 'none' };
-      const longKeys = LongKeys.read(view, this.#salt);
-      this.#leases = LeaseTable.read(view, this.#stored.flush, this.#salt);
-      this.#leftovers = leftoverRemovals(view, this.#stored.revision, longKeys, this.#salt);
-      this.#overlay = new Overlay(view, this.#stored.revision, longKeys, this.#salt, this.#cachedKeysMax);
-    } catch (error) {
-      view.close();
-      this.#pages.close();
-      throw error;
-    }
+    this.#pages = opened.pages;
+    this.#stored = opened.stored;
+    this.#compacted = {
+      revision: opened.compacted,
+      job: opened.compacted < opened.stored.compactRevision ? 'interrupted' : 'none',
+    };
+    this.#leases = opened.leases;
+    this.#leftovers = opened.leftovers;
+    this.#overlay = new Overlay(opened.view, opened.stored.revision, opened.longKeys, salt, this.#cachedKeysMax);
     this.#applied = this.#stored.position;
     this.#revision = this.#stored.revision;
     this.#compactRevision = this.#stored.compactRevision;
     this.#keys = this.#stored.keys;
-    this.#configuration = this.#stored.configuration;
+    this.#configured = this.#stored.configuration;
     this.#keyCounts = new KeyCounts(this.#stored);
     this.#writer = this.#newWriter();
   }
@@ -276,11 +278,17 @@ class PagedKeySpace implements KeySpace {
   }
 
   get configuration(): Uint8Array {
-    return this.#configuration;
+    this.#encoded ??= typeof this.#configured === 'function' ? this.#configured() : this.#configured;
+    return this.#encoded;
   }
 
-  configure(configuration: Uint8Array): void {
-    this.#configuration = configuration;
+  get configured(): CallerRecord {
+    return this.#configured;
+  }
+
+  configure(configuration: CallerRecord): void {
+    this.#configured = configuration;
+    this.#encoded = undefined;
   }
 
   end(position: AppliedPosition): void {
@@ -421,7 +429,7 @@ class PagedKeySpace implements KeySpace {
       compactRevision: this.#compactRevision,
       keys: this.#keys,
       flush: this.#stored.flush + 1,
-      configuration: this.#configuration,
+      configuration: this.configuration,
     };
   }
 
@@ -457,7 +465,7 @@ class PagedKeySpace implements KeySpace {
     this.#revision = installed.state.revision;
     this.#compactRevision = installed.state.compactRevision;
     this.#keys = installed.state.keys;
-    this.#configuration = installed.state.configuration;
+    this.configure(installed.state.configuration);
     const view = this.#pages.view();
     this.#leases = installed.leases;
     this.#overlay.close();

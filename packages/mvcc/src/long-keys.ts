@@ -63,13 +63,16 @@ export class LongKeys {
     this.#removed = 0;
   }
 
-  static read(view: PagesView, salt: number): LongKeys {
+  static *read(view: PagesView, salt: number): Work<LongKeys> {
     const keys = new LongKeys();
+    const slice = new Slice();
     let entry = view.first(LONG, {});
     while (entry !== undefined) {
       const id = idOfLong(entry[0]);
-      keys.#ids.set(readKey(view, entry[0], salt), id);
+      const key = readKey(view, entry[0], salt);
+      keys.#ids.set(key, id);
       keys.#next = id + 1;
+      if (slice.spend(1 + extraCost(key.length))) yield;
       entry = view.first(LONG, { from: longCeiling(id) });
     }
     return keys;

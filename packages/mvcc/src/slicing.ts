@@ -51,6 +51,8 @@ export function finish<T>(job: Job<T>): T {
   }
 }
 
+export const atOnce = <T>(work: Work<T>): T => finish(new WorkJob(work, () => undefined));
+
 /** Runs one slice of some work in each step. */
 export class WorkJob<T> implements Job<T> {
   readonly #work: Generator<undefined, T | undefined>;

@@ -270,6 +270,9 @@ export interface KeySpaceOptions {
   readonly level?: () => number;
 }
 
+/** A large record is given as a function. It is called at most once, when the bytes are needed, which is usually at a flush. */
+export type CallerRecord = Uint8Array | (() => Uint8Array);
+
 /**
  * One keyspace. Writes come from the log, in its order, on one thread; between `begin` and `end` of an entry no read
  * may run. Reads see everything that was applied, flushed or not.
@@ -330,11 +333,13 @@ export interface KeySpace {
   revocationJob(id: bigint): Job<Outcome<undefined>>;
   /** The caller's own record. It is durable with the keys and part of every snapshot, and empty until `configure` is called. */
   readonly configuration: Uint8Array;
+  /** The record as it was given or read. Unlike `configuration` it encodes nothing, and is the same object until it is replaced. */
+  readonly configured: CallerRecord;
   /**
    * Call it within an entry.
    * @param configuration belongs to the key space from now on
    */
-  configure(configuration: Uint8Array): void;
+  configure(configuration: CallerRecord): void;
   /** Marks an entry of the log as applied, whether or not it wrote. */
   end(position: AppliedPosition): void;
 

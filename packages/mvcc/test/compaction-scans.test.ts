@@ -7,6 +7,7 @@ import { CompactionJob } from '../src/compaction/compaction-job.js';
 import { isWorthScanningIndex } from '../src/compaction/scan-by-index.js';
 import { LongKeys } from '../src/long-keys.js';
 import { ReadView, SharedView } from '../src/read-view.js';
+import { atOnce } from '../src/slicing.js';
 import { dump } from './support/crashing-home.js';
 import { deleteOf, opDelete, opPut, positionAt, put } from './support/requests.js';
 
@@ -29,7 +30,7 @@ function store(history: History): Stored {
   space.end(positionAt(1));
   space.flush(() => undefined);
   const { revision } = space;
-  const longKeys = LongKeys.read(home.openCurrent().view(), 0);
+  const longKeys = atOnce(LongKeys.read(home.openCurrent().view(), 0));
   const pages = () => new SharedView(home.openCurrent().view());
   return {
     home,

@@ -42,6 +42,7 @@ import { Slices } from './slices.js';
 import { StartError } from './start-error.js';
 import type { DataDirectory } from './storage/data-directory.js';
 import { openLog } from './storage/open-log.js';
+import { StoredStates } from './storage/stored-states.js';
 
 /** Request time-outs and other work that is not urgent are checked this often. */
 const EXPIRE_EVERY: Millis = 100;
@@ -71,6 +72,7 @@ export class StoreMember {
   readonly #events: MemberEvents;
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
+  readonly #states = new StoredStates();
   readonly #links: PeerLinks;
   readonly #commitNotices: CommitNotices;
   readonly #monitor: PeerMonitor;
@@ -293,8 +295,21 @@ export class StoreMember {
 
   // Start and end
 
-  /** Listens for peers, then dials them. @param listening called once, with the cause if an address cannot be bound */
+  /** Reads the stored states in slices. A host does this before it listens for clients, because the users are part of a state. */
+  readStates(done: () => void): void {
+    this.slices.add(this.#states.reading(this.#sharedByGroups(), done));
+  }
+
+  /**
+   * Reads the states unless that is done, listens for peers, then dials them.
+   * @param listening called once, with the cause if an address cannot be bound
+   */
   start(listening: (error: StartError | undefined) => void): void {
+    if (this.#states.areRead) this.#listen(listening);
+    else this.readStates(() => (this.#closed ? listening(undefined) : this.#listen(listening)));
+  }
+
+  #listen(listening: (error: StartError | undefined) => void): void {
     this.#links.listen(this.options.listenPeers, (error) => {
       listening(error);
       if (error !== undefined) return;
@@ -318,6 +333,7 @@ export class StoreMember {
     const now = this.runtime.clock.now();
     this.#groups.tick(now, this.#monitor.ownTime(now), 'due');
     this.shards.follow();
+    this.#states.close();
     if (this.#closed) return;
     for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
     const system = this.group('_system');
@@ -338,6 +354,7 @@ export class StoreMember {
       self: this.self.nodeId,
       directory: this.directory,
       wal: this.wal,
+      states: this.#states,
       links: this.#links,
       diskSpace: this.diskSpace,
       damage: this.scrubber,
@@ -378,6 +395,7 @@ export class StoreMember {
     this.#commitNotices.close();
     this.shards.close();
     for (const group of this.#groups.core) group.close();
+    this.#states.close();
     this.reconfiguration.close();
     this.#links.close();
     this.wal.close();

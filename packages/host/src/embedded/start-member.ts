@@ -141,6 +141,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
     await writes.idle();
   };
   try {
+    await new Promise<void>((read) => member.readStates(read));
     await server.listen();
     await new Promise<void>((listening, failed) => {
       member.start((error) => (error === undefined ? listening() : failed(error)));

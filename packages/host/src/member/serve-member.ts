@@ -128,9 +128,11 @@ async function prepareDirectory(runtime: Runtime, options: MemberOptions): Promi
   if (mustJoin(runtime, options)) await completion((done) => joinCluster(runtime, options, done));
 }
 
-/** Listens for clients and then for peers. Rejects with StartError if another process has taken a port since it was checked. */
+/** Reads the states, and listens for clients and then for peers. Rejects with StartError if another process has taken a port since it was checked. */
 async function listen(member: StoreMember, server: GrpcServer, { listeners }: MemberSettings): Promise<void> {
   const clients = listeners.clientUrls.map((url) => splitUrl(url).address);
+  await new Promise<void>((read) => member.readStates(read));
+  if (member.closed) return;
   await server.listen().catch((cause: unknown) => {
     if (cause instanceof StartError) throw cause;
     throw new StartError(

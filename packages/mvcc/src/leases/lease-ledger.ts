@@ -2,14 +2,8 @@
 import { ByteReader, ByteWriter } from '@reknit/base';
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';
-import {
-  type LeaseRow,
-  leaseRowKey,
-  leaseRowWrite,
-  leftoverLeaseRows,
-  type StoredLeaseRow,
-  storedLeaseRows,
-} from './lease-rows.js';
+import { extraCost, Slice, type Work } from '../slicing.js';
+import { type LeaseRow, leaseRowKey, leaseRowWrite, type StoredLeaseRow, storedLeaseRows } from './lease-rows.js';
 
 /** The memory that a change takes until it is flushed: the row and its slot in the map. */
 const CHANGE_BYTES = 300;
@@ -38,17 +32,23 @@ export class LeaseLedger {
     this.#flushOf.set(row, flush);
   }
 
-  /** Reads the stored rows and yields the live ones, grouped by lease, each lease before its keys. */
-  *read(view: PagesView, flush: number): Generator<StoredLeaseRow, undefined> {
+  /** Reads the stored rows and passes on the live ones, grouped by lease, each lease before its keys. */
+  *read(view: PagesView, flush: number, live: (row: StoredLeaseRow) => void): Work<void> {
+    const slice = new Slice();
     let before: LeaseRow | undefined;
     let gone: Uint8Array | undefined;
-    for (const key of leftoverLeaseRows(view, flush)) this.#garbage.bytes(key);
-    for (const row of storedLeaseRows(view, flush, this.#salt)) {
+    for (const row of storedLeaseRows(view, Number.POSITIVE_INFINITY, this.#salt)) {
+      if (slice.spend(costOf(row))) yield;
+      // An unfinished flush has left this row behind.
+      if (row.flush > flush) {
+        this.#garbage.bytes(row.at);
+        continue;
+      }
       const newest = row.id !== before?.id || row.ordinal !== before.ordinal;
       if (newest && gone !== undefined) this.#garbage.bytes(gone);
       if (newest) gone = row.content.kind === 'gone' ? row.at : undefined;
       if (!newest) this.#garbage.bytes(row.at);
-      else if (row.content.kind !== 'gone') yield row;
+      else if (row.content.kind !== 'gone') live(row);
       before = row;
     }
     if (gone !== undefined) this.#garbage.bytes(gone);
@@ -94,6 +94,8 @@ export class LeaseLedger {
     this.#garbage.bytes(leaseRowKey(row.id, row.ordinal, flush));
   }
 }
+
+const costOf = ({ content }: LeaseRow): number => 1 + (content.kind === 'key' ? extraCost(content.key.length) : 0);
 
 const placeOf = ({ id, ordinal }: LeaseRow): string => `${id}/${ordinal}`;
 

@@ -64,13 +64,6 @@ export function* storedLeaseRows(view: PagesView, flush: number, salt: number): 
   }
 }
 
-/** Places of rows that an unfinished flush left behind. */
-export function leftoverLeaseRows(view: PagesView, flush: number): Uint8Array[] {
-  const found: Uint8Array[] = [];
-  for (const [at] of view.range(LEASES, {})) if (flushOf(at) > flush) found.push(copyOf(at));
-  return found;
-}
-
 /** Yields the newest row of each place, unless that row marks a removal. For every other row it yields 'skipped'. */
 export function* liveLeaseRows(view: PagesView, flush: number, salt: number): Generator<LeaseRow | 'skipped', undefined> {
   let id: bigint | undefined;

@@ -4,6 +4,7 @@
 // Every attached key is live, and its newest version names the lease. The writer changes both together.
 import { assert, fromBinaryString } from '@reknit/base';
 import type { PagesView } from '../pages.js';
+import type { Work } from '../slicing.js';
 import type { Lease, LeaseGrant, Leases } from '../types.js';
 import { LeaseLedger } from './lease-ledger.js';
 import { LEASE_ITSELF, type LeaseRow } from './lease-rows.js';
@@ -17,9 +18,9 @@ export class LeaseTable implements Leases {
   }
 
   /** Reads the leases as the pages hold them after the flush with this number. */
-  static read(view: PagesView, flush: number, salt: number): LeaseTable {
+  static *read(view: PagesView, flush: number, salt: number): Work<LeaseTable> {
     const table = new LeaseTable(salt);
-    for (const row of table.#ledger.read(view, flush)) table.restore(row, row.flush);
+    yield* table.#ledger.read(view, flush, (row) => table.restore(row, row.flush));
     return table;
   }
 

@@ -8,6 +8,7 @@ import { groupRecordOf } from '../configuration/group-record.js';
 import type { Caller } from './caller.js';
 import { AuthErrors } from './errors.js';
 import { KeyRanges } from './key-ranges.js';
+import type { NamedList } from './named-list.js';
 import { type AuthRecord, NO_AUTH, ROOT, type RoleRecord, type UserRecord } from './record.js';
 
 export type KeyUse = 'read' | 'write';
@@ -33,16 +34,16 @@ export function accessOf(space: KeySpace): Access {
 export class Access {
   readonly record: AuthRecord;
   readonly enabled: boolean;
-  readonly users: ReadonlyMap<string, UserRecord>;
-  readonly roles: ReadonlyMap<string, RoleRecord>;
+  readonly users: NamedList<UserRecord>;
+  readonly roles: NamedList<RoleRecord>;
   /** The ranges of a user are merged at their first use. */
   readonly #ranges = new Map<UserRecord, Readonly<Record<KeyUse, KeyRanges>>>();
 
   constructor(record: AuthRecord) {
     this.record = record;
     this.enabled = record.enabled;
-    this.users = new Map(record.users.map((user) => [user.name, user]));
-    this.roles = new Map(record.roles.map((role) => [role.name, role]));
+    this.users = record.users;
+    this.roles = record.roles;
   }
 
   /** Tells whether a password that was right at that auth revision still entitles to a token. */

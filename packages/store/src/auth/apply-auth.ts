@@ -3,16 +3,16 @@ import { ByteReader, ByteWriter, MalformedBytesError } from '@reknit/base';
 import { decodeDeleteRangeRequest, decodeLeaseRevokeRequest, decodePutRequest, decodeTxnRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import type { KeySpace } from '@reknit/mvcc';
-import { writeAuthRecord } from '../configuration/group-record.js';
+import { groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { Operation } from '../group/envelope.js';
 import { type Access, accessOf } from './access.js';
 import { type CallerRequest, decodeCallerRequest } from './caller.js';
 import { AuthChange, planChange } from './changes.js';
 import { AuthErrors } from './errors.js';
 import type { AuthRecord } from './record.js';
-import { authText } from './record-text.js';
+import { authLength } from './record-text.js';
 
-/** The record is copied at each change and stored at each flush, so it is bounded. This is enough for about ten thousand users. */
+/** The record is stored at each flush, so it is bounded. This is enough for about ten thousand users. */
 const RECORD_LENGTH_MAX = 2 * 1024 * 1024;
 
 /** The entry changed nothing, and its client gets this failure. */
@@ -44,7 +44,7 @@ export function applyAuth(space: KeySpace, bytes: Uint8Array, index: number): Au
   const next = now.checkRoot(caller) ?? planChange(now, change, request);
   if ('code' in next) return refused(next);
   if (mayGrow(change) && isTooLarge(next)) return refused(AuthErrors.tooLarge);
-  if (next !== now.record) writeAuthRecord(space, next);
+  if (next !== now.record) writeGroupRecord(space, { ...groupRecordOf(space), auth: next });
   return { kind: 'auth' };
 }
 
@@ -54,7 +54,7 @@ const mayGrow = (change: number): boolean =>
   change === AuthChange.roleAdd ||
   change === AuthChange.roleGrantPermission;
 
-const isTooLarge = (record: AuthRecord): boolean => authText(record).length > RECORD_LENGTH_MAX;
+const isTooLarge = (record: AuthRecord): boolean => authLength(record) > RECORD_LENGTH_MAX;
 
 function applyLogin(now: Access, from: ByteReader, index: number): AuthResult | Refused {
   const login: Login = { name: from.string(), revision: from.u64(), digest: from.string() };

@@ -86,12 +86,12 @@ function addUser(now: Access, { name, options, hashedPassword }: AuthUserAddRequ
   if (name === '') return AuthErrors.userEmpty;
   if (now.users.has(name)) return AuthErrors.userExists;
   const hash = options?.noPassword === true ? undefined : hashedPassword;
-  return revised(now, { users: having(now.record.users, { name, hash, passwordRevision: now.record.revision + 1, roles: [] }) });
+  return revised(now, { users: now.users.with([{ name, hash, passwordRevision: now.record.revision + 1, roles: [] }]) });
 }
 
 function deleteUser(now: Access, name: string): Plan {
   if (now.enabled && name === ROOT) return AuthErrors.invalidManagement;
-  return now.users.has(name) ? revised(now, { users: lacking(now.record.users, name) }) : AuthErrors.userNotFound;
+  return now.users.has(name) ? revised(now, { users: now.users.without(name) }) : AuthErrors.userNotFound;
 }
 
 /** As in etcd, a user who was added without a password gets none. */
@@ -99,7 +99,7 @@ function changePassword(now: Access, { name, hashedPassword }: AuthUserChangePas
   const user = now.users.get(name);
   if (user === undefined) return AuthErrors.userNotFound;
   const hash = user.hash === undefined ? undefined : hashedPassword;
-  return revised(now, { users: having(now.record.users, { ...user, hash, passwordRevision: now.record.revision + 1 }) });
+  return revised(now, { users: now.users.with([{ ...user, hash, passwordRevision: now.record.revision + 1 }]) });
 }
 
 function grantRole(now: Access, { user: name, role }: AuthUserGrantRoleRequest): Plan {
@@ -107,7 +107,7 @@ function grantRole(now: Access, { user: name, role }: AuthUserGrantRoleRequest):
   if (user === undefined) return AuthErrors.userNotFound;
   if (role !== ROOT && !now.roles.has(role)) return AuthErrors.roleNotFound;
   if (user.roles.includes(role)) return now.record;
-  return revised(now, { users: having(now.record.users, { ...user, roles: [...user.roles, role].sort() }) });
+  return revised(now, { users: now.users.with([{ ...user, roles: [...user.roles, role].sort() }]) });
 }
 
 function revokeRole(now: Access, { name, role }: AuthUserRevokeRoleRequest): Plan {
@@ -115,23 +115,20 @@ function revokeRole(now: Access, { name, role }: AuthUserRevokeRoleRequest): Pla
   const user = now.users.get(name);
   if (user === undefined) return AuthErrors.userNotFound;
   if (!user.roles.includes(role)) return AuthErrors.roleNotGranted;
-  return revised(now, { users: having(now.record.users, { ...user, roles: user.roles.filter((each) => each !== role) }) });
+  return revised(now, { users: now.users.with([{ ...user, roles: user.roles.filter((each) => each !== role) }]) });
 }
 
 function addRole(now: Access, name: string): Plan {
   if (name === '') return AuthErrors.roleEmpty;
-  return now.roles.has(name)
-    ? AuthErrors.roleExists
-    : revised(now, { roles: having(now.record.roles, { name, permissions: [] }) });
+  return now.roles.has(name) ? AuthErrors.roleExists : revised(now, { roles: now.roles.with([{ name, permissions: [] }]) });
 }
 
 function deleteRole(now: Access, name: string): Plan {
   if (now.enabled && name === ROOT) return AuthErrors.invalidManagement;
   if (!now.roles.has(name)) return AuthErrors.roleNotFound;
-  const users = now.record.users.map((user) =>
-    user.roles.includes(name) ? { ...user, roles: user.roles.filter((each) => each !== name) } : user,
-  );
-  return revised(now, { users, roles: lacking(now.record.roles, name) });
+  const holders = [...now.users].filter(({ roles }) => roles.includes(name));
+  const users = now.users.with(holders.map((user) => ({ ...user, roles: user.roles.filter((each) => each !== name) })));
+  return revised(now, { users, roles: now.roles.without(name) });
 }
 
 function grantPermission(now: Access, { name, perm }: AuthRoleGrantPermissionRequest): Plan {
@@ -142,7 +139,7 @@ function grantPermission(now: Access, { name, perm }: AuthRoleGrantPermissionReq
   if (role === undefined) return AuthErrors.roleNotFound;
   const others = role.permissions.filter((each) => each.key !== key || each.rangeEnd !== rangeEnd);
   const permissions = [...others, { type: perm.permType, key, rangeEnd }].sort((left, right) => order(left.key, right.key));
-  return revised(now, { roles: having(now.record.roles, { name, permissions }) });
+  return revised(now, { roles: now.roles.with([{ name, permissions }]) });
 }
 
 function revokePermission(now: Access, request: AuthRoleRevokePermissionRequest): Plan {
@@ -151,7 +148,7 @@ function revokePermission(now: Access, request: AuthRoleRevokePermissionRequest)
   const [key, rangeEnd] = [toBinaryString(request.key), toBinaryString(request.rangeEnd)];
   const permissions = role.permissions.filter((each) => each.key !== key || each.rangeEnd !== rangeEnd);
   if (permissions.length === role.permissions.length) return AuthErrors.permissionNotGranted;
-  return revised(now, { roles: having(now.record.roles, { ...role, permissions }) });
+  return revised(now, { roles: now.roles.with([{ ...role, permissions }]) });
 }
 
 const revised = ({ record }: Access, changed: Partial<AuthRecord>): AuthRecord => ({
@@ -161,10 +158,3 @@ const revised = ({ record }: Access, changed: Partial<AuthRecord>): AuthRecord =
 });
 
 const order = (left: string, right: string): number => (left < right ? -1 : left > right ? 1 : 0);
-
-const lacking = <T extends { readonly name: string }>(list: readonly T[], name: string): T[] =>
-  list.filter((each) => each.name !== name);
-
-/** Adds the item, or replaces the one of its name, and keeps the list sorted. */
-const having = <T extends { readonly name: string }>(list: readonly T[], item: T): T[] =>
-  [...lacking(list, item.name), item].sort((left, right) => order(left.name, right.name));

@@ -1,20 +1,23 @@
-// The record of users and roles as JSON. A change replaces few of them, so the text of the others is kept and only copied.
-import type { AuthRecord } from './record.js';
+// The record of users and roles as JSON, in which the two lists are arrays.
+import { NamedList } from './named-list.js';
+import type { AuthRecord, RoleRecord, UserRecord } from './record.js';
 
-const texts = new WeakMap<object, string>();
-
-function remembered(part: object, write: () => string): string {
-  let text = texts.get(part);
-  if (text === undefined) {
-    text = write();
-    texts.set(part, text);
-  }
-  return text;
+export interface StoredAuth extends Omit<AuthRecord, 'users' | 'roles'> {
+  readonly users: readonly UserRecord[];
+  readonly roles: readonly RoleRecord[];
 }
 
-const listText = (list: readonly object[]): string =>
-  remembered(list, () => list.map((item) => remembered(item, () => JSON.stringify(item))).join());
+export const authRecordOf = (stored: StoredAuth): AuthRecord => ({
+  ...stored,
+  users: new NamedList(stored.users),
+  roles: new NamedList(stored.roles),
+});
 
-/** Equals `JSON.stringify(record)`. Its length decides whether a change is refused, and all versions must agree on that. */
-export const authText = ({ users, roles, ...rest }: AuthRecord): string =>
-  `${JSON.stringify(rest).slice(0, -1)},"users":[${listText(users)}],"roles":[${listText(roles)}]}`;
+const around = ({ enabled, revision, disabledRevision }: AuthRecord, users: string, roles: string): string =>
+  `${JSON.stringify({ enabled, revision, disabledRevision }).slice(0, -1)},"users":${users},"roles":${roles}}`;
+
+export const authText = (record: AuthRecord): string => around(record, record.users.json(), record.roles.json());
+
+/** Equals the length of `authText`. It decides whether a change is refused, and all versions must agree on that. */
+export const authLength = (record: AuthRecord): number =>
+  around(record, '', '').length + record.users.jsonLength + record.roles.jsonLength;

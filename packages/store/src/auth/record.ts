@@ -1,4 +1,5 @@
 // The users and roles, in the form in which the group record of `default` stores them. The field names are part of the format.
+import { NamedList } from './named-list.js';
 
 /** Keys are binary strings with one character for each byte, so that they compare in the order of their bytes. */
 export interface PermissionRecord {
@@ -31,11 +32,17 @@ export interface AuthRecord {
   readonly revision: number;
   /** The auth revision at which authentication was last disabled. Older tokens are void. */
   readonly disabledRevision: number;
-  readonly users: readonly UserRecord[];
-  readonly roles: readonly RoleRecord[];
+  readonly users: NamedList<UserRecord>;
+  readonly roles: NamedList<RoleRecord>;
 }
 
-export const NO_AUTH: AuthRecord = { enabled: false, revision: 1, disabledRevision: 0, users: [], roles: [] };
+export const NO_AUTH: AuthRecord = {
+  enabled: false,
+  revision: 1,
+  disabledRevision: 0,
+  users: new NamedList(),
+  roles: new NamedList(),
+};
 
 /** The name of the role that may do everything, and of the user who must have it. */
 export const ROOT = 'root';

@@ -3,9 +3,9 @@
 
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
-import type { KeySpace } from '@reknit/mvcc';
+import type { CallerRecord, KeySpace } from '@reknit/mvcc';
 import type { AuthRecord } from '../auth/record.js';
-import { authText } from '../auth/record-text.js';
+import { authRecordOf, authText, type StoredAuth } from '../auth/record-text.js';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
 /** An epoch, and where it began. */
@@ -35,13 +35,14 @@ export interface GroupRecord {
 
 const EMPTY: GroupRecord = { stage: undefined, configuration: undefined, alarms: [], auth: undefined };
 /** Parsed records are cached, because they are read many times a second and a keyspace never changes their bytes. */
-const read = new WeakMap<Uint8Array, GroupRecord>();
+const read = new WeakMap<CallerRecord, GroupRecord>();
 
 /** Returns the record at the last applied entry. Throws MalformedBytesError if another version wrote it. */
-export function groupRecordOf({ configuration: bytes }: KeySpace): GroupRecord {
-  if (bytes.length === 0) return EMPTY;
-  const record = read.get(bytes) ?? readRecord(bytes);
-  read.set(bytes, record);
+export function groupRecordOf(space: KeySpace): GroupRecord {
+  const known = read.get(space.configured);
+  if (known !== undefined) return known;
+  const record = space.configuration.length === 0 ? EMPTY : readRecord(space.configuration);
+  read.set(space.configured, record);
   return record;
 }
 
@@ -51,18 +52,17 @@ function readRecord(bytes: Uint8Array): GroupRecord {
     // Only `writeGroupRecord` writes these, and the state's checksum covers them.
     stage: stage as EpochRecord | undefined,
     alarms: alarms as readonly Alarm[],
-    auth: auth as AuthRecord | undefined,
+    auth: auth === undefined ? undefined : authRecordOf(auth as StoredAuth),
     configuration: configuration === undefined ? undefined : configurationOf(configuration),
   };
 }
 
-export const writeGroupRecord = (space: KeySpace, record: GroupRecord): void => space.configure(encodeGroupRecord(record));
-
-/** Replaces the users and roles. They are not parsed again, because they may be megabytes. */
-export function writeAuthRecord(space: KeySpace, auth: AuthRecord): void {
-  const record = { ...groupRecordOf(space), auth };
-  writeGroupRecord(space, record);
-  read.set(space.configuration, record);
+/** Users and roles may be megabytes, so a record that has them is encoded only when it is stored, and is not parsed again. */
+export function writeGroupRecord(space: KeySpace, record: GroupRecord): void {
+  if (record.auth === undefined) return space.configure(encodeGroupRecord(record));
+  const encode = (): Uint8Array => encodeGroupRecord(record);
+  read.set(encode, record);
+  space.configure(encode);
 }
 
 export function encodeGroupRecord({ stage, configuration, alarms, auth }: GroupRecord): Uint8Array {

@@ -8,7 +8,6 @@ import type { Configuration } from '../configuration/record.js';
 import type { GroupName } from '../options.js';
 import { replicaName } from '../shards/table.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
-import { openState } from '../storage/open-state.js';
 import { fitLog } from './fit-log.js';
 import { Group } from './group.js';
 import type { GroupHost, ShardOptions } from './group-host.js';
@@ -44,7 +43,7 @@ function open(host: GroupHost, { name, identity, configuration, shard }: OpenGro
   assert(genesis !== undefined, 'groups run after the genesis');
   const entries = wal.groups.get(identity.group);
   const storageName = shard === undefined ? name : replicaName(identity.group);
-  const space = openState({ options, directory, log: runtime.log, name, storageName, branch: identity.branch, entries });
+  const space = host.states.open({ options, directory, log: runtime.log, name, storageName, branch: identity.branch, entries });
   const place = { runtime, directory: directory.path, wal, storageName };
   try {
     const log = fitLog(place, name, identity, space.flushed, groupRecordOf(space).stage);

@@ -3,6 +3,7 @@ import { fromBinaryString, toBinaryString, utf8Decode, utf8Encode } from '@rekni
 import type { Role, User } from '@reknit/etcd-api';
 import type { SnapshotState } from '@reknit/etcd-snapshot';
 import { type AuthRecord, NO_AUTH, type RoleRecord, type UserRecord } from '../auth/record.js';
+import { authRecordOf } from '../auth/record-text.js';
 import { nodeIdOf } from '../cluster/identity.js';
 import type { GroupRecord } from '../configuration/group-record.js';
 import { alarmKindOf, alarmTypeOf } from '../group/alarms.js';
@@ -12,7 +13,7 @@ type InFile = Pick<SnapshotState, 'auth' | 'alarms'>;
 export function exportedRecord({ auth = NO_AUTH, alarms }: GroupRecord): InFile {
   const { enabled, revision, users, roles } = auth;
   return {
-    auth: { enabled, revision, users: users.map(exportedUser), roles: roles.map(exportedRole) },
+    auth: { enabled, revision, users: Array.from(users, exportedUser), roles: Array.from(roles, exportedRole) },
     alarms: alarms.map(({ member, kind }) => ({ memberID: BigInt(`0x${member}`), alarm: alarmTypeOf(kind) })),
   };
 }
@@ -28,13 +29,13 @@ export function importedRecord({ auth, alarms }: InFile): GroupRecord {
 /** A file does not say when a password last changed, so every token from before its auth revision is void. */
 function importedAuth({ enabled, revision, users, roles }: InFile['auth']): AuthRecord | undefined {
   if (!enabled && users.length === 0 && roles.length === 0 && revision <= NO_AUTH.revision) return undefined;
-  return {
+  return authRecordOf({
     enabled,
     revision,
     disabledRevision: 0,
     users: users.map((user) => importedUser(user, revision)),
     roles: roles.map(importedRole),
-  };
+  });
 }
 
 const exportedUser = ({ name, hash, roles }: UserRecord): User => ({

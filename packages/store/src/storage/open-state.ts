@@ -3,13 +3,15 @@
 // A damaged state is no loss while the log still begins at the first entry: an empty state replaces it, and the log is applied
 // again.
 import {
+  atOnce,
   CorruptRecordError,
   DamagedStateError,
   FormatError,
   type KeySpace,
   type KeySpaceOptions,
-  openKeySpace,
+  keySpaceOpening,
   type PagesHome,
+  type Work,
 } from '@reknit/mvcc';
 import type { Logger } from '@reknit/runtime';
 import type { WalGroupLog } from '@reknit/wal';
@@ -36,7 +38,24 @@ export interface OpenStateOptions {
 }
 
 /** Throws StartError, and the disk errors for which `isRefusal` holds. */
-export function openState({ options, directory, log, name, storageName = name, branch, entries }: OpenStateOptions): KeySpace {
+export const openState = (options: OpenStateOptions): KeySpace => adoptState(atOnce(readState(options)), options);
+
+/** Completes the opening of a state that `readState` has returned. Throws StartError. */
+export function adoptState(space: KeySpace, { directory, name, storageName = name, branch }: OpenStateOptions): KeySpace {
+  if (storageName === name || isRestoredReplica(directory, storageName)) adoptLoadedState(space, name, branch, directory);
+  return space;
+}
+
+/** The long part of `openState`, in slices. Only an empty state takes the branch. */
+export function* readState({
+  options,
+  directory,
+  log,
+  name,
+  storageName = name,
+  branch,
+  entries,
+}: OpenStateOptions): Work<KeySpace> {
   const isShard = storageName !== name;
   // Snapshots carry stored records with their checksums, so all replicas of a shard need the same salt.
   const keySpaceOptions = {
@@ -48,14 +67,12 @@ export function openState({ options, directory, log, name, storageName = name, b
   if (name === 'default' && entries !== undefined) log.log('info', 'checking every page of the stored state');
   try {
     const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`, keySpaceOptions.keyspace);
-    const space = openOrRenew(home, keySpaceOptions, entries, (error) => {
+    return yield* openOrRenew(home, keySpaceOptions, entries, (error) => {
       log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
         keyspace: name,
         cause: error.message,
       });
     });
-    if (!isShard || isRestoredReplica(directory, storageName)) adoptLoadedState(space, name, branch, directory);
-    return space;
   } catch (error) {
     if (!(error instanceof FormatError || isDamaged(error))) throw error;
     throw new StartError(
@@ -67,22 +84,22 @@ export function openState({ options, directory, log, name, storageName = name, b
   }
 }
 
-function openOrRenew(
+function* openOrRenew(
   home: PagesHome,
   options: KeySpaceOptions,
   entries: WalGroupLog | undefined,
   renewing: (cause: Error) => void,
-): KeySpace {
-  if (entries === undefined || !holdsAll(entries)) return openKeySpace(home, options);
+): Work<KeySpace> {
+  if (entries === undefined || !holdsAll(entries)) return yield* keySpaceOpening(home, options);
   try {
-    const space = openKeySpace(home, options);
+    const space = yield* keySpaceOpening(home, options);
     // A state that is ahead of its log may be the only evidence of a lost write. It is kept for `fitLog` to judge.
     return fits(entries, space.flushed) ? scrubbed(space) : space;
   } catch (error) {
     if (!isDamaged(error)) throw error;
     renewing(error);
     home.setAside();
-    return openKeySpace(home, options);
+    return yield* keySpaceOpening(home, options);
   }
 }
 

@@ -4,13 +4,16 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { Access } from '../../src/auth/access.js';
 import { AuthErrors } from '../../src/auth/errors.js';
+import { authRecordOf } from '../../src/auth/record-text.js';
 import { bytes } from '../support/etcd-calls.js';
 
 const READ_AND_WRITE = 2;
 
 test('a transaction has each of its leases checked, and only once', () => {
   const permissions = [{ type: READ_AND_WRITE, key: 'a', rangeEnd: 'b' }];
-  const access = new Access({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] });
+  const access = new Access(
+    authRecordOf({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] }),
+  );
   const get = vi.fn((id: bigint) => ({ keyCount: 1, attachedKeys: () => [id === 1n ? 'allowed' : 'forbidden'] }));
   const check = (...leases: bigint[]) => {
     const success = leases.map((lease) => createRequestOp({ requestPut: createPutRequest({ key: bytes('a'), lease }) }));
@@ -26,7 +29,9 @@ test('a lease may be used if all its keys may, and one permission for all of the
     ['b', 'd'],
     ['e', 'f'],
   ].map(([key, rangeEnd]) => ({ type: READ_AND_WRITE, key, rangeEnd }));
-  const access = new Access({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] });
+  const access = new Access(
+    authRecordOf({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] }),
+  );
   const puts = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'bb', 'c', 'd', 'e', 'f'), fc.constantFrom(0n, 1n, 1n)));
   fc.assert(
     fc.property(puts, (steps) => {

@@ -133,7 +133,7 @@ export function authMethods(member: ApiMember): Record<string, UnaryHandler> {
     UserGrantRole: change('userGrantRole', decodeAuthUserGrantRoleRequest),
     UserRevokeRole: change('userRevokeRole', decodeAuthUserRevokeRoleRequest),
     UserList: query(decodeAuthUserListRequest, ({ users }, header) =>
-      encodeAuthUserListResponse({ header, users: [...users.keys()] }),
+      encodeAuthUserListResponse({ header, users: users.names() }),
     ),
     UserGet: query(
       decodeAuthUserGetRequest,
@@ -149,7 +149,7 @@ export function authMethods(member: ApiMember): Record<string, UnaryHandler> {
     RoleGrantPermission: change('roleGrantPermission', decodeAuthRoleGrantPermissionRequest),
     RoleRevokePermission: change('roleRevokePermission', decodeAuthRoleRevokePermissionRequest),
     RoleList: query(decodeAuthRoleListRequest, ({ roles }, header) =>
-      encodeAuthRoleListResponse({ header, roles: [...roles.keys()] }),
+      encodeAuthRoleListResponse({ header, roles: roles.names() }),
     ),
     RoleGet: query(
       decodeAuthRoleGetRequest,
