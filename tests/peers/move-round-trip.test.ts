@@ -1,4 +1,4 @@
-// A busy etcd with TLS and users moves to a local Reknit, and from there to a new etcd.
+// A busy etcd with TLS and users moves to a local Reknit, and from there to a new etcd with TLS.
 import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -15,6 +15,7 @@ const clients: Client[] = [];
 let first: EtcdProcess;
 let last: EtcdProcess;
 let tls: { ca: string; cert: string; key: string };
+let certificates: string[];
 let from: string[];
 let local: string[];
 let reknitEndpoint: string;
@@ -33,13 +34,29 @@ const tlsFlags = (prefix: string): string[] => [
 const usersOf = (etcdctl: (command: string) => string): string[] =>
   ['user list', 'role list', 'user get ada', 'user get new', 'role get readers'].map(etcdctl);
 
+/** Its keys lie between others and are more than one transaction may delete, so only a revocation takes one revision for them. */
+async function revokeLargeLease(client: Client): Promise<void> {
+  const { ID: lease } = await client.leases.grant({ ttl: 900 });
+  for (let first = 1000; first < 2000; first += 100) {
+    const puts = Array.from({ length: 100 }, (_, at) => ({ key: `large/${first + at}`, lease: at % 2 === 0 ? lease : 0n }));
+    await client.kv.txn({ success: puts.map((put) => ({ put })) });
+  }
+  await client.leases.revoke(lease);
+  await client.put('after', 'the revocation');
+}
+
 beforeAll(async () => {
   const authority = await testAuthority(bench.directory);
   const [server, own] = [await authority.issue('server'), await authority.issue('mover', { purpose: 'client' })];
   tls = { ca: authority.caFile, cert: own.certFile, key: own.keyFile };
-  [first, last] = [await EtcdProcess.create(bench.path('first'), 'https'), await EtcdProcess.create(bench.path('last'))];
-  const certificates = [`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`, `--trusted-ca-file=${tls.ca}`];
-  await first.start(...certificates, '--client-cert-auth', '--bcrypt-cost=4');
+  [first, last] = [await EtcdProcess.create(bench.path('first'), 'https'), await EtcdProcess.create(bench.path('last'), 'https')];
+  certificates = [
+    `--cert-file=${server.certFile}`,
+    `--key-file=${server.keyFile}`,
+    `--trusted-ca-file=${tls.ca}`,
+    '--client-cert-auth',
+  ];
+  await first.start(...certificates, '--bcrypt-cost=4');
   const users = [
     'user add root:secret',
     'user add ada:old',
@@ -116,11 +133,12 @@ test('under load etcd moves to Reknit with equal keys, versions, leases and user
 test('under load Reknit moves to etcd with equal keys, versions, leases and users', async () => {
   const source = connect(reknitEndpoint);
   const stopLoad = startLoad(source, 'out');
-  const running = bench.start('export', '--to', last.endpoint, '--to-user=root:secret', '--json');
+  const running = bench.start('export', '--to', last.endpoint, ...tlsFlags('to-'), '--to-user=root:secret', '--json');
   last.restore(await running.said(/"file":"([^"]+)"/));
-  await last.start();
+  await last.start(...certificates);
   await running.said(/"event":"lag"/);
   await stopLoad();
+  await revokeLargeLease(source);
   const etcdctl = etcdctlFor(`--endpoints=${reknitEndpoint}`, '--user=root:secret');
   ['user add late:unknown', 'user grant-role new readers'].map(etcdctl);
   expect((await bench.start('export', '--switch-over', '--quiet-for=200ms').ended()).code).toBe(0);
@@ -129,15 +147,15 @@ test('under load Reknit moves to etcd with equal keys, versions, leases and user
   const schema = JSON.parse(readFileSync(new URL('../../packages/cli/schemas/move.schema.json', import.meta.url), 'utf8'));
   const isValid = new Ajv2020().compile({ ...schema, additionalProperties: false });
   expect(lines.filter((line) => !isValid(JSON.parse(line)))).toEqual([]);
-  expect(await contentOf(connect(last.endpoint))).toEqual(await contentOf(source));
-  expect(usersOf(etcdctlFor(`--endpoints=${last.endpoint}`, '--user=root:secret'))).toEqual(usersOf(etcdctl));
-  expect(await connect(last.endpoint, { auth: { user: 'ada', password: 'changed' } }).get('before')).toBe('the snapshot');
+  expect(await contentOf(connect(last.endpoint, { tls }))).toEqual(await contentOf(source));
+  expect(usersOf(etcdctlFor(`--endpoints=${last.endpoint}`, ...tlsFlags(''), '--user=root:secret'))).toEqual(usersOf(etcdctl));
+  expect(await connect(last.endpoint, { tls, auth: { user: 'ada', password: 'changed' } }).get('before')).toBe('the snapshot');
 
   // etcd 3.4 takes no hash. It must not end up with the empty password instead.
-  const takesHashes = !(await connect(last.endpoint).maintenance.status()).version.startsWith('3.4.');
+  const takesHashes = !(await connect(last.endpoint, { tls }).maintenance.status()).version.startsWith('3.4.');
   const warnings = takesHashes ? [] : [expect.stringContaining('user late lacks the new password')];
   expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ event: 'done', renumberedKeys: 0, users: 4, warnings });
-  const logIn = (password: string) => connect(last.endpoint, { auth: { user: 'late', password } }).get('before');
+  const logIn = (password: string) => connect(last.endpoint, { tls, auth: { user: 'late', password } }).get('before');
   await expect(logIn('')).rejects.toThrow(/authentication failed/);
   await expect(logIn('unknown')).rejects.toThrow(takesHashes ? /permission denied/ : /authentication failed/);
 });
