@@ -141,6 +141,16 @@ describe('an embedded member', () => {
     rmSync(directory, { recursive: true });
   });
 
+  test('reports a size in use while it is empty, because the gateway omits a zero', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'reknit-embedded-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    await using member = await startMember({ ...(await single()), storage: directoryStorage(directory) });
+    await member.ready;
+    const client = createClient({ endpoints: [member.endpoint] });
+    onTestFinished(() => client.close());
+    expect((await client.maintenance.status()).dbSizeInUse).toBeGreaterThan(0);
+  });
+
   test('uses TLS for clients and peers, and serves only clients with a certificate', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'reknit-embedded-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));

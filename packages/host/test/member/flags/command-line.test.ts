@@ -168,6 +168,14 @@ describe('settings', () => {
     });
   });
 
+  it.each(['FastLeaseKeepAlive', 'PriorityRequest'])(
+    'accept the gate %s of etcd 3.7, and say that it is ignored',
+    async (gate) => {
+      expect((await read([`--feature-gates=${gate}=true`])).warnings).toEqual([expect.stringContaining(gate)]);
+      expect((await read([`--feature-gates=${gate}=false`])).warnings).toEqual([]);
+    },
+  );
+
   it('lower a request size that members cannot replicate, and say so', async () => {
     const { limits, warnings } = await read(['--max-request-bytes=33554432', '--quota-backend-bytes=-1']);
     expect(limits.requestBytesMax).toBe(6 * 1024 * 1024);
