@@ -139,7 +139,10 @@ export class Cluster {
       const leader = await this.#agreedLeader();
       if (leader !== undefined) return leader;
       this.expectAllRunning();
-      if (performance.now() > deadline) throw new Error(`${this.system.name} is not whole after ${READY_WITHIN_MS} ms`);
+      if (performance.now() > deadline) {
+        const logs = this.members.map((member) => `\n${member.place.name}: ${this.lastWords(member)}`).join('');
+        throw new Error(`${this.system.name} is not whole after ${READY_WITHIN_MS} ms${logs}`);
+      }
       await sleep(POLL_MS);
     }
   }

@@ -69,7 +69,10 @@ async function measureCluster(
   parts: readonly ScalePart[],
 ): Promise<readonly ScaleSample[]> {
   const words: System['words'] = (self, all) => [...system.words(self, all), QUOTA];
-  const cluster = await Cluster.start({ ...system, words }, join(settings.directory, system.name));
+  const cluster = await Cluster.start({ ...system, words }, join(settings.directory, system.name)).catch(String);
+  // A start that fails must not cost the samples of the other clusters.
+  if (typeof cluster === 'string')
+    return parts.map((part) => ({ system: system.name, round, keys, part, figures: {}, fault: cluster }));
   const shared = { cluster, calls: new Calls(), keys, held: { keys: 0, rewritten: 0 } };
   const say = (text: string): void => settings.report(`round ${round}  ${whole(keys)} keys  ${system.name.padEnd(10)} ${text}`);
   const samples: ScaleSample[] = [];
