@@ -26,6 +26,8 @@ export function follow(step: Step, record: RoleRecord, current: Observation): vo
   const primary =
     step.others.find(({ name }) => name === record.primary) ??
     (report && { name: report.name, subject: report.subject, address: report.address, port: report.port });
+  // Foreign data have taken the place of those that were to be replaced.
+  if (self.resync !== undefined && isForeign(current, dataset)) Object.assign(self, { resync: undefined, failure: undefined });
   const isServing = report?.term?.serves === true && report.epoch === epoch;
   if (dataset === undefined || primary === undefined || isForeign(current, dataset) || !(isServing || record.phase === 'serving'))
     return current.upstream === record.primary ? undefined : detach(step, current);

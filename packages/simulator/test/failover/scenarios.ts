@@ -366,6 +366,20 @@ export const SCENARIOS = {
     },
     'as it is',
   ),
+  'the data of another database are named although a copy had failed before': scenario(
+    SYNC,
+    async (site) => {
+      const { database, agent } = third(site);
+      database.end('killed');
+      database.wipe();
+      database.isDiskFull = true;
+      demand(await site.world.runUntil(() => agent?.role.report().problem === 'the copy has failed', 20_000), 'a copy fails');
+      Object.assign(database, { isDiskFull: false, data: 'present', dataset: 'another', log: [-1] });
+      await site.world.run(20_000);
+      demand(/another database/.test(agent?.role.report().problem ?? ''), 'the report names them');
+    },
+    'as it is',
+  ),
   'an agent may die after any effect of a failover': killingAfterEachEffect(SYNC, (site) => site.primary.database.end('killed')),
   'an agent may die after any effect of a switchover': killingAfterEachEffect(RESTORING, (site) => site.switchOver(site.primary)),
 } satisfies Record<string, (seed: number) => Promise<void>>;
