@@ -1,8 +1,11 @@
 // What the engine is told about one instance.
+
 import { ownValue } from '@reknit/base';
 import type { Hook, Policy } from '@reknit/recovery';
 import { KINDS } from '../kinds/built-in.js';
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
+import { isProxy } from '../proxy/proxy-component.js';
 import { toleratedSilence } from './heartbeat.js';
 import type { ManagedInstance } from './managed-instance.js';
 
@@ -17,10 +20,10 @@ export function policyOf({ changes, component, place, instance, isSurplus }: Man
   return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
 }
 
-export function endpointOf({ component, instance: { subject, port } }: ManagedInstance): string {
+export function endpointOf({ component, instance: { subject, port, env } }: ManagedInstance): string {
   const kind = ownValue(KINDS, component.driver);
-  const address = component.replication?.peers.find((peer) => peer.subject === subject)?.address;
-  if (isReplicatedKind(kind) && address !== undefined)
-    return `${kind.replication.scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`;
-  return port === undefined ? `process:${subject}` : `http://127.0.0.1:${port}`;
+  const peer = component.replication?.peers.find((each) => each.subject === subject);
+  const address = peer?.address ?? (isProxy(component) ? env[ADDRESS_VARIABLE] : undefined) ?? '127.0.0.1';
+  const scheme = isReplicatedKind(kind) && peer !== undefined ? kind.replication.scheme : 'http';
+  return port === undefined ? `process:${subject}` : `${scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`;
 }

@@ -8,6 +8,8 @@ import type { ProxySettings } from './proxy.js';
 /** It stands for the program in a declaration, which therefore stays the same when an upgrade moves Reknit or Node.js. */
 const PROXY_PROGRAM = 'reknit-proxy:';
 
+export const isProxy = ({ command }: ProcessComponent): boolean => command[0] === PROXY_PROGRAM;
+
 export const withProxyProgram = (command: readonly string[]): readonly string[] =>
   command[0] === PROXY_PROGRAM
     ? [process.execPath, '--max-semi-space-size=1', fileURLToPath(new URL('proxy-main.js', import.meta.url)), ...command.slice(1)]

@@ -303,8 +303,6 @@ export class Attempt {
     return {
       state,
       reason,
-      lastFailure: status.open.find(({ id }) => id === own.incident)?.runs.findLast(({ outcome }) => outcome === 'failed')
-        ?.detail,
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,
       joining: own.joining,

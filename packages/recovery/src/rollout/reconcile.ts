@@ -10,8 +10,6 @@ export interface StepView {
   readonly state: SubjectStatus['state'];
   /** Why it is down or not ready, as `status` says it. */
   readonly reason?: string | undefined;
-  /** Why the last step of its open incident that has failed did so, for example a start that was refused. */
-  readonly lastFailure?: string | undefined;
   /** Describes the pause or the kill switch that holds it back. */
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
@@ -128,8 +126,6 @@ export function describeWait(step: Step, view: StepView): string | undefined {
   if (isOutdated && !isOrdered) return undefined;
   if (view.isJob) return 'the job to finish';
   if (view.failingMs !== undefined) return `its probes to pass, for up to ${seconds(view.failAfterMs)}: ${whyFailing(view)}`;
-  if (state === 'waiting' && view.lastFailure !== undefined)
-    return `another start, because the last one failed: ${view.lastFailure}`;
   if (state !== 'living') return `it to be ready${reason === undefined ? '' : `: ${reason}`}`;
   return view.hasSoaked ? 'its verification' : `it to stay healthy for ${seconds(view.soakMs)}`;
 }
