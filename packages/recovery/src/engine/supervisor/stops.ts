@@ -58,12 +58,16 @@ export function stopAsPlanned(step: Step, mark: PlannedStopMark, request?: numbe
   step.send({ kind: 'stop', process, ...(request === undefined ? { for: 'nothing' } : { for: 'order', request }) }, []);
 }
 
+/** The mark of `reknit stop` lasts much longer than this. */
+const YEAR_MS = 365 * 24 * 3_600_000;
 const ALREADY_GONE = { kind: 'stopped', outcome: 'already-gone' } as const;
 
 /** It is diagnosed all the same, so that `why` can say why nothing was done. */
 export function exitedAsPlanned(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
   const { boot, mark } = step.memory;
-  const end = mark?.endsWithAgent ? 'until an agent starts again' : `for another ${formatSeconds((mark?.until ?? 0) - step.now)}`;
+  const leftMs = (mark?.until ?? 0) - step.now;
+  const lasting = leftMs > YEAR_MS ? 'until it is started' : `for another ${formatSeconds(leftMs)}`;
+  const end = mark?.endsWithAgent ? 'until an agent starts again' : lasting;
   const text = `${describeExit(exit)} with planned stop mark ${mark === undefined ? '' : `by ${mark.by} ${end}`}`;
   noteGone(step, process, exit, 'asked for');
   park(step);
