@@ -80,7 +80,8 @@ test('apply says why a start is refused, and goes on once it is not', async () =
   await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
   declare('256mb }', '128mb }\n    hooks: { beforeStart: [cat, permission] }');
   const apply = site.start('apply', '-f', 'reknit.yaml');
-  await apply.said(/waiting for another start, because the last one failed: .*permission: No such file/);
+  await apply.said(/waiting for it to be ready: it cannot be started: .*permission: No such file/);
+  await expect.poll(async () => JSON.stringify(await condition()), PATIENCE).toMatch(/permission: No such file/);
   writeFileSync(site.path('permission'), '');
   expect(await apply.ended()).toMatchObject({ code: 0 });
 });

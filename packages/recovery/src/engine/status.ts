@@ -91,12 +91,14 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
 
 function whyDown(
   { places, driver }: HostContext,
-  { subject, state }: Supervisor,
+  { subject, state, refusal }: Supervisor,
   reasons: readonly Reason[],
 ): string | undefined {
   if (state.kind === 'held') return reasons.length === 0 ? 'nothing blocks it any more' : describeReasons(reasons);
   if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
   if (state.kind === 'starting') return driver.whyNotReady(subject);
+  if (refusal !== undefined && (state.kind === 'waiting' || state.kind === 'launching'))
+    return `it cannot be started: ${refusal}`;
   return 'reason' in state ? state.reason : undefined;
 }
 

@@ -45,6 +45,7 @@ export class Supervisor {
     lastId: 0,
     restarts: 0,
     hasBeenReady: false,
+    refusal: undefined,
     isOperatorWaiting: false,
     waitingStep: undefined,
     foreseen: undefined,
@@ -82,6 +83,10 @@ export class Supervisor {
   /** The incident that waits for a human. */
   get handedOver(): Incident | undefined {
     return handedOverOf(this.#self);
+  }
+
+  get refusal(): string | undefined {
+    return this.#self.refusal;
   }
 
   get restarts(): number {

@@ -114,6 +114,13 @@ function withoutPrimary(base: Judgement, all: readonly Known[], epoch: number, i
         .map(labelIn)
         .join(', ')}: ${text}`,
   );
+  // Only its supervisor knows why an instance that has data does not run.
+  const isTold =
+    telling.length >= reporting.length &&
+    !reporting.some(
+      ({ observation, report }) =>
+        observation?.role === 'stopped' && observation.data === 'present' && report.problem === undefined,
+    );
   const lead = silent === undefined ? 'no primary takes writes' : `its primary, ${labelIn(silent)}, does not report`;
   const isBeginning = isStarting && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
   const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
@@ -126,7 +133,7 @@ function withoutPrimary(base: Judgement, all: readonly Known[], epoch: number, i
   return {
     ...base,
     state: silent === undefined ? 'down' : 'unknown',
-    reason: [lead, ...reasons, ...(base.state === 'ok' || telling.length >= reporting.length ? [] : [base.reason])].join('; '),
+    reason: [lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason])].join('; '),
     ...advice,
     outage: true,
     // A stop of one replica does not excuse the loss of the primary.

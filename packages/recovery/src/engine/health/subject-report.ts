@@ -143,8 +143,9 @@ function afterFailure(sources: SubjectSources, { reason, next }: Record<'reason'
 }
 
 /** A start that repairs nothing, or the first try of an operator's order, while it is within its limit. */
-function isOrderlyStart({ supervisor: { state, incident, handedOver }, view }: SubjectSources): boolean {
+function isOrderlyStart({ supervisor: { state, incident, handedOver, refusal }, view }: SubjectSources): boolean {
   if (state.kind === 'new' || state.kind === 'looking') return true;
+  if (incident === undefined && refusal !== undefined) return false;
   if (handedOver !== undefined || (state.kind === 'starting' && state.overdue !== undefined)) return false;
   if (incident === undefined) return view.memory.halt === undefined && (state.kind === 'launching' || state.kind === 'starting');
   const hasFailed = incident.runs.some(({ outcome }) => outcome === 'failed');

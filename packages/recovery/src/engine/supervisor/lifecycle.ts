@@ -188,6 +188,7 @@ export function diagnosedAfterRetry(step: Step, opening: Opening, diagnosis: Dia
 /** No process came into being. */
 export function startRefused(step: Step, reason: string): void {
   step.tell(`cannot be started: ${reason}`);
+  step.self.refusal = reason;
   if (step.open === undefined) return starts.retryRefusedStart(step, reason);
   record.endRun(step, 'failed', reason);
   goOnDown(step);

@@ -110,6 +110,7 @@ function mayEndUnready({ memory, open, handedOver, self, view, policy }: Step): 
 }
 
 function awaitReady(step: Step, { process, by, mayEnd }: Pick<Starting, 'process' | 'by' | 'mayEnd'>): void {
+  step.self.refusal = undefined;
   step.enter({ kind: 'starting', process, by, since: step.now, mayEnd });
   // A start that no other may follow is left running, because it may still become ready.
   if (mayEnd && !isJobThatHasFinished(step) && whyNoRetry(step) !== undefined)

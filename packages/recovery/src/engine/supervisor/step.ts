@@ -30,6 +30,8 @@ export interface SupervisorState {
   /** Restarts since the agent began. Unlike the budget, a healthy soak takes none of them back. */
   restarts: number;
   hasBeenReady: boolean;
+  /** Why its last start made no process. */
+  refusal: string | undefined;
   /** An operator's `restart` waits for the outcome of this incident, or of the one that supersedes it. */
   isOperatorWaiting: boolean;
   /** The step that waits for its reasons to end. The reasons themselves are never stored. */
