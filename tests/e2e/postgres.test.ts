@@ -88,6 +88,23 @@ test('a commit survives the kill of the primary, and clients find the next one b
   expect((await command('logs', ...DATA)).output + running.output).not.toMatch(/example-(replication-)?password/);
 });
 
+test('a stopped replica whose data are moved away is cloned when it is started, and not before', async () => {
+  const { data, command, declare, sql, condition, up } = await openSite();
+  declare();
+  const running = await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  expect(await command('stop', 'db-3', ...DATA)).toMatchObject({ code: 0 });
+  fs.renameSync(join(data, 'db-3'), join(data, 'aside'));
+  // The agent looks at the directory many times during a switchover.
+  expect(await command('switchover', 'db', ...DATA)).toMatchObject({ code: 0 });
+  await sql(ALL, "create table notes as select 'hello' as note");
+  expect(fs.readdirSync(data).filter((name) => /^db-3(\.reknit-new)?$/.test(name))).toEqual([]);
+  const from = running.output.length;
+  expect(await command('start', 'db-3', ...DATA)).toMatchObject({ code: 0 });
+  await running.said(/db-3 +its data are a new copy/, from);
+  await expect.poll(() => sql([7483], 'table notes', 'any'), PATIENCE).toBe('hello');
+});
+
 test('a server with its configuration outside the data is adopted, once nothing speaks against it', async () => {
   const { site, data, port, declare, tool, sql, condition, up } = await openSite();
   const [old, etc] = [join(data, 'db-2'), site.path('etc')];

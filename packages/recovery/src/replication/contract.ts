@@ -90,6 +90,8 @@ export interface RoleView {
   readonly process: string | undefined;
   /** That process was asked to exit. */
   readonly isStopping: boolean;
+  /** An operator has stopped it, and may be at work on its files. */
+  readonly isParked: boolean;
   /** The last report of each other instance. */
   readonly reports: readonly HeardReport[];
   /** The peers whose agents are heard, and do not declare the component. */

@@ -26,8 +26,7 @@ export function follow(step: Step, record: RoleRecord, current: Observation): vo
   const primary =
     step.others.find(({ name }) => name === record.primary) ??
     (report && { name: report.name, subject: report.subject, address: report.address, port: report.port });
-  // Foreign data have taken the place of those that were to be replaced.
-  if (self.resync !== undefined && isForeign(current, dataset)) Object.assign(self, { resync: undefined, failure: undefined });
+  dropResyncOfForeignData(step, current, dataset);
   const isServing = report?.term?.serves === true && report.epoch === epoch;
   if (dataset === undefined || primary === undefined || isForeign(current, dataset) || !(isServing || record.phase === 'serving'))
     return current.upstream === record.primary ? undefined : detach(step, current);
@@ -41,6 +40,11 @@ export function follow(step: Step, record: RoleRecord, current: Observation): vo
   if (self.following?.key !== key || now - self.following.at >= FOLLOW_AGAIN_MS) step.call({ kind: 'follow', primary, dataset });
 }
 
+/** Somebody may have put them in the place of the data that were to be replaced. */
+function dropResyncOfForeignData({ self }: Step, current: Observation, dataset: string | undefined): void {
+  if (self.resync !== undefined && isForeign(current, dataset)) Object.assign(self, { resync: undefined, failure: undefined });
+}
+
 /** Only a server that has finished starting can tell whether it has diverged, so it is told again then. */
 const keyOf = ({ record, view, self }: Step, { address, port }: Peer): string =>
   [record?.epoch, view.process, self.observed?.observation.role, address, port].join();
@@ -51,7 +55,7 @@ function streams(step: Step): void {
   else step.self.failure = undefined;
 }
 
-/** A first copy overwrites nothing, so only the kill switch holds it back. */
+/** A first copy overwrites nothing, so a pause does not hold it back. */
 function resync(step: Step, command: Extract<DriverCommand, { kind: 'resync' }>, { data, role }: Observation): void {
   if (whyNoResync(step, data) !== undefined) return;
   if (step.view.process !== undefined)
@@ -59,7 +63,8 @@ function resync(step: Step, command: Extract<DriverCommand, { kind: 'resync' }>,
   else if (role === 'stopped') step.call(command);
 }
 
-export function whyNoResync({ view: { restraint } }: Step, data: Observation['data']): string | undefined {
+export function whyNoResync({ view: { restraint, isParked } }: Step, data: Observation['data']): string | undefined {
+  if (isParked) return 'an operator has stopped it';
   return restraint?.kind === 'off' || (restraint?.kind === 'held' && data !== 'absent') ? restraint.text : undefined;
 }
 

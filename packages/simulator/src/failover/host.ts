@@ -48,6 +48,7 @@ export class Host {
   failover: Failover | undefined;
   /** A process that is stuck ignores every signal. */
   isUnkillable = false;
+  isParked = false;
   hasWatchdog = true;
   /** The least time that its database needs to start. */
   startupMs: Millis = 50;
@@ -167,6 +168,7 @@ export class Host {
     const { process } = this.database;
     return {
       ...{ now: clock.now(), wall: world.now, component: COMPONENT, self: this.#self, settings, process, undeclared: [] },
+      isParked: this.isParked,
       isStopping: process !== undefined && this.#stopping === process,
       reports: [...heard.values()].map(({ report, at }) => ({ report, ageMs: world.now - at })),
       restraint: this.restraint,

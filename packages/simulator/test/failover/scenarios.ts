@@ -366,6 +366,15 @@ export const SCENARIOS = {
     },
     'as it is',
   ),
+  'an instance that an operator has stopped gets no copy until it is started': scenario(SYNC, async (site) => {
+    const host = third(site);
+    host.isParked = true;
+    host.database.end('stopped');
+    host.database.wipe();
+    await site.world.run(20_000);
+    demand(host.database.data === 'absent', 'its directory stays empty');
+    host.isParked = false;
+  }),
   'the data of another database are named although a copy had failed before': scenario(
     SYNC,
     async (site) => {

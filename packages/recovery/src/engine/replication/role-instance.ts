@@ -91,10 +91,12 @@ export class RoleInstance {
   #view(): RoleView {
     const { host, others } = this.#options;
     const { component, self, settings } = this;
+    const { state } = host.supervisors.get(self.subject) ?? {};
     return {
       ...{ now: host.runtime.clock.now(), wall: host.wall(), component, self, settings },
       process: this.#process,
-      isStopping: host.supervisors.get(self.subject)?.state.kind === 'stopping',
+      isStopping: state?.kind === 'stopping',
+      isParked: state?.kind === 'parked' && host.recall(self.subject).mark?.endsWithAgent !== true,
       ...others(this),
       restraint: this.#restraint(),
       approvedGrounds: this.incident.approvedGrounds,

@@ -72,7 +72,9 @@ function whyRefused(step: Step, order: RepairOrder, majorityRisk: string | undef
   const intent: Intent = action === 'restart' && processOf(state) === undefined ? 'start' : (action ?? 'replace');
   // An order overtakes the open incident, so the reasons that hold that one back do not count.
   const asker = order.force ? 'operator-with-force' : 'operator';
-  const reasons = whyNot(intent, { subject, asker, view: { ...view.hostView(state, step.memory), majorityRisk } });
+  // A stopped instance of a database gets no data, so its start is accepted without them and then waits for the copy.
+  const lifted = state.kind === 'parked' && step.policy.replication !== undefined ? { unconfirmed: undefined } : {};
+  const reasons = whyNot(intent, { subject, asker, view: { ...view.hostView(state, step.memory), majorityRisk, ...lifted } });
   const majority = reasonOf(reasons, 'majority');
   // The text about the majority names the command itself.
   if (majority !== undefined) return describeReasons([majority, ...reasonsBut(reasons, 'majority')]);
