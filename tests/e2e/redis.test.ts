@@ -124,7 +124,7 @@ test('missing binaries and a refused setting are named before anything starts', 
   const { site, command, declare } = await openSite();
   declare('settings: { maxmemory: 256mb }', 'bin: nowhere');
   const missing = await command('config', 'check');
-  expect(missing.output + missing.errors).toContain(`there is no program ${site.path('nowhere/redis-server')}`);
+  expect(missing.output + missing.errors).toContain(`neither redis-server nor valkey-server is in ${site.path('nowhere')}:`);
   declare('maxmemory: 256mb', 'replicaof: no one');
   expect(await command('up', '-f', 'reknit.yaml')).toMatchObject({
     code: 2,

@@ -1,6 +1,7 @@
 // The command line of an instance.
 import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
+import type { Launch } from '../process/launch.js';
 import { CONFIGURATION_FILE } from './data-directory.js';
 import { NO_UPSTREAM, type RedisSettings } from './settings.js';
 
@@ -13,9 +14,18 @@ export const replicaCommand = ({ bin, data }: RedisSettings, directory: string):
   ...['--replicaof', ...NO_UPSTREAM, '--replica-read-only', 'yes', '--replica-priority', '0'],
 ];
 
-/** If there is neither, the process driver reports the first as missing. */
-function serverIn(bin: string | undefined): string {
-  const places = bin === undefined ? (process.env.PATH ?? '').split(delimiter) : [bin];
-  const name = SERVERS.find((each) => places.some((place) => existsSync(join(place, each)))) ?? SERVERS[0];
-  return join(bin ?? '', name);
+export function requireRunnable({ bin }: RedisSettings, { cwd, env }: Launch['options']): void {
+  const places = bin === undefined ? placesOf(env.PATH) : [resolve(cwd, bin)];
+  if (findServer(places) !== undefined) return;
+  const where = bin === undefined ? 'the PATH' : places[0];
+  throw new Error(`neither redis-server nor valkey-server is in ${where}: install one of them, or name its directory in  bin:`);
 }
+
+const placesOf = (path: string | undefined): readonly string[] => (path ?? '').split(delimiter);
+
+const findServer = (places: readonly string[]): string | undefined =>
+  SERVERS.find((each) => places.some((place) => existsSync(join(place, each))));
+
+/** If there is neither, the start of the first fails. */
+const serverIn = (bin: string | undefined): string =>
+  join(bin ?? '', findServer(bin === undefined ? placesOf(process.env.PATH) : [bin]) ?? SERVERS[0]);

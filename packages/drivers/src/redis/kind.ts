@@ -2,7 +2,7 @@
 
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
-import { replicaCommand } from './command.js';
+import { replicaCommand, requireRunnable } from './command.js';
 import { ping } from './ping.js';
 import { RedisDriver } from './redis-driver.js';
 import { persistenceOf, REDIS_FIELDS, type RedisSettings } from './settings.js';
@@ -19,5 +19,11 @@ export const redisKind: ReplicatedKind<RedisSettings> = {
   probe: ({ env, port = 0, signal }) => ping({ address: env[ADDRESS_VARIABLE] ?? '127.0.0.1', port }, signal),
   // One slow command blocks the whole server, so only a silence of more than ten seconds counts as a hang.
   probeTiming: { everyMs: 1000, timeoutMs: 5000, failures: 3 },
-  replication: { modes: ['async'], asyncRestartForMs: 0, scheme: 'redis', open: (instance) => new RedisDriver(instance) },
+  replication: {
+    modes: ['async'],
+    asyncRestartForMs: 0,
+    scheme: 'redis',
+    requireRunnable,
+    open: (instance) => new RedisDriver(instance),
+  },
 };
