@@ -11,7 +11,7 @@ import type { GroupName, MemberOptions } from '../options.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { BudgetShare } from '../shards/budget.js';
 import type { DataDirectory } from '../storage/data-directory.js';
-import type { StoredStates } from '../storage/stored-states.js';
+import type { OpenStateOptions } from '../storage/open-state.js';
 import type { DamageReports } from './state-damage.js';
 
 /** Everything that a group needs from its member. The member builds it, and the group and its parts share that one object. */
@@ -23,7 +23,7 @@ export interface GroupHost {
   readonly origin: number;
   readonly directory: DataDirectory;
   readonly wal: Wal;
-  readonly states: Pick<StoredStates, 'open'>;
+  readonly states: { open(options: OpenStateOptions): KeySpace };
   readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush'>;
   readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes'>;
   readonly damage: DamageReports;
