@@ -4,11 +4,13 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
+import { availableParallelism, loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { queryAgent } from '../src/cluster/query-agent.js';
+
+vi.mock('node:os', { spy: true });
 
 async function silentAgent(state: 'running' | 'stopped'): Promise<{ readonly dataDir: string; readonly pid: number }> {
   const dataDir = mkdtempSync(join(tmpdir(), 'reknit-query-'));
@@ -36,10 +38,14 @@ async function silentAgent(state: 'running' | 'stopped'): Promise<{ readonly dat
 }
 
 test.each([
-  { state: 'stopped', startMs: 300, waitsMs: 100 },
-  { state: 'running', startMs: 300, waitsMs: 1700 },
-  { state: 'running', startMs: 1500, waitsMs: 1000 },
-] as const)('a $state agent is called silent $waitsMs ms after a start of $startMs ms', async ({ state, startMs, waitsMs }) => {
+  { state: 'stopped', startMs: 300, load: 3, waitsMs: 100 },
+  { state: 'running', startMs: 300, load: 0.5, waitsMs: 1700 },
+  { state: 'running', startMs: 1500, load: 0.5, waitsMs: 1000 },
+  { state: 'running', startMs: 1500, load: 3, waitsMs: 3000 },
+  { state: 'running', startMs: 1500, load: 30, waitsMs: 5000 },
+] as const)('a $state agent is called silent $waitsMs ms after a start of $startMs ms, at $load tasks a core', async (given) => {
+  const { state, startMs, load, waitsMs } = given;
+  vi.mocked(loadavg).mockReturnValue([load * availableParallelism(), 0, 0]);
   const { dataDir, pid } = await silentAgent(state);
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   vi.spyOn(performance, 'now').mockReturnValue(startMs);
