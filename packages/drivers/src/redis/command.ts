@@ -15,7 +15,7 @@ export const replicaCommand = ({ bin, data }: RedisSettings, directory: string):
 ];
 
 export function requireRunnable({ bin }: RedisSettings, { cwd, env }: Launch['options']): void {
-  const places = bin === undefined ? placesOf(env.PATH) : [resolve(cwd, bin)];
+  const places = bin === undefined ? placesOf(env.PATH ?? process.env.PATH) : [resolve(cwd, bin)];
   if (findServer(places) !== undefined) return;
   const where = bin === undefined ? 'the PATH' : places[0];
   throw new Error(`neither redis-server nor valkey-server is in ${where}: install one of them, or name its directory in  bin:`);
