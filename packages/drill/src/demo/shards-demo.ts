@@ -102,7 +102,9 @@ export class ShardsDemo {
     this.#onStep('begun', `${name} is killed and its disk is erased; it is removed, so that nobody waits five minutes for it`);
     const began = performance.now();
     await this.#change({ kind: 'remove', member: id });
-    const after = await this.#settled((shards) => heldBy(name, shards) === 0);
+    // A removed member loses its name, so what it still holds is found by counting what the others hold.
+    const heldByOthers = (shards: Placement): number => this.#members.reduce((sum, each) => sum + heldBy(each.name, shards), 0);
+    const after = await this.#settled((shards) => heldByOthers(shards) === KEYSPACE.shards * KEYSPACE.replicas);
     this.#record({ what: 'lost', member: name, ...compareReplicas(before, after, name, 'leaves') }, began);
     return after;
   }
