@@ -1,6 +1,6 @@
-// Packs what the `reknit` command runs: each program with all its modules into one file. packages/cli/src/packed.ts decides at each start
-// whether that file may run. Does nothing when nothing has changed since the last time.
-import { readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// Packs what the `reknit` command runs: each program with all its modules into a bundle. packages/cli/src/packed.ts decides at each start
+// whether that bundle may run. Does nothing when nothing has changed since the last time.
+import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
@@ -39,22 +39,32 @@ function witnesses() {
   return Object.fromEntries(files.map((file) => [relative(fileURLToPath(home), file), statSync(file).mtimeMs]));
 }
 
+/** Whoever starts right now reads the old file or the new one whole. */
+function replace({ fileName, code }) {
+  const file = fileURLToPath(new URL(fileName, home));
+  writeFileSync(`${file}.new`, code);
+  renameSync(`${file}.new`, file);
+}
+
 if (!isCurrent(home)) {
   const seen = witnesses();
+  mkdirSync(home, { recursive: true });
   rmSync(stamp, { force: true });
   for (const [name, entry] of Object.entries(PROGRAMS)) {
-    const file = fileURLToPath(new URL(`${name}.js`, home));
-    await build({
+    const { output } = await build({
       input: join(packages, entry),
       platform: 'node',
       // The first two have a binary beside them. The others are loaded only when a certificate is issued.
       external: ['lmdb', '@node-rs/crc32', '@peculiar/x509', 'reflect-metadata'],
       plugins: [ownPlaces],
-      output: { file: `${file}.new`, format: 'esm', codeSplitting: false },
+      // In one file, a dynamic import turns constants into variables, which V8 optimizes less. The installed package is split too.
+      output: { entryFileNames: `${name}.js`, format: 'esm', codeSplitting: name === 'member' },
+      write: false,
       logLevel: 'warn',
     });
-    // Whoever starts right now reads the old one or the new one whole.
-    renameSync(`${file}.new`, file);
+    // Other files are named by their content. Those of earlier builds stay, because a running member may still load one.
+    for (const chunk of output.filter(({ isEntry }) => !isEntry)) replace(chunk);
+    replace(output.find(({ isEntry }) => isEntry));
   }
   writeFileSync(stamp, JSON.stringify(seen, null, 2));
 }
