@@ -26,7 +26,7 @@ export const collectedBytesFor = (keys: number): number =>
 export type ScanOutcome = 'more' | 'full' | 'ended' | 'given-up';
 
 export interface RemovalScan {
-  /** Works for about a millisecond. */
+  /** Works for one or two milliseconds. */
   step(readView: ReadView, removals: Removals): ScanOutcome;
 }
 

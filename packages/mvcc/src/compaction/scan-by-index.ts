@@ -11,9 +11,9 @@ import { decodeIndexEntry } from '../record-codec.js';
 import { ScratchBytes } from '../scratch-bytes.js';
 import type { RemovalScan, Removals, ScanOutcome } from './removals.js';
 
-/** About a millisecond of work. */
-const ENTRIES_PER_STEP = 1000;
-const RECORD_BYTES_PER_STEP = 512 * 1024;
+/** About two milliseconds of work. With shorter steps the pauses between them take as long as the scan. */
+const ENTRIES_PER_STEP = 2000;
+const RECORD_BYTES_PER_STEP = 1024 * 1024;
 /** One look-up costs as much as reading this many entries. */
 const ENTRIES_PER_LOOK_UP = 6;
 const SAMPLED_REVISIONS = 16;

@@ -19,7 +19,7 @@ import { type CommitOutcome, WriteTransaction } from './write-transaction.js';
 /** A slice takes about a millisecond on this thread. */
 const HASTY: Pace = { writes: 1000, bytes: 2 * 1024 * 1024, pause: undefined };
 /** The first slice of a batch that may take time. It needs one short sync, and the pause after it is many times as long. */
-const LEISURELY = { writes: 125, bytes: 256 * 1024, pause: 10 } as const;
+const LEISURELY = { writes: 125, bytes: 256 * 1024, pause: 6 } as const;
 /** A sync costs as much as hundreds of writes, so the slices of a long batch grow: after this many they double, then triple. */
 const GROWTH_SLICES = 8;
 /** A transaction takes no further slice beyond this. LMDB holds a page in memory for each write, and the log's syncs wait for all. */

@@ -10,10 +10,7 @@ import type { Clock } from '@reknit/runtime';
  */
 const FLUSH_INTERVAL_MIN: Millis = 3000;
 const FLUSH_INTERVAL_SPREAD: Millis = 4000;
-/**
- * This pause between two steps of a compaction is twice as long as a step. Clients get most of the loop, and a step that waits
- * for the disk does not spin.
- */
+/** In this pause between two steps of a compaction clients get the loop, and a step that waits for the disk does not spin. */
 const COMPACT_PAUSE: Millis = 1;
 /** Large syncs of a compaction delay those of the log. So it writes at full speed only once nothing was applied for this long. */
 const QUIET_AFTER: Millis = 1000;
