@@ -10,9 +10,9 @@ const CHANGE_BYTES = 300;
 
 export class LeaseLedger {
   readonly #salt: number;
-  #changed = new Map<string, LeaseRow>();
+  #changed = new PlaceMap<LeaseRow>();
   /** The flush that wrote each place's newest row. */
-  readonly #flushOf = new PlaceMap();
+  readonly #flushOf = new PlaceMap<number>();
   /**
    * The keys of rows that are certainly superseded. They are packed, because the next flush may be far away. Older rows come before
    * the row that marks their removal, so that every prefix is safe.
@@ -56,14 +56,14 @@ export class LeaseLedger {
 
   /** A later change of the same place replaces an earlier one. */
   change(row: LeaseRow): void {
-    this.#changed.set(placeOf(row), row);
+    this.#changed.set(row, row);
   }
 
   /** Returns the writes of the flush with this number. Only one flush runs at a time; later changes belong to the next. */
   take(flush: number): Iterable<PageWrite> {
     const removals = new ByteReader(this.#garbage.view());
     const rows = this.#changed.values();
-    this.#changed = new Map();
+    this.#changed = new PlaceMap();
     this.#garbage = new ByteWriter();
     return this.#writes(removals, rows, flush);
   }
@@ -97,18 +97,24 @@ export class LeaseLedger {
 
 const costOf = ({ content }: LeaseRow): number => 1 + (content.kind === 'key' ? extraCost(content.key.length) : 0);
 
-const placeOf = ({ id, ordinal }: LeaseRow): string => `${id}/${ordinal}`;
-
-/** A number for each place. The lease itself and its first key are found by the lease's id, which spares a string for each. */
-class PlaceMap {
+/** A value for each place. The lease itself and its first key are found by the lease's id, which spares a string for each. */
+class PlaceMap<Value> {
   /** These are for the ordinals 0, 1 and all others. */
-  readonly #maps = [0, 1, 2].map(() => new Map<bigint | string, number>());
+  readonly #maps = [0, 1, 2].map(() => new Map<bigint | string, Value>());
 
-  get(row: LeaseRow): number | undefined {
+  get size(): number {
+    return this.#maps[0]!.size + this.#maps[1]!.size + this.#maps[2]!.size;
+  }
+
+  *values(): Generator<Value> {
+    for (const map of this.#maps) yield* map.values();
+  }
+
+  get(row: LeaseRow): Value | undefined {
     return this.#mapOf(row).get(nameOf(row));
   }
 
-  set(row: LeaseRow, value: number): void {
+  set(row: LeaseRow, value: Value): void {
     this.#mapOf(row).set(nameOf(row), value);
   }
 
@@ -116,9 +122,9 @@ class PlaceMap {
     this.#mapOf(row).delete(nameOf(row));
   }
 
-  #mapOf({ ordinal }: LeaseRow): Map<bigint | string, number> {
+  #mapOf({ ordinal }: LeaseRow): Map<bigint | string, Value> {
     return this.#maps[Math.min(ordinal, 2)]!;
   }
 }
 
-const nameOf = (row: LeaseRow): bigint | string => (row.ordinal < 2 ? row.id : placeOf(row));
+const nameOf = ({ id, ordinal }: LeaseRow): bigint | string => (ordinal < 2 ? id : `${id}/${ordinal}`);

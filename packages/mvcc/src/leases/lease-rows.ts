@@ -6,7 +6,7 @@
 //   value   u8 0 (gone), or u8 1, index of the grant u64, TTL u64, or u8 2, key; then a CRC-32C that covers the key too
 //
 // Ordinal 0 is the lease itself, others are its keys: the user's keys may be longer than LMDB's.
-import { ByteReader, ByteWriter, copyOf, crc32c, fromBinaryString, toBinaryString } from '@reknit/base';
+import { ByteReader, ByteWriter, copyOf, crc32c, fromBinaryString, sharedCopyOf, toBinaryString } from '@reknit/base';
 import { CorruptRecordError } from '../errors.js';
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';
@@ -39,20 +39,23 @@ const KEY_BYTES = 24;
 const CRC_BYTES = 4;
 const INVERTED_FROM = 0xffff_ffff_ffff_ffffn;
 
+/** Rows are encoded in reused buffers, because three buffers for each row would take more memory than its lease. */
+const keyScratch = new Uint8Array(KEY_BYTES);
+const keyView = new DataView(keyScratch.buffer);
+const valueScratch = new ByteWriter();
+
 export function leaseRowKey(id: bigint, ordinal: number, flush: number): Uint8Array {
-  const key = new Uint8Array(KEY_BYTES);
-  const view = new DataView(key.buffer);
-  view.setBigUint64(0, BigInt.asUintN(64, id));
-  view.setBigUint64(8, BigInt(ordinal));
-  view.setBigUint64(16, INVERTED_FROM - BigInt(flush));
-  return key;
+  keyView.setBigInt64(0, id);
+  keyView.setBigUint64(8, BigInt(ordinal));
+  keyView.setBigUint64(16, INVERTED_FROM - BigInt(flush));
+  return copyOf(keyScratch);
 }
 
 export function leaseRowWrite({ id, ordinal, content }: LeaseRow, flush: number, salt: number): PageWrite {
   const key = leaseRowKey(id, ordinal, flush);
-  const out = new ByteWriter();
+  const out = valueScratch.reset();
   writeContent(out, content);
-  const value = out.u32(crc32c(out.view(), crc32c(key, salt))).copy();
+  const value = sharedCopyOf(out.u32(crc32c(out.view(), crc32c(key, salt))).view());
   return { table: LEASES, key, value };
 }
 
