@@ -1,6 +1,6 @@
 // The unary methods of etcdserverpb.Maintenance. Snapshot is in snapshot.ts.
 
-import type { Millis } from '@reknit/base';
+import { concatBytes, type Millis } from '@reknit/base';
 import {
   createDefragmentResponse,
   createMoveLeaderResponse,
@@ -29,6 +29,8 @@ export const ETCD_API_VERSION = '3.7.4';
 export const ETCD_CLUSTER_VERSION = '3.7.0';
 
 const PAGE_BYTES = 4096;
+/** The field `hash` has this tag in both responses. */
+const ZERO_HASH = Uint8Array.of(16, 0);
 
 export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandler> {
   return {
@@ -51,7 +53,7 @@ export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandl
       const group = groupFor(member, context, reply);
       if (group === undefined) return;
       const encode = (result: { readonly hash: number }): Uint8Array =>
-        encodeHashResponse({ header: headerOf(member, group), hash: result.hash });
+        showingHash(result.hash, encodeHashResponse({ header: headerOf(member, group), hash: result.hash }));
       serving(member, reply, () => servingInSlices(member, new EncodedJob(group.space.hashJob(0), encode), context, reply));
     },
     Defragment: (_bytes, context, reply) => {
@@ -100,10 +102,14 @@ function status(member: ApiMember, group: Group): Parameters<typeof encodeStatus
 
 function hash(member: ApiMember, group: Group, revision: number, context: CallContext, reply: UnaryReply): void {
   const job = new EncodedJob(group.space.hashJob(revision), ({ hash: value, compactRevision, revision: hashRevision }) =>
-    encodeHashKVResponse({ header: headerOf(member, group), hash: value, compactRevision, hashRevision }),
+    showingHash(value, encodeHashKVResponse({ header: headerOf(member, group), hash: value, compactRevision, hashRevision })),
   );
   servingInSlices(member, job, context, reply);
 }
+
+/** The hash of an empty store is 0 in every version. Encoders omit a zero, and the gateway shows only what is encoded. */
+const showingHash = (value: number, response: Uint8Array): Uint8Array =>
+  value === 0 ? concatBytes([response, ZERO_HASH]) : response;
 
 /** No version of etcd can read Reknit's data, so no target is valid. Cancelling succeeds without a downgrade, as in etcd. */
 function downgradeRefusal({ action, version }: DowngradeRequest): Failure {

@@ -1,5 +1,5 @@
 // What every client sees whatever it asks: headers, status, the member list, hashes, metadata.
-import { createRangeRequest, encodeRangeRequest } from '@reknit/etcd-api';
+import { createRangeRequest, encodeRangeRequest, gatewayMethods } from '@reknit/etcd-api';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ALL, bytes, callsOf, EtcdCalls } from '../support/etcd-calls.js';
 import { TestCluster } from '../support/test-cluster.js';
@@ -104,6 +104,13 @@ describe('Status', () => {
 });
 
 describe('HashKV', () => {
+  it.each(['Hash', 'HashKV'])('%s of an empty store shows its hash at the gateway', (method) => {
+    const empty = new TestCluster(1).started();
+    const { response } = empty.settle(callsOf(empty, empty.leader()).raw(`Maintenance/${method}`, new Uint8Array(0)));
+    const json = gatewayMethods().get(`/v3/maintenance/${method.toLowerCase()}`)!.printResponse([response!]).next();
+    expect(JSON.parse(json).hash).toBe(0);
+  });
+
   it('is equal on all members at equal revisions, before, while and after a compaction', () => {
     const busy = new TestCluster(3).started();
     const calls = callsOf(busy, busy.follower());
