@@ -88,7 +88,7 @@ test('a wrong password, a wrong authority and a missing file are each named', as
   );
   expect(password).toMatchObject({
     code: 1,
-    errors: expect.stringMatching(/source refuses .*invalid user ID or password.*role root/),
+    errors: expect.stringMatching(/source refuses .*invalid user ID or password.*role root.*--from-user/),
   });
   expect(authority).toMatchObject({ code: 3, errors: expect.stringMatching(/TLS handshake failed.*set --from-cacert to/) });
   expect(file).toMatchObject({ code: 2, errors: expect.stringMatching(/--from-key: absent.pem/) });

@@ -40,6 +40,11 @@ export const BEGIN_AGAIN: string = "stop the target, remove its data and the mov
 
 export const showKey = (key: Uint8Array): string => JSON.stringify(printable(utf8Decode(key.subarray(0, 200))));
 
+const USER_FLAG: Readonly<Record<Side, string>> = {
+  source: '--from-user in an import, --user in an export',
+  target: '--user in an import, --to-user in an export',
+};
+
 /** Names the side in an error of a client or a follower. Other errors are returned as they are. */
 export function blame(side: Side, cause: unknown): unknown {
   if (!(cause instanceof EtcdError || cause instanceof FollowError)) return cause;
@@ -62,7 +67,7 @@ export function blame(side: Side, cause: unknown): unknown {
       const cure = cause.message.includes('space exceeded')
         ? 'raise its --quota-backend-bytes or free disk space'
         : /auth|permission|user name/.test(cause.message)
-          ? `give the present password of a user of the ${side} who has the role root`
+          ? `give the present password of a user of the ${side} who has the role root (${USER_FLAG[side]})`
           : 'look at its log and its alarms';
       return fail('refused', `the ${side} refuses (${cause.message})`, `${cure}, and run this again`);
     }

@@ -161,6 +161,8 @@ function howToStart(
   terminal.line(`      --listen-peer-urls ${peerUrls.join()} --initial-advertise-peer-urls ${peerUrls.join()} \\`);
   const secret = secretFile === undefined ? '' : ` --secret-file ${secretFile}`;
   terminal.line(`      --listen-client-urls http://127.0.0.1:PORT --advertise-client-urls http://127.0.0.1:PORT${secret}`);
+  if (secretFile === undefined)
+    terminal.line('  If the others were started with --secret-file or --initial-cluster-token, add the same');
   if (peerUrls.some((url) => url.startsWith('https:')))
     terminal.line('  For https, add  --peer-cert-file FILE --peer-key-file FILE --peer-trusted-ca-file FILE');
 }

@@ -24,6 +24,8 @@ const ANSWER_WITHIN: Millis = 8000;
 /** The pause between two rounds through all addresses. */
 const RETRY_AFTER: Millis = 500;
 
+/** This does not end the start, because any program could listen at that address. */
+const UNPROVEN = 'it does not prove that it knows the cluster secret';
 const OTHER_SECRET =
   'cannot join, because that member has another cluster secret: start this one with the same --secret-file as the others, or, if they have none, with their --initial-cluster-token';
 
@@ -55,24 +57,25 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     asking?.close();
     done(error);
   };
-  // This does not end the start, because any program could listen at that address.
-  const warned = new Set<string>();
-  const warnOfSecret = (address: string): void => {
-    if (!warned.has(address)) runtime.log.log('warn', OTHER_SECRET, { address });
-    warned.add(address);
+  const lastCauses = new Map<string, string>();
+  /** A cause is logged only when it changes, so that the warning is not buried. */
+  const tell = (address: string, why: string): void => {
+    if (lastCauses.get(address) === why) return;
+    lastCauses.set(address, why);
+    if (why === UNPROVEN) runtime.log.log('warn', OTHER_SECRET, { address });
+    else runtime.log.log('info', 'not let in yet', { address, why });
   };
   const ask = (at: number, incarnation: string): void => {
     if (!open) return;
     const address = addresses[at % addresses.length]!;
     const wait = at % addresses.length === addresses.length - 1 ? RETRY_AFTER : 0;
     const next = (why: string): void => {
-      runtime.log.log('info', 'not let in yet', { address, why });
+      tell(address, why);
       runtime.clock.after(wait, () => ask(at + 1, incarnation));
     };
     const applicant = { name: options.name, peerUrls: [...own.peerUrls].sort(), incarnation };
     asking = askToJoin(runtime, options.secret, address, applicant, (answer) => {
       if (!open) return;
-      if (answer.kind === 'other-secret') warnOfSecret(address);
       if ('why' in answer) next(answer.why);
       else if (answer.kind === 'refused' && answer.reason === 'not-ready') next(answer.detail);
       else if (answer.kind === 'refused') finish(refused(answer.detail));
@@ -94,7 +97,7 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
 
 type Answer =
   | Extract<HandshakeFrame, { readonly kind: 'admitted' | 'refused' }>
-  | { readonly kind: 'lost' | 'other-secret'; readonly why: string };
+  | { readonly kind: 'lost'; readonly why: string };
 
 /** @param answered called once */
 function askToJoin(
@@ -120,8 +123,7 @@ function askToJoin(
   const onFrame = (frame: HandshakeFrame | undefined): void => {
     if (frame?.kind === 'challenge' && !proved) {
       const { introduction, proof } = frame;
-      if (!isProvenBy(proof, secret, 'acceptor', hello, introduction))
-        return finish({ kind: 'other-secret', why: 'it does not prove that it knows the cluster secret' });
+      if (!isProvenBy(proof, secret, 'acceptor', hello, introduction)) return finish({ kind: 'lost', why: UNPROVEN });
       proved = true;
       session.frameBytesMax = MAX_FRAME_BYTES;
       return session.send([encodeHandshake({ kind: 'proof', proof: prove(secret, 'dialer', hello, introduction) })]);

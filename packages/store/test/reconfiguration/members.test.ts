@@ -72,6 +72,7 @@ describe('a new member', () => {
     expect(warnings()).toEqual([expect.stringMatching(/--secret-file.*--initial-cluster-token/)]);
     cluster.run(5000);
     expect(warnings()).toHaveLength(1);
+    expect(n2.lines.at(-1)!.level).toBe('warn');
   });
 
   it('added as a voter is in no quorum until it is up: two of three still decide (stop-signs, rule 14)', () => {
