@@ -15,7 +15,8 @@ const KEYS_PER_LEASE = 20;
 const LONE_PUTS_WARM_UP = 3000;
 /** A p99 needs some hundred samples. */
 const AT_REST_MS = 5000;
-const SHRINK_WITHIN_MS = 15_000;
+/** A member waits for up to 20 s before it defragments by itself. */
+const SHRINK_WITHIN_MS = 25_000;
 
 export async function load({ cluster, calls, keys, held, note }: Trial): Promise<void> {
   const leader = await cluster.whole();
