@@ -5,6 +5,7 @@
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
+import { earlierDependencies } from './dependency-down.js';
 import type { FaultDefinition } from './fault-class.js';
 import { HEALTHY_ITSELF } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
@@ -100,6 +101,16 @@ export const CORRELATED: FaultDefinition = {
       finding: (f) => {
         const up = votesOn(f).filter(({ vote }) => vote === 'up');
         return up.length === 0 ? undefined : `${namesOf(up)} see it as healthy`;
+      },
+    },
+    {
+      id: 'dependency-first',
+      from: 'neighbours',
+      means: 'its dependency failed before it, and has a fault of its own',
+      weight: -4,
+      finding: (f) => {
+        const sick = earlierDependencies(f).find(({ verdict }) => verdict !== undefined && verdict !== 'correlated');
+        return sick === undefined ? undefined : `it depends on ${sick.subject}, which failed before it: ${sick.verdict}`;
       },
     },
     STARVED,

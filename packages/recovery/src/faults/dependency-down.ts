@@ -12,7 +12,7 @@ import { computes } from './shared/silence.js';
 
 const sickDependencies = ({ neighbours }: Facts): readonly Neighbour[] =>
   neighbours.filter(({ dependsOn, verdict }) => dependsOn && verdict !== 'planned-stop' && verdict !== 'dependency-down');
-const earlier = (f: Facts): readonly Neighbour[] =>
+export const earlierDependencies = (f: Facts): readonly Neighbour[] =>
   sickDependencies(f).filter(({ since }) => f.onset !== undefined && since <= f.onset);
 
 export const DEPENDENCY_DOWN: FaultDefinition = {
@@ -31,7 +31,7 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
       means: 'its dependency failed before it and is diagnosed',
       weight: 6,
       finding: (f) => {
-        const [sick] = earlier(f).filter(({ verdict }) => verdict !== undefined);
+        const [sick] = earlierDependencies(f).filter(({ verdict }) => verdict !== undefined);
         return sick === undefined ? undefined : `it depends on ${sick.subject}, which failed before it: ${sick.verdict}`;
       },
     },
@@ -41,7 +41,7 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
       means: 'its dependency failed before it and is not diagnosed yet',
       weight: 2,
       finding: (f) => {
-        const [sick] = earlier(f).filter(({ verdict }) => verdict === undefined);
+        const [sick] = earlierDependencies(f).filter(({ verdict }) => verdict === undefined);
         return sick === undefined ? undefined : `it depends on ${sick.subject}, which is suspected too`;
       },
     },

@@ -385,6 +385,24 @@ export const LOOKALIKES: readonly Lookalike[] = [
   },
   {
     of: 'correlated',
+    situation: 'A hung database and its two dependants are half of a small fleet, and their configuration has just changed.',
+    facts: {
+      ...alive,
+      votes: [],
+      health: 'bad',
+      signals: [probe('bad')],
+      onset: NOW - 1000,
+      changedAt: NOW - 5000,
+      fleet: { total: 6, unwell: 3 },
+      neighbours: [
+        neighbour({ subject: 'db-1', dependsOn: true, verdict: 'hang', since: NOW - 2000, sameHost: true }),
+        neighbour({ subject: 'web-2', since: NOW - 1000, sameGroup: true, sameHost: true }),
+      ],
+    },
+    is: 'dependency-down',
+  },
+  {
+    of: 'correlated',
     situation: 'Many were killed at once: they are started, all of them.',
     facts: {
       ...dead,
