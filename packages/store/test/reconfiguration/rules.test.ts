@@ -38,7 +38,7 @@ describe('identity', () => {
     const n4 = cluster.newcomer('n4', { secret: bytes('not the secret of the tests') }).start();
     cluster.run(5000);
     expect(n4.up).toBe(false);
-    expect(n4.lines.map(({ fields }) => String(fields.why)).join()).toMatch(/does not prove that it knows the cluster secret/);
+    expect(n4.lines.map(({ message }) => message).join()).toMatch(/that member has another cluster secret/);
     expect(cluster.leader().member.reconfiguration.applied?.members.find(({ name }) => name === '')?.incarnation).toBeUndefined();
   });
 });
