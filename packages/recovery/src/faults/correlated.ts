@@ -5,8 +5,8 @@
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import { earlierDependencies } from './dependency-down.js';
 import type { FaultDefinition } from './fault-class.js';
+import { earlierDependencies } from './shared/dependencies.js';
 import { HEALTHY_ITSELF } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';

@@ -3,17 +3,12 @@
 // restarts it only if it does not recover by itself.
 //
 // The dependency must have fallen ill first, judged by its onset and not by the time of detection.
-import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultDefinition } from './fault-class.js';
+import { earlierDependencies, sickDependencies } from './shared/dependencies.js';
 import { HEALTHY_ITSELF } from './shared/illness.js';
 import { DEAD_AND_NOT_LOOPING, KERNEL_NOT_ASKED, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
-
-const sickDependencies = ({ neighbours }: Facts): readonly Neighbour[] =>
-  neighbours.filter(({ dependsOn, verdict }) => dependsOn && verdict !== 'planned-stop' && verdict !== 'dependency-down');
-export const earlierDependencies = (f: Facts): readonly Neighbour[] =>
-  sickDependencies(f).filter(({ since }) => f.onset !== undefined && since <= f.onset);
 
 export const DEPENDENCY_DOWN: FaultDefinition = {
   name: 'dependency-down',
