@@ -281,6 +281,23 @@ it('a store that refuses writes is paged within 20 s, and once, even if nothing 
   expect(await within(60_000)).toEqual([expect.stringMatching(/^resolved: /)]);
 });
 
+it('a page about refused writes is not resolved while a restarted member has yet to show its alarm', async () => {
+  let isShown = false;
+  const alarm = { kind: 'store', alarm: 'nospace', detail: 'it stands', refusesWrites: true } as const;
+  const signals = (subject: string) => (isShown && subject === 'n2' ? [{ ...alarm, at: world.clock.wall() }] : []);
+  const { world, within } = await pagedHost({ hasHealth: true, skills: skills({ actions: [], signals }) });
+  isShown = true;
+  expect(await within(60_000)).toEqual([expect.stringMatching(/the store refuses writes/)]);
+  for (const gapMs of [250, 500, 750]) {
+    isShown = false;
+    world.kill('n2');
+    const texts = await within(gapMs);
+    isShown = true;
+    texts.push(...(await within(120_000)));
+    expect(texts.filter((text) => text.startsWith('resolved'))).toEqual([]);
+  }
+});
+
 it('an incident does not count clients as served while the store refuses their writes', async () => {
   let isFull = false;
   const alarm = { kind: 'store', alarm: 'nospace', detail: 'it stands', refusesWrites: true } as const;

@@ -5,7 +5,7 @@
 import type { Millis } from '@reknit/base';
 import { BACKUP_ID, describeState, type HealthCondition, nounOf } from '../../health/condition.js';
 import { deriveConditions } from '../../health/derive.js';
-import { type Alarm, type HealthEvidence, isReporting } from '../../health/evidence.js';
+import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../health/evidence.js';
 import {
   AFTER_CAUSE_MS,
   covers,
@@ -28,6 +28,8 @@ import { conditionIdOf, ownAlarms, type Scope, scopeOf } from './own-alarms.js';
 
 /** A proposal reaches the other hosts at once. This is a little less than the time until the next review. */
 const PROPOSAL_MS: Millis = 400;
+/** A member serves reads a moment before its alarms are read. */
+const ALARMS_KNOWN_MS: Millis = 1000;
 
 export interface AlarmsOptions {
   readonly host: HostContext;
@@ -56,6 +58,13 @@ interface Proposal {
 
 const pageScope = ({ conditions, isOutage }: Scope): PageScope => ({ conditions, ...(isOutage ? { outage: true } : {}) });
 
+const memberReports = ({ hosts }: HealthEvidence): readonly SubjectReport[] =>
+  hosts.flatMap(({ report }) => report?.subjects.filter(({ component }) => component === undefined) ?? []);
+
+/** A member that is stopped or starting shows no alarm, although it may have one. */
+const isWritable = ({ activity, refusesWrites }: SubjectReport): boolean =>
+  (activity === 'serving' || activity === 'impaired') && refusesWrites !== true;
+
 export class Alarms {
   /** The pages that this host tells the others about. */
   shared: readonly Alarm[] = [];
@@ -68,6 +77,8 @@ export class Alarms {
   /** These two hold a time by incident: since when its cause is gone, and when its held page was last covered. */
   #clearedSince: ReadonlyMap<string, Millis> = new Map();
   #coveredAt: ReadonlyMap<string, Millis> = new Map();
+  /** Since when each member has served without an alarm. */
+  #writableSince: ReadonlyMap<string, Millis> = new Map();
 
   constructor(options: AlarmsOptions) {
     const { host, reporter } = options;
@@ -91,6 +102,8 @@ export class Alarms {
     const now = host.runtime.clock.now();
     const evidence = this.#options.evidence();
     const conditions = deriveConditions(evidence);
+    const writable = memberReports(evidence).filter(isWritable);
+    this.#writableSince = new Map(writable.map(({ subject }) => [subject, this.#writableSince.get(subject) ?? now]));
     const others = evidence.hosts.filter(({ isLocal }) => isLocal !== true);
     const foreign = this.#foreign.look(others, { name, canPage: reporter.pager.hasChannels }, now);
     const own = ownAlarms(host, reporter.pager, conditions);
@@ -179,7 +192,10 @@ export class Alarms {
   #isStillUnwell(subject: string): boolean {
     const evidence = this.#options.evidence();
     if (subject === BACKUP_SUBJECT) return deriveConditions(evidence).some(({ id, state }) => id === BACKUP_ID && state !== 'ok');
-    return evidence.hosts.some(({ report }) => report?.subjects.some((each) => each.subject === subject && each.refusesWrites));
+    const reports = memberReports(evidence).filter((each) => each.subject === subject);
+    if (reports.length === 0) return false;
+    const now = this.#options.host.runtime.clock.now();
+    return !reports.some(isWritable) || now - (this.#writableSince.get(subject) ?? now) < ALARMS_KNOWN_MS;
   }
 
   /** @param isComplete all hosts report */
