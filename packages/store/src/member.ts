@@ -340,10 +340,21 @@ export class StoreMember {
     assert(system !== undefined, 'attributes are published once the groups run');
     const { advertiseClientUrls: clientURLs, advertiseKeyspaceUrls: keyspaceURLs } = this.options;
     const attributes = { name: this.self.name, clientURLs, keyspaceURLs };
-    publish({ system, clock: this.runtime.clock, closed: () => this.#closed }, this.self.id, attributes, () => {
-      this.#published = true;
-      this.#scheduleTurn();
-    });
+    publish({ system, clock: this.runtime.clock, closed: () => this.#closed }, this.self.id, attributes, () =>
+      this.#onPublished(),
+    );
+    this.#scheduleTurn();
+  }
+
+  /** A learner begins empty. Until it has caught up, it would answer by the keys and users of the distant past. */
+  #onPublished(): void {
+    if (this.#closed) return;
+    const group = this.group('default');
+    if (this.isLearner && group?.caughtUpOnce === false) {
+      const again = (): void => void this.runtime.clock.after(this.options.electionTimeout, () => this.#onPublished());
+      return group.read({ ready: () => this.#onPublished(), failed: () => this.#closed || again() });
+    }
+    this.#published = true;
     this.#scheduleTurn();
   }
 

@@ -47,6 +47,16 @@ describe('a new member', () => {
     expect(own.put({ key: bytes('k1') }).failure).toBeUndefined();
   });
 
+  it.each(['raft', 'paxos', 'zab'] as const)('added as a learner is ready only once it has all keys, under %s', (protocol) => {
+    const cluster = new TestCluster(3, { protocol }).started();
+    const client = callsOf(cluster, cluster.leader());
+    for (let at = 0; at < 100; at++) client.put({ key: bytes(`k${at}`), value: new Uint8Array(100_000) });
+    client.memberAdd([url('n4')], true);
+    const n4 = cluster.newcomer('n4').start();
+    cluster.until(() => n4.ready, 'the learner is ready');
+    expect(n4.member.group('default')!.space.revision).toBe(101);
+  });
+
   it('added as a voter is healthy only once it accepts writes', () => {
     const cluster = new TestCluster(3).started();
     callsOf(cluster, cluster.leader()).memberAdd([url('n4')]);

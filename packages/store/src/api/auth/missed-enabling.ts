@@ -18,8 +18,7 @@ export function mayHaveMissedEnabling(member: GuardedMember): boolean {
   const group = member.group('default');
   // The client port opens a moment before the state does.
   if (group === undefined) return speaks(member.directory.configuration, 'users');
-  // A learner passes no read barrier.
-  if ((group.caughtUpOnce || member.isLearner) && group.hasLeader) return false;
+  if (group.caughtUpOnce && group.hasLeader) return false;
   // Users cannot be enabled without root.
   if (group.auth.access.users.has(ROOT)) return true;
   if (group.caughtUpOnce || member.closed) return false;
