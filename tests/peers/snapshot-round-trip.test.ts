@@ -1,10 +1,11 @@
-// Data go from Reknit to a real etcd and back, by the tools that operators use.
+// Data go from Reknit to a real etcd and back, over TLS and by the tools that operators use.
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { createClient } from '@reknit/client';
 import { saveSnapshotStream, verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { testAuthority } from '../support/certificates.js';
 import { FILE_TOOL } from '../support/etcd-process.js';
 import { killNodeProcesses, NodeProcess } from '../support/node-process.js';
 import { freePorts } from '../support/ports.js';
@@ -15,13 +16,21 @@ const run = async (program: string, ...words: string[]): Promise<string> =>
   (await promisify(execFile)(program, words, ENVIRONMENT)).stdout;
 const ROOT = { user: 'root', password: 'secret' };
 
-async function place(bench: Workbench, name: string) {
-  const [endpoint, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
+async function issueCertificates(bench: Workbench) {
+  const authority = await testAuthority(bench.directory);
+  const [server, own] = [await authority.issue('server'), await authority.issue('operator', { purpose: 'client' })];
+  return { server, tls: { ca: authority.caFile, cert: own.certFile, key: own.keyFile } };
+}
+
+async function place(bench: Workbench, name: string, { server, tls }: Awaited<ReturnType<typeof issueCertificates>>) {
+  const [clientPort, peerPort] = await freePorts(2);
+  const [endpoint, peer] = [`https://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
   const identity = [`--name=${name}`, `--data-dir=${bench.path(name)}`];
-  const client = createClient({ endpoints: [endpoint], auth: ROOT, timeoutMs: 60_000 });
+  const client = createClient({ endpoints: [endpoint], auth: ROOT, tls, timeoutMs: 60_000 });
   onTestFinished(() => client.close());
+  const connection = [`--endpoints=${endpoint}`, `--cacert=${tls.ca}`, `--cert=${tls.cert}`, `--key=${tls.key}`];
   const etcdctl = (...words: string[]): Promise<string> =>
-    run('etcdctl', `--endpoints=${endpoint}`, '--dial-timeout=60s', '--command-timeout=60s', ...words);
+    run('etcdctl', ...connection, '--dial-timeout=60s', '--command-timeout=60s', ...words);
   return {
     client,
     etcdctl,
@@ -32,6 +41,10 @@ async function place(bench: Workbench, name: string) {
       `--listen-client-urls=${endpoint}`,
       `--advertise-client-urls=${endpoint}`,
       `--listen-peer-urls=${peer}`,
+      `--cert-file=${server.certFile}`,
+      `--key-file=${server.keyFile}`,
+      `--trusted-ca-file=${tls.ca}`,
+      '--client-cert-auth',
     ],
   };
 }
@@ -50,7 +63,9 @@ async function contents({ asRoot, etcdctl }: Place, lease: string) {
 it('keys, versions, leases and users survive the way to etcd and back', async () => {
   const bench = new Workbench();
   onTestFinished(() => killNodeProcesses().then(() => bench.close()));
-  const [first, etcd, second] = [await place(bench, 'first'), await place(bench, 'etcd'), await place(bench, 'second')];
+  const certificates = await issueCertificates(bench);
+  const named = (name: string) => place(bench, name, certificates);
+  const [first, etcd, second] = [await named('first'), await named('etcd'), await named('second')];
   const [toEtcd, fromEtcd] = [bench.path('to-etcd.db'), bench.path('from-etcd.db')];
 
   await new NodeProcess(first.startFlags).ready();
@@ -91,7 +106,7 @@ it('keys, versions, leases and users survive the way to etcd and back', async ()
 
   // The revision of a restored cluster lies above its last version, and etcd must not fall behind it.
   const { revision } = JSON.parse(await second.asRoot('get', 'k3', '-w', 'json')).header;
-  const last = await place(bench, 'last');
+  const last = await named('last');
   await saveSnapshotStream(toEtcd, second.client.snapshot());
   await run(FILE_TOOL, 'snapshot', 'restore', toEtcd, ...last.restoreFlags);
   bench.startProgram('etcd', ...last.startFlags);
