@@ -322,10 +322,10 @@ class PagedKeySpace implements KeySpace {
     return new ChangeScan(this.#overlay.readView, revision, this.#compactRevision);
   }
 
-  hashJob(revision: number): Job<Outcome<HashResult>> {
+  hashJob(revision: number, compactRevision: number = this.#compactRevision): Job<Outcome<HashResult>> {
     if (revision > this.#revision) return finishedJob(refuse('future-revision'));
     if (revision > 0 && revision < this.#compactRevision) return finishedJob(refuse('compacted'));
-    return new HashJob(this.#overlay.readView, revision > 0 ? revision : this.#revision, this.#compactRevision);
+    return new HashJob(this.#overlay.readView, revision > 0 ? revision : this.#revision, compactRevision);
   }
 
   snapshot(): SnapshotSource {

@@ -355,8 +355,11 @@ export interface KeySpace {
 
   /** Reads from a revision that is not below the compact revision. The cursor must be used within one turn and then closed. */
   changesFrom(revision: number): Changes;
-  /** @param revision 0 for the current one */
-  hashJob(revision: number): Job<Outcome<HashResult>>;
+  /**
+   * @param revision 0 for the current one
+   * @param compactRevision the previous one may be given until the compaction that has replaced it is flushed
+   */
+  hashJob(revision: number, compactRevision?: number): Job<Outcome<HashResult>>;
   snapshot(): SnapshotSource;
   /** Like a job, it keeps its view until it is closed. */
   history(): History;

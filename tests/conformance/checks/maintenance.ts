@@ -97,6 +97,16 @@ export function maintenanceChecks({ check, since, wholeCluster, ownServers }: Ch
     expect((await t.call('HashKV')).compact_revision).toBe(revision);
     await refused(t.call('HashKV', { revision: earlier }), COMPACTED);
   });
+  wholeCluster
+    .since('3.6')
+    .check('HashKV at the revision of a recent compaction repeats the answer from before it', async (t) => {
+      const [, revision, later] = [await t.put('a'), await t.put('a'), await t.put('a'), await t.put('a')];
+      const { hash, compact_revision } = await t.call('HashKV', { revision });
+      for (const compacted of [revision, later]) {
+        await t.call('Compact', { revision: compacted, physical: true });
+        expect(await t.call('HashKV', { revision })).toMatchObject({ hash, compact_revision });
+      }
+    });
   ownServers.check('HashKV is the same on all members', async (t) => {
     const revision = await t.put('a');
     const clients = t.servers.members.map(({ clientUrl }) => t.connect(clientUrl));

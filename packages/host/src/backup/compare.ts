@@ -76,7 +76,8 @@ export async function compareRestored(
     return;
   }
   if (expected.compactRevision > backup.compactRevision) await scratch.kv.compact(expected.compactRevision, scan);
-  const { hash } = await scratch.maintenance.hashKV(revision, undefined, scan);
+  // The newest revision is the backup's. Asked by its number, a member would repeat the hash from before that compaction.
+  const { hash } = await scratch.maintenance.hashKV(0, undefined, scan);
   if (hash !== expected.hash) throw differs(`has the hash ${hash}, and the cluster had ${expected.hash}`);
 }
 

@@ -11,6 +11,7 @@ import { memoryStorage, startEmbeddedMember } from '../../src/embedded/index.js'
 
 let directory: string;
 let peer: string;
+let endpoint: string;
 let options: VerifyOptions;
 let stop = async (): Promise<void> => undefined;
 
@@ -19,7 +20,8 @@ async function clusterWith(writes: readonly string[], token = 'same'): Promise<C
   await stop();
   const settings = { name: 'n', cluster: { n: peer }, clientAddress: '127.0.0.1:0', secret: 'x'.repeat(32), token };
   const member = await startEmbeddedMember({ ...settings, storage: memoryStorage() });
-  const client = createClient({ endpoints: [member.endpoint], timeoutMs: 60_000 });
+  ({ endpoint } = member);
+  const client = createClient({ endpoints: [endpoint], timeoutMs: 60_000 });
   stop = () => {
     client.close();
     return member.stop('at-once');
@@ -54,6 +56,15 @@ it('marks a backup that equals the cluster, which has meanwhile compacted and go
   expect(await verifyBackup(options)).toMatchObject({ revision: 4, keys: 2, comparison: { kind: 'history' } });
   expect(await marks()).toBe(1);
 });
+
+it.each([undefined, 'default'])(
+  'marks a backup at whose very revision the cluster has compacted, asked in keyspace %s',
+  async (keyspace) => {
+    await options.live!.kv.compact(4);
+    await using live = createClient({ endpoints: endpoint, keyspace, timeoutMs: 60_000 });
+    expect(await verifyBackup({ ...options, live })).toMatchObject({ revision: 4, comparison: { kind: 'history' } });
+  },
+);
 
 it.each([
   ['another count', ['a=1', 'c=2', 'b=3'], /has 2 keys, and the cluster had 3/],

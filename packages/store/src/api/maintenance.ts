@@ -21,7 +21,7 @@ import { type CallContext, type Failure, Status, type UnaryHandler, type UnaryRe
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { alarm, describeAlarm } from './alarm.js';
-import { type ApiMember, clientTerm, decoded, groupFor, headerOf } from './context.js';
+import { type ApiMember, clientTerm, decoded, groupFor, headerOf, KEYSPACE_METADATA } from './context.js';
 import { EncodedJob, serving, servingInSlices } from './serving.js';
 
 /** The version of etcd whose API is spoken; clients compare it to decide what they may use. */
@@ -100,8 +100,10 @@ function status(member: ApiMember, group: Group): Parameters<typeof encodeStatus
   };
 }
 
+/** Agents name a keyspace. They compare a restarted member with the others, so they get no hash that a restart would lose. */
 function hash(member: ApiMember, group: Group, revision: number, context: CallContext, reply: UnaryReply): void {
-  const job = new EncodedJob(group.space.hashJob(revision), ({ hash: value, compactRevision, revision: hashRevision }) =>
+  const kept = context.metadata(KEYSPACE_METADATA) === undefined ? group.compactionHashes.jobFor(revision) : undefined;
+  const job = new EncodedJob(kept ?? group.space.hashJob(revision), ({ hash: value, compactRevision, revision: hashRevision }) =>
     showingHash(value, encodeHashKVResponse({ header: headerOf(member, group), hash: value, compactRevision, hashRevision })),
   );
   servingInSlices(member, job, context, reply);

@@ -28,7 +28,8 @@ export type ApplyResult =
   | { readonly kind: 'put'; readonly outcome: Outcome<PutResult> }
   | { readonly kind: 'delete'; readonly outcome: Outcome<DeleteRangeResult> }
   | { readonly kind: 'txn'; readonly outcome: Outcome<AppliedTxn> }
-  | { readonly kind: 'compact'; readonly outcome: Outcome<undefined> }
+  /** `previous` is the compact revision before it. */
+  | { readonly kind: 'compact'; readonly previous: number; readonly outcome: Outcome<undefined> }
   | LeaseResult
   | ConfigurationResult
   | AlarmResult
@@ -69,7 +70,7 @@ function execute(space: KeySpace, operation: Operation, request: Uint8Array, res
     case Operation.txn:
       return begun(space.txnJob(decodeTxnRequest(request), results), transaction);
     case Operation.compact:
-      return { kind: 'compact', outcome: space.compact(decodeCompactionRequest(request).revision) };
+      return compaction(space, decodeCompactionRequest(request).revision);
     case Operation.leaseGrant:
       return applyGrant(space, request, at);
     case Operation.leaseRevoke:
@@ -103,6 +104,11 @@ const readPut = (bytes: Uint8Array, from: number): PutRequest =>
 function readDeletion(bytes: Uint8Array, results: TxnResults): DeleteRangeRequest {
   const request = decodeDeleteRangeRequest(bytes);
   return results === 'read' ? request : { ...request, prevKv: false };
+}
+
+function compaction(space: KeySpace, revision: number): ApplyResult {
+  const previous = space.compactRevision;
+  return { kind: 'compact', previous, outcome: space.compact(revision) };
 }
 
 const transaction = (outcome: Outcome<AppliedTxn>): ApplyResult => ({ kind: 'txn', outcome });

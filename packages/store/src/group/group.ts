@@ -27,6 +27,7 @@ import type { GroupName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
 import { AlarmRaiser } from './alarm-raiser.js';
 import { Alarms } from './alarms.js';
+import type { CompactionHashes } from './compaction-hashes.js';
 import { createReplica, recordPrepared } from './create-replica.js';
 import { Operation } from './envelope.js';
 import type { BegunTurn, GroupHost, GroupOptions, Storing } from './group-host.js';
@@ -447,6 +448,10 @@ export class Group implements Timed {
 
   get size(): StateSize {
     return this.#machine.maintenance.size;
+  }
+
+  get compactionHashes(): CompactionHashes {
+    return this.#machine.compactionHashes;
   }
 
   get snapshots(): Snapshots {

@@ -10,6 +10,7 @@ import { EtcdErrors } from '../errors.js';
 import type { Alarms } from './alarms.js';
 import { Applier } from './applier.js';
 import type { ApplyResult } from './apply.js';
+import { CompactionHashes } from './compaction-hashes.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
 import type { GroupSender } from './group-messages.js';
 import type { GroupLeases } from './leases/leases.js';
@@ -34,6 +35,7 @@ export interface StateMachineParts {
 export class StateMachine {
   readonly maintenance: StorageMaintenance;
   readonly installer: SnapshotInstaller;
+  readonly compactionHashes: CompactionHashes;
   readonly #host: GroupHost;
   readonly #options: GroupOptions;
   readonly #parts: StateMachineParts;
@@ -59,6 +61,7 @@ export class StateMachine {
       stopped: (entry) => this.#onStopSign(entry),
     });
     this.maintenance = this.#createMaintenance();
+    this.compactionHashes = new CompactionHashes(space, host.runtime.clock, (damage) => host.damage.note(damage));
     this.installer = new SnapshotInstaller(host, options, parts.logWriter, parts.sender, {
       roundIn: (epoch) => (epoch === replica.epoch ? replica.status().round : 0),
       flushSoon: () => this.maintenance.flushSoon(),
@@ -106,6 +109,7 @@ export class StateMachine {
     this.maintenance.close();
     this.installer.snapshots.close();
     this.#parts.watches.close();
+    this.compactionHashes.clear();
     this.#applier.close();
     this.#space.close();
   }
@@ -136,8 +140,13 @@ export class StateMachine {
     if (result.kind === 'auth') this.#onAuthChanged();
     if (result.kind === 'login') this.#parts.auth.onLogin(result.login, result.index);
     if (result.kind === 'configuration' && result.taken !== undefined) this.#host.configurationChanged(result.taken);
-    if (result.kind === 'compact' && result.outcome.ok) this.maintenance.startCompaction();
+    if (result.kind === 'compact' && result.outcome.ok) this.#onCompacted(result.previous);
     this.#parts.writes.onApplied(origin, sequence, result);
+  }
+
+  #onCompacted(previous: number): void {
+    if (this.#options.name === 'default') this.compactionHashes.begin(previous);
+    this.maintenance.startCompaction();
   }
 
   /** The change is flushed at once, so that a member that restarts without a quorum still enforces it. */
@@ -157,6 +166,7 @@ export class StateMachine {
 
   /** A snapshot has replaced the state, and the log is about to follow. */
   #onReplaced({ index }: AppliedPosition): EpochRecord {
+    this.compactionHashes.clear();
     this.#parts.alarms.reload();
     this.#parts.auth.reload();
     this.#epoch = groupRecordOf(this.#space).stage ?? this.#options.at.first;

@@ -136,6 +136,25 @@ describe('HashKV', () => {
     expect(hashes(0)).toHaveLength(1);
   });
 
+  it('repeats the answer from before each of the last ten compactions, unless the call names a keyspace', () => {
+    const one = new TestCluster(1).started();
+    const calls = callsOf(one, one.leader());
+    for (let at = 0; at < 1000; at++) calls.put({ key: bytes(`k${at % 7}`) });
+    const answer = (revision: number) => ({ ...calls.hash(revision).value, header: undefined });
+    const before = [];
+    for (let revision = 900; revision <= 910; revision++) {
+      before.push(answer(revision));
+      calls.compact({ revision });
+      expect(answer(revision)).toEqual(before.at(-1));
+    }
+    one.run(15_000);
+    expect(calls.hash(900).failure?.message).toContain('has been compacted');
+    expect(before.slice(1).map(({ hashRevision }) => answer(hashRevision))).toEqual(before.slice(1));
+    const named = callsOf(one, one.leader(), { 'reknit-keyspace': 'default' }).hash(910).value;
+    expect(named.compactRevision).toBe(910);
+    expect(named.hash).not.toBe(before.at(-1).hash);
+  });
+
   it('refuses revisions that are compacted or still to come', () => {
     const one = new TestCluster(1).started();
     const calls = callsOf(one, one.members[0]!);
