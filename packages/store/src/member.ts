@@ -15,6 +15,7 @@ import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupId, Wal } from '@reknit/wal';
 import { publish } from './cluster/attributes.js';
+import { catchUp } from './cluster/catch-up.js';
 import { ClusterCoordinator } from './cluster/coordinator.js';
 import type { Cluster, ClusterMember } from './cluster/identity.js';
 import { levelOf } from './cluster/level.js';
@@ -48,7 +49,7 @@ import { StoredStates } from './storage/stored-states.js';
 const EXPIRE_EVERY: Millis = 100;
 
 export interface MemberEvents {
-  /** A leader of every keyspace is known and this member's attributes are published. An added voter also has its vote. */
+  /** A leader of every keyspace is known and this member's attributes are published. A learner has caught up, an added voter has its vote. */
   ready(): void;
   /** The member cannot continue, but has lost nothing. The host should end the process with this error. */
   failed(error: StartError): void;
@@ -340,21 +341,12 @@ export class StoreMember {
     assert(system !== undefined, 'attributes are published once the groups run');
     const { advertiseClientUrls: clientURLs, advertiseKeyspaceUrls: keyspaceURLs } = this.options;
     const attributes = { name: this.self.name, clientURLs, keyspaceURLs };
-    publish({ system, clock: this.runtime.clock, closed: () => this.#closed }, this.self.id, attributes, () =>
-      this.#onPublished(),
-    );
-    this.#scheduleTurn();
-  }
-
-  /** A learner begins empty. Until it has caught up, it would answer by the keys and users of the distant past. */
-  #onPublished(): void {
-    if (this.#closed) return;
-    const group = this.group('default');
-    if (this.isLearner && group?.caughtUpOnce === false) {
-      const again = (): void => void this.runtime.clock.after(this.options.electionTimeout, () => this.#onPublished());
-      return group.read({ ready: () => this.#onPublished(), failed: () => this.#closed || again() });
-    }
-    this.#published = true;
+    const context = { system, clock: this.runtime.clock, closed: () => this.#closed };
+    const done = (): void => {
+      this.#published = true;
+      this.#scheduleTurn();
+    };
+    publish(context, this.self.id, attributes, () => (this.isLearner ? catchUp(context, this.group('default')!, done) : done()));
     this.#scheduleTurn();
   }
 
