@@ -61,32 +61,31 @@ function readRecord(reader: ByteReader): BodyRecord {
   const length = reader.u32();
   const end = start + RECORD_HEAD_BYTES + length;
   const fields = new ByteReader(reader.rawView(length));
-  const extent = { start, end };
   switch (type) {
     case RECORD_TYPE.create:
-      return { ...extent, type: 'create', group: readCheckpoint(fields) };
+      return { start, end, type: 'create', group: readCheckpoint(fields) };
     case RECORD_TYPE.checkpoint:
-      return { ...extent, type: 'checkpoint', group: readCheckpoint(fields) };
+      return { start, end, type: 'checkpoint', group: readCheckpoint(fields) };
     case RECORD_TYPE.truncate:
-      return { ...extent, type: 'truncate', identity: readIdentity(fields), from: fields.u64() };
+      return { start, end, type: 'truncate', identity: readIdentity(fields), from: fields.u64() };
     case RECORD_TYPE.entries:
-      return { ...extent, type: 'entries', form: 'entry', ...readEntries(fields, start + RECORD_HEAD_BYTES) };
+      return { start, end, type: 'entries', form: 'entry', ...readEntries(fields, start + RECORD_HEAD_BYTES) };
     case RECORD_TYPE.slots:
-      return { ...extent, type: 'entries', form: 'slot', ...readEntries(fields, start + RECORD_HEAD_BYTES) };
+      return { start, end, type: 'entries', form: 'slot', ...readEntries(fields, start + RECORD_HEAD_BYTES) };
     case RECORD_TYPE.hardState:
-      return { ...extent, type: 'hard-state', identity: readIdentity(fields), hardState: readHardState(fields) };
+      return { start, end, type: 'hard-state', identity: readIdentity(fields), hardState: readHardState(fields) };
     case RECORD_TYPE.base:
-      return { ...extent, type: 'base', base: readBase(fields) };
+      return { start, end, type: 'base', base: readBase(fields) };
     case RECORD_TYPE.echo:
-      return { ...extent, type: 'echo', echo: readEcho(fields) };
+      return { start, end, type: 'echo', echo: readEcho(fields) };
     case RECORD_TYPE.entryHeaders:
-      return { ...extent, type: 'entry-headers', form: 'entry', ...readEntryHeaders(fields) };
+      return { start, end, type: 'entry-headers', form: 'entry', ...readEntryHeaders(fields) };
     case RECORD_TYPE.slotHeaders:
-      return { ...extent, type: 'entry-headers', form: 'slot', ...readEntryHeaders(fields) };
+      return { start, end, type: 'entry-headers', form: 'slot', ...readEntryHeaders(fields) };
     case RECORD_TYPE.beginEpoch:
-      return { ...extent, type: 'begin-epoch', identity: readIdentity(fields), epochStart: fields.u64() };
+      return { start, end, type: 'begin-epoch', identity: readIdentity(fields), epochStart: fields.u64() };
     case RECORD_TYPE.dropGroup:
-      return { ...extent, type: 'drop-group', identity: readIdentity(fields) };
+      return { start, end, type: 'drop-group', identity: readIdentity(fields) };
     default:
       throw new MalformedBytesError(`a record of unknown type ${type}`);
   }
@@ -105,8 +104,15 @@ function readCheckpoint(fields: ByteReader): GroupCheckpoint {
 
 function readIdentity(fields: ByteReader): LogIdentity {
   const group = fields.u64() as GroupId; // written from a GroupId
-  const branch = hex32(fields.u32()) + hex32(fields.u32());
-  return { group, branch, epoch: fields.u64() };
+  return { group, branch: branchOf(fields.u32(), fields.u32()), epoch: fields.u64() };
+}
+
+/** Nearly all records have the branch of the one before. */
+let lastBranch = { high: -1, low: -1, text: '' };
+
+function branchOf(high: number, low: number): string {
+  if (high !== lastBranch.high || low !== lastBranch.low) lastBranch = { high, low, text: hex32(high) + hex32(low) };
+  return lastBranch.text;
 }
 
 const hex32 = (value: number): string => value.toString(16).padStart(8, '0');

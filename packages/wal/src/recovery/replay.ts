@@ -91,8 +91,8 @@ export class Replay {
 
   #compare(checkpoint: GroupCheckpoint): void {
     const group = this.#group(checkpoint.identity);
-    const found = JSON.stringify(group.checkpoint());
-    assert(found === JSON.stringify(checkpoint), 'the replay arrives at the checkpoint', () => [found, checkpoint]);
+    const found = group.checkpoint();
+    assert(isEqual(found, checkpoint), 'the replay arrives at the checkpoint', () => [found, checkpoint]);
   }
 
   #own(identity: LogIdentity): GroupState {
@@ -106,6 +106,16 @@ export class Replay {
     assert(group !== undefined, 'a record follows the creation of its group', () => identity);
     return group;
   }
+}
+
+/** Compares plain data. After many restarts a log has so many checkpoints that encoding them would slow its replay. */
+function isEqual(left: unknown, right: unknown): boolean {
+  if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return left === right;
+  if (Array.isArray(left))
+    return Array.isArray(right) && left.length === right.length && left.every((item, at) => isEqual(item, right[at]));
+  for (const name in left) if (!isEqual(Reflect.get(left, name), Reflect.get(right, name))) return false;
+  for (const name in right) if (!(name in left) && Reflect.get(right, name) !== undefined) return false;
+  return true;
 }
 
 function putAt(group: GroupState, entry: EntryIdentity, place: BatchPlace, at: number | undefined): void {
