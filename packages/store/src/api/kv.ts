@@ -100,7 +100,9 @@ function range(member: ApiMember, bytes: Uint8Array, context: CallContext, reply
   if (group === undefined) return;
   const request = decoded(decodeRangeRequest, bytes, reply);
   if (request === undefined) return;
-  const failure = (request.serializable ? undefined : learnersRefusal(member)) ?? checkRange(request);
+  // A learner that still replays the log may not know yet that reading needs a user.
+  const failure =
+    (request.serializable && member.group('default')?.caughtUpOnce ? undefined : learnersRefusal(member)) ?? checkRange(request);
   if (failure !== undefined) return reply.fail(failure);
   new ReadCall(member, group, request, context, reply, serveRange).begin(request.serializable);
 }

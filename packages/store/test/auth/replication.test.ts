@@ -2,6 +2,7 @@
 import { PROOF_HEADER } from '@reknit/base';
 import { expect, it } from 'vitest';
 import { AuthClient, clusterWithUsers, keys, outcomeOf } from '../support/auth-calls.js';
+import { OpenCall } from '../support/open-call.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
 import type { TestCluster } from '../support/test-cluster.js';
 import { WatchClient } from '../support/watch-client.js';
@@ -79,6 +80,26 @@ describeOverProtocols('users in a cluster', () => {
     ];
     const proof = expect.stringMatching(/proof|challenge/);
     expect(calls.map((call) => outcomeOf(cluster.settle(call)))).toEqual([proof, proof, 'user name is empty']);
+  });
+
+  it('are not bypassed at a new member that has yet to replay their enabling', () => {
+    const { cluster, nobody, root } = clusterWithUsers(3);
+    root.must('Auth/AuthDisable');
+    for (let at = 0; at < 60; at++) nobody.must('KV/Put', { ...keys(`app/${at}`), value: new Uint8Array(100_000) });
+    nobody.must('Cluster/MemberAdd', { peerURLs: ['http://n4:2380'], isLearner: true });
+    nobody.must('Auth/AuthEnable');
+    const joining = nobody.at(cluster.newcomer('n4').start());
+    const calls = [];
+    let snapshot: OpenCall | undefined;
+    cluster.until(() => {
+      if (joining.member.up) calls.push(joining.begin('KV/Range', { ...keys('app/0'), serializable: true }));
+      if (joining.member.up && joining.member.member.group('default')?.hasLeader)
+        snapshot ??= new OpenCall(joining.member, '/etcdserverpb.Maintenance/Snapshot', new Uint8Array(0), {});
+      return joining.member.ready;
+    }, 'the learner is ready');
+    const outcomes = new Set(calls.map((call) => outcomeOf(cluster.settle(call))));
+    expect([...outcomes].sort()).toEqual(['rpc not supported for learner', 'user name is empty']);
+    expect(snapshot.failure?.message).toContain('user name is empty');
   });
 
   it('are enforced after a restart, even without a quorum', () => {

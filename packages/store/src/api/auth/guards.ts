@@ -49,7 +49,8 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
    */
   const mayMissUsers = (group: Group, context: CallContext): boolean => {
     const exposed = rule === 'root' || rule === 'alarm' || (changes && context.metadata(KEYSPACE_METADATA) === '_system');
-    return exposed && !member.closed && !member.isLearner && (group.hasLeader || !LOCAL.test(path));
+    const isServed = !member.isLearner || path.endsWith('/Snapshot');
+    return exposed && isServed && !member.closed && (group.hasLeader || !LOCAL.test(path));
   };
   const guard =
     <Reply extends Pick<UnaryReply, 'fail'>>(handle: (request: Uint8Array, context: CallContext, reply: Reply) => void) =>
