@@ -40,7 +40,7 @@ export async function askCluster(live: Client, backup: BackupIdentity, signal: A
   try {
     const keys = await countKeys(live, revision, scan);
     const hashed = (await isReknit(live, signal)) ? await live.maintenance.hashKV(revision, undefined, scan) : undefined;
-    // A member that has not yet applied the backup's last compaction would hash more versions.
+    // A hash from before the backup's last compaction covers more versions than the file holds.
     if (hashed === undefined || hashed.compactRevision < backup.compactRevision)
       return { kind: 'keys', keys, digest: await digestKeys(live, revision, scan) };
     return { kind: 'history', keys, hash: hashed.hash, compactRevision: hashed.compactRevision };

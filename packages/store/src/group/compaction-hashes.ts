@@ -30,10 +30,10 @@ export class CompactionHashes {
    * Call this as soon as a compaction is applied, before anything is removed.
    * @param previous the compact revision before it
    */
-  begin(previous: number): void {
+  begin(previous: number, stateBytes: number): void {
     const { compactRevision: revision } = this.#space;
-    const { inUseBytes, overlayBytes } = this.#space.statistics();
-    if (inUseBytes + overlayBytes > STATE_BYTES_MAX) return;
+    // A request for revision 0 means the current one.
+    if (revision === 0 || stateBytes > STATE_BYTES_MAX) return;
     const job = unlessDamaged(() => this.#space.hashJob(revision, previous), this.#damaged);
     if (job === undefined) return;
     this.#kept.set(revision, { job });

@@ -145,7 +145,7 @@ export class StateMachine {
   }
 
   #onCompacted(previous: number): void {
-    if (this.#options.name === 'default') this.compactionHashes.begin(previous);
+    if (this.#options.name === 'default') this.compactionHashes.begin(previous, this.maintenance.size.inUseBytes);
     this.maintenance.startCompaction();
   }
 

@@ -155,6 +155,14 @@ describe('HashKV', () => {
     expect(named.hash).not.toBe(before.at(-1).hash);
   });
 
+  it('of the current revision follows the data after a compaction at revision 0', () => {
+    const one = new TestCluster(1).started();
+    const calls = callsOf(one, one.leader());
+    expect(calls.compact({ revision: 0 }).failure).toBeUndefined();
+    calls.put({ key: bytes('k') });
+    expect(calls.hash(0).value.hashRevision).toBe(2);
+  });
+
   it('refuses revisions that are compacted or still to come', () => {
     const one = new TestCluster(1).started();
     const calls = callsOf(one, one.members[0]!);
