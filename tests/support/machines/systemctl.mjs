@@ -9,7 +9,16 @@ const ENABLED = '/etc/systemd/stand-in';
 const POLL_MS = 20;
 
 const journal = join(process.env.HOME, 'journal');
-const read = (path) => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+
+/** A file in /proc may vanish between any two calls, even between opening and reading. */
+function read(path) {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (error.code === 'ENOENT' || error.code === 'ESRCH') return '';
+    throw error;
+  }
+}
 
 function fail(message) {
   console.error(`systemctl: ${message}\n${read(journal).slice(-3000)}`);
