@@ -10,6 +10,9 @@ export interface Credentials {
 /** A second renewal covers users or roles that change during the first. If that token is refused too, another would not help. */
 export const TOKEN_RENEWALS_MAX = 2;
 
+/** Calls with a token may time out for this long, without an answer between, before another token is fetched. */
+const SILENCE_MAX_MS = 5000;
+
 /** The last of these is the answer to a call without a token, after authentication was turned on. */
 const STALE_TOKEN = /invalid auth token|revision of auth store is old|user name is empty/;
 
@@ -23,6 +26,7 @@ export class AuthToken {
   readonly #authenticate: Authenticate;
   #current: string | undefined;
   #pending: Promise<string> | undefined;
+  #silentSince: number | undefined;
 
   constructor({ user, password }: Credentials, authenticate: Authenticate) {
     this.#request = encodeAuthenticateRequest(createAuthenticateRequest({ name: user, password }));
@@ -36,16 +40,34 @@ export class AuthToken {
 
   /** Returns the current token, and logs in if there is none. */
   obtain(timeoutMs: number): Promise<string> {
-    if (this.#current !== undefined) return Promise.resolve(this.#current);
-    this.#pending ??= this.#logIn(timeoutMs).finally(() => {
-      this.#pending = undefined;
-    });
-    return this.#pending;
+    return this.#current === undefined ? this.#renew(timeoutMs) : Promise.resolve(this.#current);
+  }
+
+  noteAnswer(): void {
+    this.#silentSince = undefined;
+  }
+
+  /**
+   * etcd holds a call until its log has reached the index in the token, which can take for ever after a restore. The old token
+   * stays in use until there is a new one, because a cluster without a quorum still accepts it, but lets nobody log in.
+   */
+  noteTimeout(now: number, timeoutMs: number): void {
+    this.#silentSince ??= now;
+    if (now - this.#silentSince < SILENCE_MAX_MS || !this.#current) return;
+    this.#silentSince = undefined;
+    this.#renew(timeoutMs).catch(() => undefined);
   }
 
   /** Does nothing if the token was replaced already, so that many refused calls cause one log-in. */
   invalidate(token: string | undefined): void {
     if (this.#current === token) this.#current = undefined;
+  }
+
+  #renew(timeoutMs: number): Promise<string> {
+    this.#pending ??= this.#logIn(timeoutMs).finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
   }
 
   async #logIn(timeoutMs: number): Promise<string> {

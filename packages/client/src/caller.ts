@@ -98,7 +98,11 @@ export class Caller {
         const sentAt = transport.now();
         const attempt = await this.#attempt({ endpoint, operation, message, token }, deadline, options);
         this.#learn(endpoint, attempt, transport.now() - sentAt);
-        if (attempt.kind === 'response') return { message: attempt.message, sentAt };
+        if (attempt.kind === 'response') {
+          auth?.noteAnswer();
+          return { message: attempt.message, sentAt };
+        }
+        if (isTimeout(attempt)) auth?.noteTimeout(transport.now(), timeoutMs);
         reached ||= mayHaveReached(attempt);
         if (auth !== undefined && needsNewToken(attempt, token) && tokenRenewals++ < TOKEN_RENEWALS_MAX) {
           auth.invalidate(token);
@@ -288,8 +292,12 @@ const needsNewToken = (attempt: Attempt, token: string | undefined): boolean =>
 const isEndpointFault = (attempt: Attempt): boolean =>
   hadNoEffect(attempt) ||
   attempt.kind === 'lost' ||
-  // The member knows the attempt's time-out, and may report it before the client's own timer fires.
-  (attempt.kind === 'status' && (attempt.code === Code.unavailable || attempt.code === Code.deadlineExceeded)) ||
+  (attempt.kind === 'status' && attempt.code === Code.unavailable) ||
+  isTimeout(attempt);
+
+/** The member knows the attempt's time-out, and may report it before the client's own timer fires. */
+const isTimeout = (attempt: Attempt): boolean =>
+  (attempt.kind === 'status' && attempt.code === Code.deadlineExceeded) ||
   (attempt.kind === 'ended' && attempt.why === 'expired');
 
 /** This includes a status whose code does not say whether the request took effect. */
