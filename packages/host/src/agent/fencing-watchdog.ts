@@ -17,11 +17,13 @@ import { replaceSmallFile } from './small-file.js';
  * processes, and the tag in the name of their cgroup or marker file, for programs that overwrite their environment. The
  * shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left
  * to end. The file may end in spaces, and may be overwritten while it is read, so a deadline that has passed is read twice.
+ * It is read again before each kill, because the agent may renew it and start an instance during the search.
  */
 const SCRIPT = `
 file=$1
 end() {
   found=yes
+  is_due || return 0
   echo "no word from the agent in time: ending pid $1"
   kill -9 "$1"
 }

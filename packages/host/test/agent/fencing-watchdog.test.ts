@@ -1,16 +1,17 @@
 // What ends instances in the place of an agent that cannot: real processes, and a real shell that waits.
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownerTag } from '@reknit/drivers';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { createFencingWatchdog } from '../../src/agent/fencing-watchdog.js';
 
 const runtime = createNodeRuntime({ log: { log: () => undefined } });
 const started: ProcessIdentity[] = [];
 afterEach(() => {
+  vi.unstubAllEnvs();
   for (const process of started.splice(0)) runtime.processes.signal(process, 'SIGKILL');
 });
 
@@ -27,7 +28,7 @@ function bench() {
     started.push(process);
     return process;
   };
-  return { start, fencingWatchdog: createFencingWatchdog({ runtime, directory, markOf }) };
+  return { directory, start, fencingWatchdog: createFencingWatchdog({ runtime, directory, markOf }) };
 }
 
 const isAlive = (process: ProcessIdentity): boolean => runtime.processes.state(process) !== 'gone';
@@ -56,4 +57,26 @@ it('waits on while it is told again, and lets go when it is released', async () 
   fencingWatchdog.hold(['web-1'], soon(60_000));
   fencingWatchdog.release();
   expect(isAlive(held)).toBe(true);
+});
+
+it('spares an instance that is started under a new deadline while it searches for the old ones', async () => {
+  const { directory, start, fencingWatchdog } = bench();
+  const path = (name: string): string => join(directory, name);
+  // The search begins with sed, which is held up here. Each round begins with sleep 1.
+  const prelude = {
+    sed: `: > ${path('searching')}; until [ -e ${path('go')} ]; do sleep 0.02; done`,
+    sleep: `[ "$1" != 1 ] || echo round >> ${path('rounds')}`,
+  };
+  for (const [name, line] of Object.entries(prelude))
+    writeFileSync(path(name), `#!/bin/sh\nPATH='${process.env.PATH}'\n${line}\nexec ${name} "$@"\n`, { mode: 0o755 });
+  vi.stubEnv('PATH', `${directory}:${process.env.PATH}`);
+  fencingWatchdog.hold(['web-1'], soon(0));
+  await expect.poll(() => existsSync(path('searching'))).toBe(true);
+  fencingWatchdog.hold(['web-1'], soon(600_000));
+  const held = start('web-1');
+  writeFileSync(path('go'), '');
+  await expect.poll(() => readFileSync(path('rounds'), 'utf8')).toMatch(/(round\n){3}/);
+  expect(isAlive(held)).toBe(true);
+  fencingWatchdog.hold(['web-1'], soon(0));
+  await expect.poll(() => isAlive(held)).toBe(false);
 });
