@@ -69,6 +69,9 @@ export function clusterChecks({ check, wholeCluster, ownServers }: Checks): void
   });
   ownServers.check('a learner that is behind is not promoted', async (t) => {
     const { ID } = await addLearner(t, 'absent');
+    // The leader of etcd 3.4 promotes a learner whose addition it has not applied yet.
+    for (const member of t.servers.members.map(({ clientUrl }) => t.connect(clientUrl)))
+      await eventually(async () => expect((await member.call('MemberList')).members).toHaveLength(4));
     await refused(
       t.call('MemberPromote', { ID }),
       precondition('can only promote a learner member which is in sync with leader'),
