@@ -135,7 +135,7 @@ describe('a diagnosis', () => {
     const text = explain(diagnose(DEAD));
     expect(text).toContain('crash: process 7 is gone or a zombie (kernel)');
     expect(text).toContain('not hang: process 7 is gone (kernel)');
-    expect(text).toContain('not planned-stop: no valid planned-stop mark');
+    expect(text).toContain('not planned-stop: no planned stop is in force');
   });
 
   const told = fc.record({
@@ -196,7 +196,7 @@ describe('a diagnosis', () => {
 
   it('takes what a class explains out of the contest, and says by what', () => {
     const text = explain(diagnose({ ...DEAD, exit: { code: 1 }, exits: exits(1, 1, 1, 1, 1) }));
-    expect(text).toContain('crash-loop: 5 times exit code 1 within 60 s');
+    expect(text).toContain('crash-loop: it exited 5 times (exit code 1) within 60 s');
     expect(text).toContain('not crash: explained by crash-loop');
   });
 

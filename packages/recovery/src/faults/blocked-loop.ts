@@ -34,7 +34,7 @@ export const BLOCKED_LOOP: FaultDefinition = {
     {
       id: 'computes',
       from: 'effort',
-      means: 'its main thread ran for half of the silence, or for long',
+      means: 'its main thread was busy for a long time, or for half of the time without an answer',
       weight: 3,
       finding: (f) =>
         computes(f)
@@ -53,12 +53,12 @@ export const BLOCKED_LOOP: FaultDefinition = {
     {
       id: 'loop-was-late',
       from: 'own word',
-      means: `it computes, and its loop was ${LATE_LOOP_MS} ms late before it fell silent`,
+      means: `it is computing, and its event loop was ${LATE_LOOP_MS} ms late before it fell silent`,
       weight: 1,
       // This is its own report on the past. It supports what the kernel shows now, but never replaces it.
       finding: (f) =>
         computes(f) && loopDelayOf(f) >= LATE_LOOP_MS
-          ? `its loop was ${loopDelayOf(f)} ms late before it fell silent`
+          ? `its event loop was ${loopDelayOf(f)} ms late before it fell silent`
           : undefined,
     },
     PEERS_SUSPECT,

@@ -45,7 +45,7 @@ export const CLOCK_JUMP: FaultDefinition = {
         return even === undefined ? undefined : `its wall clock agrees with the ${even.against}`;
       },
     },
-    alarmed(2, 'its store complains of the clock', 'clock'),
+    alarmed(2, 'its store reports a clock problem', 'clock'),
   ],
   experiments: [],
   ladder: [['wait'], ['page']],

@@ -31,7 +31,7 @@ export const CONFIG_ERROR: FaultDefinition = {
     {
       id: 'nothing-changed',
       from: 'changes',
-      means: 'its command and configuration are not known to have changed, and it does not complain of them',
+      means: 'no change of its command or configuration is known, and it reports no error in them',
       weight: 'rules-out',
       finding: (f) =>
         f.changedAt === undefined && storeAlarm(f, 'config') === undefined && saying(f, REFUSES) === undefined
@@ -56,13 +56,13 @@ export const CONFIG_ERROR: FaultDefinition = {
       weight: 8,
       finding: (f) =>
         endsSinceChange(f) >= ENDS_MIN && exitOnFullDisk(f) === undefined
-          ? `${endsSinceChange(f)} times ${lastEnd(f)}, each since its configuration changed`
+          ? `it exited ${endsSinceChange(f)} times (${lastEnd(f)}) since its configuration changed`
           : undefined,
     },
     {
       id: 'ended-so-before',
       from: 'past ends',
-      means: 'it ended in the same way before the change',
+      means: 'it exited in the same way before the change',
       weight: -6,
       finding: (f) =>
         f.changedAt !== undefined && repeatedExits(f).length > endsSinceChange(f)

@@ -39,7 +39,7 @@ export const CORRELATED: FaultDefinition = {
     {
       id: 'too-few',
       from: 'neighbours',
-      means: `fewer than ${UNWELL_MIN}, or less than half of all, are unwell`,
+      means: `fewer than ${UNWELL_MIN} subjects are unhealthy, or fewer than half`,
       weight: 'rules-out',
       finding: (f) =>
         isWidespread(f) ? undefined : `${f.fleet?.unwell ?? 'an unknown number'} of ${f.fleet?.total ?? 'them'} are unhealthy`,
@@ -59,7 +59,7 @@ export const CORRELATED: FaultDefinition = {
     {
       id: 'diagnosed',
       from: 'neighbours',
-      means: 'at least one of the unwell subjects has a diagnosis',
+      means: 'at least one of the unhealthy subjects has a diagnosis',
       weight: 3,
       finding: (f) => {
         const [first] = diagnosed(f);
@@ -69,24 +69,24 @@ export const CORRELATED: FaultDefinition = {
     {
       id: 'same-change',
       from: 'changes',
-      means: `its configuration had changed within ${AFTER_CHANGE_MS / 60_000} minutes before, and one of them is diagnosed`,
+      means: `its configuration changed up to ${AFTER_CHANGE_MS / 60_000} minutes before the failure, and one failed subject has a diagnosis`,
       weight: 2,
       finding: (f) => (diagnosed(f).length > 0 && justChanged(f) ? 'its configuration had just changed' : undefined),
     },
     {
       id: 'same-machine',
       from: 'neighbours',
-      means: 'they run on one machine, and one of them is diagnosed',
+      means: 'the failed subjects run on one machine, and one of them has a diagnosis',
       weight: 1,
       finding: (f) =>
         diagnosed(f).length > 0 && enoughAtOnce(f) && atOnce(f).every(({ sameHost }) => sameHost === true)
-          ? 'all of them on one machine'
+          ? 'all failed subjects run on one machine'
           : undefined,
     },
     {
       id: 'seen-by-others',
       from: 'peers',
-      means: 'other observers say so too',
+      means: 'other observers confirm the failure',
       weight: 1,
       finding: (f) => {
         const down = votesOn(f).filter(({ vote }) => vote === 'down');
@@ -96,7 +96,7 @@ export const CORRELATED: FaultDefinition = {
     {
       id: 'others-see-it-well',
       from: 'peers',
-      means: 'other observers find it well, so this observer is probably at fault',
+      means: 'other observers see it as healthy, so this observer is probably at fault',
       weight: -4,
       finding: (f) => {
         const up = votesOn(f).filter(({ vote }) => vote === 'up');

@@ -32,7 +32,7 @@ export const CRASH_LOOP: FaultDefinition = {
       finding: (f) =>
         repeatedExitCount(f) < LOOP_EXITS
           ? undefined
-          : `${repeatedExitCount(f)} times ${lastEnd(f)} within ${LOOP_WITHIN_MS / 1000} s, without a stable run in between`,
+          : `it exited ${repeatedExitCount(f)} times (${lastEnd(f)}) within ${LOOP_WITHIN_MS / 1000} s, without a stable run in between`,
     },
     ANNOUNCED,
   ],

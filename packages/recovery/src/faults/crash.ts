@@ -31,7 +31,7 @@ export const CRASH: FaultDefinition = {
     {
       id: 'ended-by-signal',
       from: 'exit status',
-      means: 'a signal ended it',
+      means: 'it was killed by a signal',
       weight: 2,
       finding: (f) => (f.exit?.signal === undefined && f.exit?.oomKilled !== true ? undefined : describeExit(f.exit)),
     },

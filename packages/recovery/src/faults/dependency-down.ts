@@ -57,7 +57,7 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
       weight: 1,
       finding: ({ neighbours }) => {
         const others = neighbours.filter(({ verdict }) => verdict === 'dependency-down');
-        return others.length === 0 ? undefined : `so are ${others.map(({ subject }) => subject).join(', ')}`;
+        return others.length === 0 ? undefined : `the same cause affects ${others.map(({ subject }) => subject).join(', ')}`;
       },
     },
     {

@@ -51,7 +51,7 @@ export const DISK_FULL: FaultDefinition = {
     {
       id: 'low',
       from: 'detectors',
-      means: 'its file system has less free space than it should',
+      means: 'the free space of its file system is below the threshold',
       weight: 2,
       finding: (f) => {
         const low = lowDisk(f);
@@ -74,7 +74,7 @@ export const DISK_FULL: FaultDefinition = {
       finding: (f) => {
         const low = lowDisk(f);
         const leftMs = low === undefined ? Number.POSITIVE_INFINITY : fullWithinMs(low);
-        return leftMs < SOON_MS ? `full in ${Math.round(leftMs / 60_000)} minutes at this rate` : undefined;
+        return leftMs < SOON_MS ? `its disk will be full in ${Math.round(leftMs / 60_000)} minutes at this rate` : undefined;
       },
     },
   ],

@@ -14,7 +14,7 @@ export const DISK_LOST: FaultDefinition = {
   severity: 59,
   scope: 'host',
   evidence: [
-    alarmed(7, 'the identity in its data directory is not the one that it had', 'wrong-directory'),
+    alarmed(7, 'the identity in its data directory has changed', 'wrong-directory'),
     lastWordsAbout(4, 'it exited with a message that its data directory is not its own', FOREIGN),
   ],
   experiments: ['read-exit-journal', 'read-log'],

@@ -32,7 +32,7 @@ export const FULL_PARTITION: FaultDefinition = {
         const members = membersOf(reach);
         const [largest, second] = blocksOf(reach);
         const isWell = largest?.includes(subject) === true && second !== undefined && isMajority(largest, members);
-        return isWell ? 'it is with the majority' : undefined;
+        return isWell ? 'it is connected to the majority' : undefined;
       },
     },
     {

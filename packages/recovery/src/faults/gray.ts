@@ -41,7 +41,7 @@ export const GRAY: FaultDefinition = {
     {
       id: 'well-by-own-word',
       from: 'health probe',
-      means: 'it answers its health probe well',
+      means: 'its health probe passes',
       weight: 1,
       finding: (f) => (f.health === 'good' ? 'it reports itself healthy' : undefined),
     },
@@ -56,7 +56,7 @@ export const GRAY: FaultDefinition = {
     {
       id: 'accuses-them-too',
       from: 'own word',
-      means: 'it does not hear its accusers either, so the link between them is at fault',
+      means: 'it cannot hear those that cannot hear it, so the link between them is at fault',
       weight: -4,
       finding: (f) => {
         const mutual = accusers(f).filter(({ name }) => f.vitals?.suspectedPeers.includes(name) === true);
@@ -66,7 +66,7 @@ export const GRAY: FaultDefinition = {
     {
       id: 'one-accuser',
       from: 'peers',
-      means: 'only one of several others does not hear it, so a link or that one may be at fault',
+      means: 'only one observer cannot hear it, so that observer or its link may be at fault',
       weight: -2,
       finding: (f) =>
         accusers(f).length === 1 && votesOn(f).length > 1 ? `only ${namesOf(accusers(f))} does not hear it` : undefined,

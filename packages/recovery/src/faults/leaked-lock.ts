@@ -15,7 +15,7 @@ const locksHeld = (f: Facts, state: ContendedLock['holderState'], forMs: number)
   f.locks.filter((lock) => lock.holderState === state && lock.waiters > 0 && lock.heldMs >= forMs);
 
 const inWords = ({ key, holder, waiters, heldMs }: ContendedLock, state: string): string =>
-  `${waiters} wait for ${key}, held for ${Math.round(heldMs / 1000)} s by ${holder}, which is ${state}`;
+  `${holder} has held ${key} for ${Math.round(heldMs / 1000)} s and is ${state}, with ${waiters} waiting`;
 
 export const LEAKED_LOCK: FaultDefinition = {
   name: 'leaked-lock',
@@ -34,7 +34,7 @@ export const LEAKED_LOCK: FaultDefinition = {
     {
       id: 'holder-gone',
       from: 'locks',
-      means: `others wait, and the holder is gone, ${GONE_MS / 1000} s after it took the lock`,
+      means: `others wait for a lock that is ${GONE_MS / 1000} s old, and its holder is gone`,
       weight: 5,
       opens: true,
       finding: (f) => {
@@ -45,7 +45,7 @@ export const LEAKED_LOCK: FaultDefinition = {
     {
       id: 'holder-idle',
       from: 'locks',
-      means: `others wait, and the holder has done nothing for longer than declared, ${IDLE_MS / 1000} s at least`,
+      means: `others wait, and the holder has been idle beyond the declared limit and for at least ${IDLE_MS / 1000} s`,
       weight: 3,
       opens: true,
       finding: (f) => {

@@ -30,40 +30,39 @@ export const OBSERVER_FAULT: FaultDefinition = {
     {
       id: 'accuses-nobody',
       from: 'own clock',
-      means: 'this observer hears it, so there is no accusation to doubt',
+      means: 'this observer hears it',
       weight: 'rules-out',
       finding: (f) => (f.silence === undefined ? 'this observer does not report it as silent' : undefined),
     },
     {
       id: 'late-itself',
       from: 'own clock',
-      means: `this observer was late itself by ${OWN_LATENESS_MS} ms`,
+      means: `this observer itself stalled for ${OWN_LATENESS_MS} ms`,
       weight: 2,
       finding: (f) =>
-        f.observerLateMs >= OWN_LATENESS_MS ? `this observer was late itself, by ${Math.round(f.observerLateMs)} ms` : undefined,
+        f.observerLateMs >= OWN_LATENESS_MS ? `this observer itself stalled for ${Math.round(f.observerLateMs)} ms` : undefined,
     },
     {
       id: 'others-hear-it',
       from: 'peers',
-      means: `it is silent here, observers on ${HEARING_MIN} other machines hear it, and nobody else misses it`,
+      means: `only this observer cannot hear it, and observers on ${HEARING_MIN} other machines can`,
       weight: 4,
-      finding: (f) =>
-        observersHear(f) ? `${namesOf(observersUp(f))} hear it, and nobody but this observer misses it` : undefined,
+      finding: (f) => (observersHear(f) ? `${namesOf(observersUp(f))} hear it, and only this observer does not` : undefined),
     },
     {
       id: 'peers-hear-it',
       from: 'peers',
-      means: `it is silent here, ${HEARING_MIN} or more peers hear it, and nobody else misses it`,
+      means: `only this observer cannot hear it, and ${HEARING_MIN} or more peers can`,
       weight: 2,
       finding: (f) =>
         !observersHear(f) && up(f).length >= HEARING_MIN && down(f).length === 0
-          ? `its peers ${namesOf(up(f))} hear it, and nobody but this observer misses it`
+          ? `its peers ${namesOf(up(f))} hear it, and only this observer does not`
           : undefined,
     },
     {
       id: 'everybody-silent',
       from: 'neighbours',
-      means: `all of this observer's subjects, ${FLEET_MIN} or more, are unwell at once`,
+      means: `this observer watches ${FLEET_MIN} or more subjects, and all seem unhealthy at once`,
       weight: 2,
       finding: ({ fleet }) =>
         fleet !== undefined && fleet.total >= FLEET_MIN && fleet.unwell >= fleet.total
@@ -87,7 +86,7 @@ export const OBSERVER_FAULT: FaultDefinition = {
     {
       id: 'kernel-shows-it',
       from: 'effort',
-      means: 'the kernel shows that its main thread computes or waits for a disk, whoever observes it',
+      means: 'the kernel shows that its main thread is computing or waiting for a disk',
       weight: -3,
       finding: (f) =>
         computes(f) || (isAlive(f) && f.processState === 'blocked')

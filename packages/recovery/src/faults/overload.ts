@@ -32,7 +32,7 @@ export const OVERLOAD: FaultDefinition = {
     {
       id: 'no-client-suffers',
       from: 'detectors',
-      means: 'no declared probe or metric says that clients suffer',
+      means: 'no declared probe or metric shows an effect on clients',
       weight: 'rules-out',
       finding: (f) => (clientsSuffer(f) === undefined ? 'no declared probe or metric shows an effect on clients' : undefined),
     },
@@ -63,13 +63,13 @@ export const OVERLOAD: FaultDefinition = {
     {
       id: 'all-instances',
       from: 'neighbours',
-      means: 'other instances suffer in the same way',
+      means: 'other instances have the same symptoms',
       weight: 1,
       finding: ({ neighbours }) => {
         const alike = neighbours.filter(
           ({ sameGroup, verdict }) => sameGroup === true && (verdict === 'overload' || verdict === undefined),
         );
-        return alike.length === 0 ? undefined : `${alike.map(({ subject }) => subject).join(', ')} suffer too`;
+        return alike.length === 0 ? undefined : `the same symptoms affect ${alike.map(({ subject }) => subject).join(', ')}`;
       },
     },
     idleThread(-4),

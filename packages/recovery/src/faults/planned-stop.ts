@@ -15,7 +15,7 @@ export const PLANNED_STOP: FaultDefinition = {
       from: 'marks',
       means: 'no valid stop was announced',
       weight: 'rules-out',
-      finding: (f) => (f.plannedStop === undefined ? 'no valid planned-stop mark' : undefined),
+      finding: (f) => (f.plannedStop === undefined ? 'no planned stop is in force' : undefined),
     },
     {
       id: 'mark',

@@ -58,7 +58,7 @@ export const QUORUM_LOST: FaultDefinition = {
         const [largest] = blocksOf(reach);
         if (largest === undefined || speakersOf(reach).length < membersOf(reach).length) return undefined;
         if (isMajority(largest, membersOf(reach))) return undefined;
-        return `the largest block is ${largest.join(', ')}`;
+        return `the largest connected group is ${largest.join(', ')}`;
       },
     },
     {

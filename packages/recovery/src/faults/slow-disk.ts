@@ -69,7 +69,7 @@ export const SLOW_DISK: FaultDefinition = {
       finding: (f) => {
         const found = comparisonOf(f);
         return found !== undefined && !isSlower(found)
-          ? `syncs take up to ${found.slowestPeerMs} ms at its peers too: the load, or what they share`
+          ? `syncs take up to ${found.slowestPeerMs} ms at its peers too, which points to load or shared hardware`
           : undefined;
       },
     },

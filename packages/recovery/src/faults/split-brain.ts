@@ -53,7 +53,7 @@ export const SPLIT_BRAIN: FaultDefinition = {
         const rivalry = rivalryOf(f);
         if (rivalry === undefined || wentOnMs(rivalry) < GOES_ON_MS) return undefined;
         const { own, newer } = rivalry;
-        return `it claims ${own.role} by epoch ${own.epoch}, ${Math.round(wentOnMs(rivalry) / 1000)} s after ${newer.by} had it by ${newer.epoch}`;
+        return `it claims ${own.role} with epoch ${own.epoch}, ${Math.round(wentOnMs(rivalry) / 1000)} s after ${newer.by} took it with epoch ${newer.epoch}`;
       },
     },
   ],

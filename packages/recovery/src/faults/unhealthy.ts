@@ -23,7 +23,7 @@ export const UNHEALTHY: FaultDefinition = {
     {
       id: 'probe-fails',
       from: 'detectors',
-      means: 'a declared probe fails, as often as declared',
+      means: 'a declared probe has reached its failure threshold',
       weight: 3,
       finding: (f) => {
         const [probe] = failingProbes(f);
@@ -62,7 +62,7 @@ export const UNHEALTHY: FaultDefinition = {
     {
       id: 'dependency-unwell',
       from: 'neighbours',
-      means: 'something that it depends on is unwell too',
+      means: 'one of its dependencies is unhealthy too',
       weight: -2,
       finding: ({ neighbours }) => {
         const sick = neighbours.find(({ dependsOn }) => dependsOn);

@@ -16,7 +16,7 @@ export function illnessOf(facts: Facts): string | undefined {
   if (facts.health === 'bad') return 'its health probe fails';
   if (metric !== undefined) return `${metric.threshold} for ${metric.forMs} ms`;
   if (log !== undefined) return `its log says "${log.line}"`;
-  return repeatedExitCount(facts) >= LOOP_EXITS ? `${repeatedExitCount(facts)} ends alike` : undefined;
+  return repeatedExitCount(facts) >= LOOP_EXITS ? `it exited ${repeatedExitCount(facts)} times in the same way` : undefined;
 }
 
 export const HEALTHY_ITSELF: EvidenceRule = {

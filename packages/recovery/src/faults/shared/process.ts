@@ -14,7 +14,7 @@ export const PROCESS_GONE: EvidenceRule = {
 export const PROCESS_LIVES: EvidenceRule = {
   id: 'process-lives',
   from: 'kernel',
-  means: 'its process lives',
+  means: 'its process still exists',
   weight: 'rules-out',
   finding: (f) => (isAlive(f) ? `the kernel says that the process is ${f.processState}` : undefined),
 };
@@ -40,7 +40,7 @@ export const KERNEL_NOT_ASKED: EvidenceRule = {
 export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   id: 'dead-and-not-looping',
   from: 'kernel',
-  means: 'its process is gone and not in a crash loop, so a start comes first',
+  means: 'its process is gone and not in a crash loop, so a restart is tried first',
   weight: 'rules-out',
   finding: (f) =>
     f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS

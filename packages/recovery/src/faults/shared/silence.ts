@@ -62,7 +62,7 @@ export const idleThread = (weight: number): EvidenceRule => ({
 export const STARVED: EvidenceRule = {
   id: 'starved',
   from: 'effort',
-  means: 'it waits for a processor for half of the silence',
+  means: 'it waited for a processor for half of the time without an answer',
   weight: -4,
   finding: (f) => (isStarved(f) ? 'it waits for a processor: the machine is overloaded' : undefined),
 };
@@ -73,16 +73,16 @@ const OWN_LATENESS_MS = 500;
 export const OBSERVER_LATE: EvidenceRule = {
   id: 'observer-late',
   from: 'own clock',
-  means: 'this observer was late itself by half a second',
+  means: 'this observer itself stalled for half a second',
   weight: -3,
   finding: (f) =>
-    f.observerLateMs >= OWN_LATENESS_MS ? `this observer was late itself, by ${Math.round(f.observerLateMs)} ms` : undefined,
+    f.observerLateMs >= OWN_LATENESS_MS ? `this observer itself stalled for ${Math.round(f.observerLateMs)} ms` : undefined,
 };
 
 export const PORT_REFUSES: EvidenceRule = {
   id: 'port-refuses',
   from: 'port',
-  means: 'its port refuses connections, which that of a hung process would not',
+  means: 'its port refuses connections, while a hung process would still accept them',
   weight: -3,
   finding: (f) => (f.connect === 'refused' ? 'its port refuses connections: a silent process keeps its socket' : undefined),
 };
