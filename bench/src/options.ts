@@ -61,7 +61,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, single operations, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
-  shards   sharded keyspaces on 3 to 9 members, beside their targets
+  shards   sharded keyspaces on 3 to 9 members
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
 
   --rounds N          rounds, or kills of each system (default: each suite's own)

@@ -13,18 +13,9 @@ const ROWS: Readonly<Record<FailoverFault, string>> = {
   store: 'store stopped',
 };
 
-/** The targets are for the median, with the default lease of 10 s. */
 const DATABASES = {
-  postgres: {
-    title: 'PostgreSQL',
-    peer: 'Patroni',
-    targets: { killed: '3', switchover: '3', hang: 'detection + 3', lost: '13', isolated: '13', store: 'no pause' },
-  },
-  redis: {
-    title: 'Redis',
-    peer: 'Sentinel',
-    targets: { killed: '1', switchover: '1', hang: 'detection + 1', lost: '12', isolated: '12', store: 'no pause' },
-  },
+  postgres: { title: 'PostgreSQL', peer: 'Patroni' },
+  redis: { title: 'Redis', peer: 'Sentinel' },
 } as const;
 
 export function renderFailover(result: FailoverResult): string {
@@ -40,7 +31,7 @@ export function renderFailover(result: FailoverResult): string {
 }
 
 function pauseTable({ series }: FailoverResult, database: Contender['database']): string {
-  const { title, peer, targets } = DATABASES[database];
+  const { title, peer } = DATABASES[database];
   const seconds = (ms: number): string => fixed(ms / 1000, ms < 1000 ? 2 : 1);
   const rows = FAILOVER_FAULTS.map((fault) => {
     const pausesOf = (system: Contender['system']): readonly number[] =>
@@ -52,9 +43,9 @@ function pauseTable({ series }: FailoverResult, database: Contender['database'])
       cell(theirs),
       ours.length === 0 || theirs.length === 0 ? '' : fixed(median(ours) / median(theirs), 2),
     ];
-    return [ROWS[fault], targets[fault], cell(ours), ...beside(pausesOf('default')), ...beside(pausesOf('fastest'))];
+    return [ROWS[fault], cell(ours), ...beside(pausesOf('default')), ...beside(pausesOf('fastest'))];
   });
-  return table([title, 'target', 'Reknit', `${peer}, default`, 'ratio', `${peer}, fastest`, 'ratio'], rows);
+  return table([title, 'Reknit', `${peer}, default`, 'ratio', `${peer}, fastest`, 'ratio'], rows);
 }
 
 function proxyTable({ proxy }: FailoverResult): string {

@@ -32,7 +32,7 @@ export function renderScale({ samples, systems }: ScaleResult): string {
       ...names.map((name) => ratio(medianOf(row, name, large), medianOf(row, name, small))),
     ]);
     parts.push(
-      `The next table divides the cost at ${whole(large)} keys by that at ${whole(small)}. Reknit's target for an operation is at most 1.5.`,
+      `The next table divides the cost at ${whole(large)} keys by that at ${whole(small)}.`,
       table(['growth', ...names], growth),
     );
   }

@@ -132,7 +132,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   shards: {
     title: 'What do shards cost, and what do more members bring?',
-    how: 'Shards have three replicas, and requests go to all members in turn. Members that share cores cannot show a growing rate. Targets are in parentheses.',
+    how: 'Shards have three replicas, and requests go to all members in turn. Members that share cores cannot show a growing rate.',
     unit: 'case',
     figures: shardsFigures,
     render: renderShards,

@@ -29,7 +29,7 @@ export interface FailoverOptions extends Common {
 
 /** One site of each contender keeps about one core busy. More would measure the wait for a processor. */
 const SITES_EACH = Math.min(4, Math.ceil(availableParallelism() / 2));
-/** Reknit gets twice as many, because its targets are medians of 20 faults. The peers' times follow from their timeouts. */
+/** Reknit gets twice as many, because its times vary. The peers' times follow from their timeouts. */
 const sitesOf = ({ system }: Contender): number => (system === 'reknit' ? 2 : 1) * SITES_EACH;
 /** These take seconds, so they come twice as often as the others until they are complete. */
 const QUICK: readonly FailoverFault[] = ['killed', 'switchover'];

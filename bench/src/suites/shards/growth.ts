@@ -7,20 +7,16 @@ import { type Trial, warmUpFor } from './trial.js';
 
 const SHARDS = 16;
 const REPLICAS = 3;
-const STEPS = [
-  { members: 3, dataTarget: '' },
-  { members: 6, dataTarget: ' (≤ 60)' },
-  { members: 9, dataTarget: '' },
-] as const;
+const MEMBERS = [3, 6, 9] as const;
 
 export async function measureGrowth({ sizes, start, note }: Trial): Promise<void> {
   const [puts] = sizes;
   for (const size of sizes) {
-    const cluster = await start(STEPS[0].members);
+    const cluster = await start(MEMBERS[0]);
     const keyspace = await Keyspace.create(cluster, SHARDS);
     await keyspace.fillTo(size);
     const busiest: number[] = [];
-    for (const { members, dataTarget } of STEPS) {
+    for (const members of MEMBERS) {
       while (cluster.members.length < members) await addMember(keyspace);
       // A new member sees only its share of the puts, and would still be compiling its code.
       await keyspace.put((warmUpFor(puts) * members) / REPLICAS);
@@ -32,9 +28,9 @@ export async function measureGrowth({ sizes, start, note }: Trial): Promise<void
       const row = `${whole(size)} keys, ${members} members`;
       note(`${row}: busiest one, CPU µs a put`, busiest.at(-1)!);
       note(`${row}: fullest one, MB`, fullest);
-      if (members > REPLICAS) note(`${row}: fullest one, % of the data${dataTarget}`, (100 * fullest) / megabytesOf(shards));
+      if (members > REPLICAS) note(`${row}: fullest one, % of the data`, (100 * fullest) / megabytesOf(shards));
     }
-    note(`${whole(size)} keys: busiest of 9 members, % of the CPU at 3 (≤ 50)`, (100 * busiest.at(-1)!) / busiest[0]!);
+    note(`${whole(size)} keys: busiest of 9 members, % of the CPU at 3`, (100 * busiest.at(-1)!) / busiest[0]!);
     await cluster.stop();
   }
 }

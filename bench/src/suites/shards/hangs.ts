@@ -11,10 +11,7 @@ import type { Trial } from './trial.js';
 /** Members flush their state and collect garbage for some seconds after their last request. */
 const CALM_SECONDS = 10;
 const IDLE_SECONDS = 8;
-const TARGETS = [
-  { shards: 16, withinMs: 300 },
-  { shards: 64, withinMs: 500 },
-] as const;
+const SHARDS = [16, 64];
 
 export async function measureIdle({ sizes, start, note }: Trial): Promise<void> {
   const keyspace = await Keyspace.create(await start(3), 64);
@@ -24,19 +21,19 @@ export async function measureIdle({ sizes, start, note }: Trial): Promise<void> 
     const cpu = cpuMeter(keyspace.cluster);
     await sleep(IDLE_SECONDS * 1000);
     const row = `${whole(size)} keys, 64 idle shards`;
-    note(`${row}: % of a core (≤ 3.5)`, (100 * Math.max(...cpu())) / IDLE_SECONDS);
-    note(`${row}: anonymous MB (≤ 128)`, Math.max(...pidsOf(keyspace.cluster).map(anonymousMegabytes)));
+    note(`${row}: % of a core`, (100 * Math.max(...cpu())) / IDLE_SECONDS);
+    note(`${row}: anonymous MB`, Math.max(...pidsOf(keyspace.cluster).map(anonymousMegabytes)));
   }
 }
 
 export async function measureHangs({ sizes, start, note }: Trial): Promise<void> {
-  for (const { shards, withinMs } of TARGETS) {
+  for (const shards of SHARDS) {
     const keyspace = await Keyspace.create(await start(3), shards);
     for (const size of sizes) {
       await keyspace.fillTo(size);
       const times: number[] = [];
       for (const _ of keyspace.cluster.members) times.push(await hangBusiestLeader(keyspace));
-      note(`${whole(size)} keys, hung member: ms until ${shards} shards answer (≤ ${withinMs})`, median(times));
+      note(`${whole(size)} keys, hung member: ms until ${shards} shards answer`, median(times));
     }
     await keyspace.cluster.stop();
   }

@@ -22,9 +22,9 @@ export async function measurePuts({ sizes, start, startBaseline, note }: Trial):
     const keys = `${whole(size)} keys`;
     note(`${keys}, default: puts a second`, plain.perSecond);
     note(`${keys}, default: CPU µs a put`, plain.micros);
-    if (old) note(`${keys}, default: CPU a put, % of the baseline (≤ 103)`, (100 * plain.micros) / old.micros);
+    if (old) note(`${keys}, default: CPU a put, % of the baseline`, (100 * plain.micros) / old.micros);
     note(`${keys}, 16 shards: CPU µs a put`, shards.micros);
-    note(`${keys}, 16 shards: puts a second, % of default (≥ 70)`, (100 * shards.perSecond) / plain.perSecond);
+    note(`${keys}, 16 shards: puts a second, % of default`, (100 * shards.perSecond) / plain.perSecond);
   }
   await sharded.verified();
 }
@@ -59,6 +59,6 @@ export async function measureGets({ sizes, start, note }: Trial): Promise<void> 
       relayedSeconds += await keyspace.get(relaying, requests);
     }
     note(`${whole(size)} keys, local: gets a second`, (TURNS * requests) / localSeconds);
-    note(`${whole(size)} keys, relayed: gets a second, % of local (≥ 50)`, (100 * localSeconds) / relayedSeconds);
+    note(`${whole(size)} keys, relayed: gets a second, % of local`, (100 * localSeconds) / relayedSeconds);
   }
 }

@@ -51,9 +51,9 @@ export async function measureRebuild({ sizes, megabytes, start, note }: Trial): 
 
   const row = `${whole(megabytes)} MB lost`;
   const p99 = ({ latency }: UnaryResult): number => latency.p99 / 1000;
-  note(`${row}: MB a second copied (≥ 40)`, megabytesOf(held) / seconds);
+  note(`${row}: MB a second copied`, megabytesOf(held) / seconds);
   note(`${row}: put p99 before the copy, ms`, p99(atRest));
-  note(`${row}: put p99 during the copy, % of that (≤ 300)`, (100 * p99(copying)) / p99(atRest));
+  note(`${row}: put p99 during the copy, % of that`, (100 * p99(copying)) / p99(atRest));
 }
 
 async function putLargeValues(keyspace: Keyspace, megabytes: number): Promise<void> {

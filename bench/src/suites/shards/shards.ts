@@ -1,5 +1,4 @@
-// This suite measures sharded keyspaces: what shards cost, and how the work of one member falls as members are added. A row's
-// target stands in its name.
+// This suite measures sharded keyspaces: what shards cost, and how the work of one member falls as members are added.
 import { join } from 'node:path';
 import { simulateMovement } from '@reknit/simulator';
 import { Cluster } from '../../cluster/cluster.js';
