@@ -151,7 +151,7 @@ export function addSignalGauges(registry: Registry, { subjects, signals }: Signa
       signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.tookMs / MS_PER_SECOND] as const] : [],
     ),
   );
-  gauges(registry, 'reknit_probe_failures_in_a_row', 'Time since the last successful answer.', ['subject', 'probe'], () =>
+  gauges(registry, 'reknit_probe_failures_in_a_row', 'Failures since the last good answer.', ['subject', 'probe'], () =>
     each((subject, signal) =>
       signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.failuresInARow] as const] : [],
     ),

@@ -19,11 +19,17 @@ interface Series {
  * Returns a function that begins the series with these labels. Call it once for each.
  * @param bounds in seconds, rising
  */
-export function histogram(registry: Registry, name: string, help: string, bounds: readonly number[]): (labels: Labels) => Meter {
+export function histogram(
+  registry: Registry,
+  name: string,
+  help: string,
+  bounds: readonly number[],
+  labelNames: readonly string[] = [],
+): (labels: Labels) => Meter {
   const all: Series[] = [];
   const get = () => ({ name, help, type: 'histogram', values: all.flatMap((series) => samplesOf(name, bounds, series)) });
-  // The registry needs no more of a metric than this.
-  registry.registerMetric({ name, get } as unknown as Metric);
+  // The registry and the generated reference need no more of a metric than this.
+  registry.registerMetric({ name, help, type: 'histogram', labelNames, get } as unknown as Metric);
   return (labels) => {
     const series: Series = { labels, counts: [0, ...bounds.map(() => 0)], sum: 0 };
     all.push(series);

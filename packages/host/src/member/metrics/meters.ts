@@ -29,6 +29,7 @@ export function createMeters(registry: Registry, missesHeartbeat: (late: Millis)
     'etcd_network_peer_round_trip_time_seconds',
     'The time to a peer and back.',
     ROUND_TRIP_BUCKETS,
+    ['To'],
   );
   const roundTrips = new Map<string, Meter>();
   return {
