@@ -100,6 +100,9 @@ function refuseCycles(all: readonly Component[], given: Field): void {
 const DIGEST_BYTES = 8;
 /** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */
 const COST = { N: 2 ** 14, r: 8, p: 1 };
+/** A digest takes about 50 ms, and one command may read the file several times. */
+const digests: Map<string, string> = new Map();
+const DIGESTS_MAX = 256;
 
 /**
  * The digest by which the hosts of a fleet tell whether they declare a component alike. It is taken from what the file says, before
@@ -111,5 +114,9 @@ const COST = { N: 2 ** 14, r: 8, p: 1 };
 function digestOf(name: string, given: Field): string {
   const names = given.names.filter((each) => each !== 'instances').toSorted();
   const declaration = JSON.stringify(names.map((each) => [each, given.get(each).plain('source')]));
-  return scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');
+  const key = `${name} ${declaration}`;
+  const digest = digests.get(key) ?? scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');
+  if (digests.size >= DIGESTS_MAX) digests.clear();
+  digests.set(key, digest);
+  return digest;
 }

@@ -9,7 +9,7 @@ type Cost = ChangedField['cost'];
 type Compare = (before: ProcessComponent, after: ProcessComponent) => readonly ChangedField[];
 
 const differs = (name: string, cost: Cost, before: unknown, after: unknown): readonly ChangedField[] =>
-  canonical(before) === canonical(after) ? [] : [{ name, cost }];
+  before === after || canonical(before) === canonical(after) ? [] : [{ name, cost }];
 
 const whole =
   (key: keyof ProcessComponent, cost: Cost, name: string = key): Compare =>
@@ -105,7 +105,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
 };
 
 export const changedFields = (before: ProcessComponent, after: ProcessComponent): readonly ChangedField[] =>
-  Object.values(FIELDS).flatMap((compare) => compare(before, after));
+  before === after ? [] : Object.values(FIELDS).flatMap((compare) => compare(before, after));
 
 /** The order of keys does not count, and neither does a key whose value is undefined. */
 const canonical = (value: unknown): string | undefined =>

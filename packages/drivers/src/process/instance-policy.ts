@@ -6,11 +6,25 @@ import { KINDS } from '../kinds/built-in.js';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
 import { isFront } from '../proxy/proxy-component.js';
+import type { ProcessComponent } from './component.js';
 import { toleratedSilence } from './heartbeat.js';
 import type { ManagedInstance } from './managed-instance.js';
 
-export function policyOf({ changes, component, place, instance, isSurplus }: ManagedInstance, hooks: readonly Hook[]): Policy {
-  const { policy: newest, replication } = isSurplus ? component : changes.component;
+/** The engine asks at nearly every step, so each policy is kept with what it was made from. */
+const policies: WeakMap<ManagedInstance, { readonly sources: readonly unknown[]; readonly policy: Policy }> = new WeakMap();
+
+export function policyOf(managed: ManagedInstance, hooks: readonly Hook[]): Policy {
+  const component = managed.isSurplus ? managed.component : managed.changes.component;
+  const sources = [component, managed.place, managed.instance, hooks.join()];
+  const known = policies.get(managed);
+  if (known?.sources.every((source, at) => source === sources[at])) return known.policy;
+  const policy = buildPolicy(component, managed, hooks);
+  policies.set(managed, { sources, policy });
+  return policy;
+}
+
+function buildPolicy(component: ProcessComponent, { place, instance }: ManagedInstance, hooks: readonly Hook[]): Policy {
+  const { policy: newest, replication } = component;
   const { hosts = [], ...declared } = newest;
   // Its clients and its proxy know only its present port.
   const own = { silenceMs: toleratedSilence(instance.detect), notByDefault: ['relocate'] } as const;

@@ -104,8 +104,8 @@ export class Swim {
   /** All nodes except this one, in no particular order. */
   get members(): readonly SwimPeerView[] {
     return [...this.#known.values()].map(({ rumor, suspicion }) => {
-      const { by: _, ...view } = rumor;
-      return { ...view, accusers: suspicion?.accusers ?? [] };
+      const { name, address, host, incarnation, standing } = rumor;
+      return { name, address, host, incarnation, standing, accusers: suspicion?.accusers ?? [] };
     });
   }
 

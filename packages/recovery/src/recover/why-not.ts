@@ -123,7 +123,9 @@ export interface Reason {
  */
 export function whyNot(action: Intent | 'shut-down', question: WhyNotQuestion): readonly Reason[] {
   if (action === 'shut-down') return dependants(question.view);
-  return RULES.filter(({ binds }) => binds.includes(question.asker)).flatMap(({ rule }) => rule(action, question));
+  const reasons: Reason[] = [];
+  for (const { binds, rule } of RULES) if (binds.includes(question.asker)) reasons.push(...rule(action, question));
+  return reasons;
 }
 
 export const reasonOf = (reasons: readonly Reason[], ...kinds: readonly ReasonKind[]): Reason | undefined =>

@@ -146,15 +146,19 @@ export class RoleExecutor {
   #send(input: Input): void {
     if (this.#inputs.push(input) > 1) return;
     const ports = this.#ports;
+    // Most steps have no effect, and then their view also serves the report.
+    let view: RoleView | undefined;
     for (; this.#inputs.length > 0 && !this.#hasEnded; this.#inputs.shift()) {
-      const effects = this.#machine.step(this.#inputs[0]!, ports.view());
+      view = ports.view();
+      const effects = this.#machine.step(this.#inputs[0]!, view);
+      if (effects.length > 0) view = undefined;
       ports.trace?.(this.#inputs[0]!, effects);
       for (const effect of effects) if (!this.#hasEnded) this.#perform(effect);
     }
     if (this.#hasEnded) return;
     this.#timer?.cancel();
     this.#timer = ports.clock.after(this.#machine.wakeAfterMs(ports.clock.now()), () => this.wake());
-    const report = this.report();
+    const report = this.#machine.report(view ?? ports.view());
     ports.afterStep(report, this.#machine.failover);
     this.#announce(report);
   }

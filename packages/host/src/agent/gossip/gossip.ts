@@ -272,6 +272,7 @@ export class Gossip implements FleetLink {
     const present = this.members.filter(isPresent);
     const names = present.map((member) => member.name);
     const report = present.length === 0 ? undefined : this.#options.report?.();
+    const owned = owns().slice(0, SUBJECTS_MAX);
     for (const { name: to, address } of present) {
       const views: Views = {
         from: name,
@@ -279,7 +280,7 @@ export class Gossip implements FleetLink {
         sentMs: clock.now(),
         wall: clock.wall(),
         echo: this.#clocks.echoTo(to),
-        owns: owns().slice(0, SUBJECTS_MAX),
+        owns: owned,
         reports,
         health: report && this.#reports.viewsFor(to, report, names),
       };

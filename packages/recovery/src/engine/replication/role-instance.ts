@@ -105,13 +105,19 @@ export class RoleInstance {
     const { host, others } = this.#options;
     const { component, self, settings } = this;
     const { state } = host.supervisors.get(self.subject) ?? {};
+    const { reports, undeclared } = others(this);
     return {
-      ...{ now: host.runtime.clock.now(), wall: host.wall(), component, self, settings },
+      now: host.runtime.clock.now(),
+      wall: host.wall(),
+      component,
+      self,
+      settings,
       process: this.#process,
       isStopping: state?.kind === 'stopping',
       isLaunching: state?.kind === 'launching',
       isParked: state?.kind === 'parked' && host.recall(self.subject).mark?.endsWithAgent !== true,
-      ...others(this),
+      reports,
+      undeclared,
       restraint: this.#restraint(),
       approvedGrounds: this.incident.approvedGrounds,
       rejectedEpoch: this.incident.rejectedEpoch,
