@@ -15,7 +15,7 @@ export {
   PAGE_FORMATS,
   type PageFormatName,
 } from './rules.js';
-export type { BackupSettings } from './schema/backup.js';
+export type { BackupSettings, DatabaseBackupSettings } from './schema/backup.js';
 export type { ClusterSettings } from './schema/cluster.js';
 export type { DeclaredCommand } from './schema/commands.js';
 export type { ComponentFields } from './schema/component.js';

@@ -8,6 +8,7 @@ export {
   type KnownController,
 } from './controller/election.js';
 export { agentKey, BACKUP_KEY, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
+export type * from './database-backup/driver.js';
 export * from './deprecated.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';
@@ -224,6 +225,7 @@ export type {
 } from './replication/driver.js';
 export { NO_LOSS } from './replication/eligibility.js';
 export { RoleExecutor, type RolePorts } from './replication/executor.js';
+export { generationOf, originOf, withGeneration } from './replication/generation.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export {
   lacksMajority,

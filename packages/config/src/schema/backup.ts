@@ -3,11 +3,14 @@ import { resolve } from 'node:path';
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
 import { BACKUP_DEFAULTS, isInS3 } from '../rules.js';
+import { variablesIn } from '../variables.js';
+import type { Field } from '../yaml/reader.js';
 import { absolute, duration, text } from './scalars.js';
-import { field, list, map, type Output, omitEmpty, refine, shorthand, storedAs } from './schema.js';
+import { convert, field, list, map, type Output, omitEmpty, refine, shorthand, storedAs } from './schema.js';
 import * as stored from './stored-form.js';
 
 const PLACE = 'a folder, or s3://bucket/prefix';
+const ONLY_FOR_S3 = 'is for S3, but the backup goes to a folder: remove it, or write  to: s3://bucket/prefix';
 const HAS_CREDENTIALS =
   'has credentials or a query: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into a file, and name it with  envFile:';
 
@@ -30,29 +33,42 @@ const endpoint = refine(serviceUrl, (url, given) => {
 
 const interval = duration({ minMs: 1000 });
 
+const retention = duration({ minMs: 1000, maxDays: 3650 });
+
+const PLACE_FIELDS = {
+  to: field(place, 'A folder on another disk, or `s3://bucket/prefix`.', { required: true }),
+  endpoint: field(endpoint, "The URL of an S3-compatible service. The default is Amazon's."),
+  region: field(text('a region, such as eu-west-1'), 'The region of the bucket.'),
+  envFile: field(
+    absolute(text('the path of a file with the credentials for S3')),
+    "A file with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. The default is the agent's environment.",
+  ),
+  keyFile: field(
+    absolute(text('the path of a file with 32 random bytes')),
+    'A file with 32 random bytes that encrypt the backup.',
+  ),
+  oldKeyFiles: field(
+    omitEmpty(list('a list of key files', absolute(text('the path of a key file')))),
+    'Earlier keys, which open the files from before a change of the key.',
+  ),
+};
+
+function checkTogether({ to, everyMs = 0, keepMs = 0 }: { to?: string; everyMs?: number; keepMs?: number }, given: Field): void {
+  if (keepMs < everyMs) given.get('keep').wrong(`at least the time between two snapshots, ${formatDuration(everyMs)}`);
+  if (to === undefined || isInS3(to)) return;
+  for (const name of ['endpoint', 'region', 'envFile'].filter((each) => given.get(each).isPresent))
+    given.failAt(name, ONLY_FOR_S3);
+}
+
 const settings = map(
   PLACE,
   {
-    to: field(place, 'A folder on another disk, or `s3://bucket/prefix`.', { required: true }),
-    endpoint: field(endpoint, "The URL of an S3-compatible service. The default is Amazon's."),
-    region: field(text('a region, such as eu-west-1'), 'The region of the bucket.'),
-    envFile: field(
-      absolute(text('the path of a file with the credentials for S3')),
-      "A file with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. The default is the agent's environment.",
-    ),
-    keyFile: field(
-      absolute(text('the path of a file with 32 random bytes')),
-      'A file with 32 random bytes that encrypt the backup.',
-    ),
-    oldKeyFiles: field(
-      omitEmpty(list('a list of key files', absolute(text('the path of a key file')))),
-      'Earlier keys, which open the files from before a change of the key.',
-    ),
+    ...PLACE_FIELDS,
     every: field(interval, 'The time between two snapshots.', {
       as: 'everyMs',
       default: formatDuration(BACKUP_DEFAULTS.everyMs),
     }),
-    keep: field(duration({ minMs: 1000, maxDays: 3650 }), 'How far back a restore can go.', {
+    keep: field(retention, 'How far back a restore can go.', {
       as: 'keepMs',
       default: formatDuration(BACKUP_DEFAULTS.keepMs),
     }),
@@ -61,12 +77,7 @@ const settings = map(
       default: formatDuration(BACKUP_DEFAULTS.verifyEveryMs),
     }),
   },
-  ({ to, everyMs = 0, keepMs = 0 }, given) => {
-    if (keepMs < everyMs) given.get('keep').wrong(`at least the time between two snapshots, ${formatDuration(everyMs)}`);
-    if (to === undefined || isInS3(to)) return;
-    for (const name of ['endpoint', 'region', 'envFile'].filter((each) => given.get(each).isPresent))
-      given.failAt(name, 'is for S3, but the backup goes to a folder: remove it, or write  to: s3://bucket/prefix');
-  },
+  checkTogether,
 );
 
 const defaults = Object.entries(BACKUP_DEFAULTS).map(([name, ms]) => [name, v.optional(stored.milliseconds(), ms)]);
@@ -75,3 +86,40 @@ export const backup = storedAs(stored.changing(Object.fromEntries(defaults))(set
 
 /** Paths are absolute. They name files that hold secrets, never a secret. */
 export type BackupSettings = Output<typeof backup>;
+
+/** Without a log, all that was written since the last snapshot is at risk, so snapshots are more frequent. */
+const DATABASE_EVERY_MS = { withLog: 86_400_000, withoutLog: 3_600_000 } as const;
+
+const ofDatabase = convert(
+  map(PLACE, {
+    ...PLACE_FIELDS,
+    caFile: field(
+      absolute(text('the path of a PEM file')),
+      'The certificate authority of the S3 service, if it is a private one.',
+    ),
+    every: field(interval, 'The time between two backups. The default is 1d for PostgreSQL, and 1h for Redis.', {
+      as: 'everyMs',
+    }),
+    keep: field(retention, 'How far back a restore can go.', { as: 'keepMs', default: '14d' }),
+    verifyEvery: field(interval, 'The time between two trial restores.', { as: 'verifyEveryMs', default: '1d' }),
+    verifyQuery: field(text('an SQL query'), 'For PostgreSQL, a query that each trial restore must pass.'),
+  }),
+  (values, given, { replicationSupport }) => {
+    if (replicationSupport === undefined) return given.fail('applies to  driver: postgres  and  driver: redis');
+    const hasLog = replicationSupport.hasContinuousBackup === true;
+    const { to, caFile, verifyQuery, oldKeyFiles, keepMs } = values;
+    const { everyMs = Math.min(keepMs, DATABASE_EVERY_MS[hasLog ? 'withLog' : 'withoutLog']) } = values;
+    checkTogether({ to, everyMs, keepMs }, given);
+    if (variablesIn(to).length > 0) given.get('to').fail('has a variable: expected one place for all instances');
+    if (caFile !== undefined && !isInS3(to)) given.failAt('caFile', ONLY_FOR_S3);
+    if (verifyQuery !== undefined && !hasLog) given.failAt('verifyQuery', 'applies to  driver: postgres');
+    if (oldKeyFiles !== undefined && hasLog)
+      given.failAt('oldKeyFiles', 'cannot be used, because a repository of pgBackRest has one key: give a new key a new place');
+    return { ...values, everyMs };
+  },
+  (form) => form,
+);
+
+export const databaseBackup = shorthand('to', place, ofDatabase);
+
+export type DatabaseBackupSettings = Output<typeof databaseBackup>;

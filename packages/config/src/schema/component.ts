@@ -2,6 +2,7 @@
 // field reference. Every kind of component has these fields beside its own.
 import type { Hook, Policy } from '@reknit/recovery';
 import * as v from 'valibot';
+import { databaseBackup } from './backup.js';
 import { type DeclaredCommand, hook, texts, words } from './commands.js';
 import { detect, verify } from './detect.js';
 import { account, limits, log } from './execution.js';
@@ -109,6 +110,7 @@ const fields = map(
       'What a host without a quorum does. With `stop`, the default, an instance never runs twice. With `run` it may.',
     ),
     replication: field(replication, 'How `postgres` and `redis` keep replicas and fail over.'),
+    backup: field(databaseBackup, 'Where `postgres` and `redis` are backed up, and when.'),
     recover: field(recover, 'How failures are repaired.', { default: {} }),
     verify: field(verify, 'Checks that must pass after a repair or a deploy.', { default: [] }),
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),

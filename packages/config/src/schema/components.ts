@@ -13,6 +13,7 @@ export interface Component {
   readonly ports: readonly number[];
   readonly policy: Policy;
   readonly replication?: ReplicationSettings;
+  readonly backup?: { readonly to: string };
 }
 
 const COMPONENTS_MAX = 100;
@@ -34,6 +35,7 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
       return notEmpty(component).read(each, { ...scope, component: name }) ?? [];
     });
     refuseSharedPorts(all, given);
+    refuseSharedPlaces(all, given);
     refuseNamesOfFronts(all, given);
     refuseUnknownDependencies(all, given);
     refuseCycles(all, given);
@@ -54,6 +56,13 @@ function refuseSharedPorts(all: readonly Component[], given: Field): void {
       if (owner === name) owners.set(port, name);
       else given.get(name).fail(`has port ${port}, which ${owner} has already: expected ports of its own`);
     }
+  }
+}
+
+function refuseSharedPlaces(all: readonly Component[], given: Field): void {
+  for (const { name, backup } of all) {
+    const owner = backup && all.find((each) => each.backup?.to === backup.to)?.name;
+    if ((owner ?? name) !== name) given.get(name).get('backup').fail(`has the place of ${owner}: expected a place of its own`);
   }
 }
 

@@ -26,6 +26,7 @@ export interface Scope {
         readonly modes: readonly [ReplicationMode, ...ReplicationMode[]];
         readonly asyncRestartForMs: number;
         readonly hasSentinel?: boolean;
+        readonly hasContinuousBackup?: boolean;
       }
     | undefined;
   readonly component?: string;

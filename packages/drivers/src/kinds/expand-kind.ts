@@ -51,7 +51,9 @@ function expansionOf(driver: string, description: Description | Refusal): Expans
   const complete = (component: ProcessComponent): ProcessComponent => ({
     ...component,
     driver,
-    ...(ownFields.length + actions.length === 0 ? {} : { kind: { settings, actions } }),
+    ...(ownFields.length + actions.length === 0
+      ? {}
+      : { kind: { settings: { ...settings, ...(component.backup && { backup: component.backup }) }, actions } }),
     detect: [...detect, ...component.detect],
     verify: { ...component.verify, probes: [...probes, ...component.verify.probes] },
   });

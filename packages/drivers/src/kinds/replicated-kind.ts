@@ -1,6 +1,6 @@
 // A built-in kind whose instances are a primary and its replicas.
 import type { Millis } from '@reknit/base';
-import type { Call, Peer, ReplicationDriver, ReplicationMode } from '@reknit/recovery';
+import type { BackedUpDriver, Call, Peer, ReplicationMode } from '@reknit/recovery';
 import type { DatabaseUpdate } from '@reknit/recovery/rollout';
 import type { Launch } from '../process/launch.js';
 import type { ComponentKind } from './kind.js';
@@ -13,7 +13,7 @@ export interface ReplicatedInstance<Settings> {
   readonly peers: readonly Peer[];
   /** Whether clients may come through Reknit's proxy, and so appear with the address of a host. */
   readonly hasProxy?: boolean;
-  /** The kind's own fields, with `${port}` and the other variables filled in. A reload changes them. */
+  /** The kind's own fields and `backup`, with `${port}` and the other variables filled in. A reload changes them. */
   readonly settings: Settings;
   /**
    * Returns the directory, user and environment of its process, with the variables of its env files as they are now.
@@ -22,7 +22,7 @@ export interface ReplicatedInstance<Settings> {
   readonly launch: () => Launch['options'];
 }
 
-export interface DatabaseDriver<Settings> extends ReplicationDriver {
+export interface DatabaseDriver<Settings> extends BackedUpDriver {
   /**
    * Makes the running server use `instance.settings`, and checks that it does. It is idempotent, and may run beside any other call.
    * Unless it ends with `done`, the settings are changed back and it is called again.
@@ -38,6 +38,8 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     readonly asyncRestartForMs: Millis;
     /** Whether its clients can use `replication.sentinel`. */
     readonly hasSentinel?: boolean;
+    /** Whether its backup stores a log, and not only snapshots. */
+    readonly hasContinuousBackup?: boolean;
     /** The scheme of its clients' URLs. */
     readonly scheme: string;
     /** The directories in which a commit writes, relative to `cwd`. Each may lie on a disk of its own. */

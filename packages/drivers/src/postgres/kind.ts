@@ -26,6 +26,7 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
   replication: {
     modes: ['sync', 'strict', 'async'],
     asyncRestartForMs: 30_000,
+    hasContinuousBackup: true,
     scheme: 'postgresql',
     directories: ({ data }) => [`${data}/pg_wal`, data],
     requireRunnable,

@@ -65,6 +65,8 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   instances: ignored,
   firstInstance: ignored,
   replication: whole('replication', 'refresh'),
+  // It is among the settings of the kind too.
+  backup: ignored,
   command: whole('command', 'restart'),
   cwd: whole('cwd', 'restart'),
   env: (before, after) =>

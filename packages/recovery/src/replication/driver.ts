@@ -50,7 +50,7 @@ export interface Observation {
    * - `broken`: an interrupted rewind has left them unusable, and only a clone helps.
    */
   readonly data: 'absent' | 'empty' | 'present' | 'broken';
-  /** The identity that all copies share. It is absent for data that have none yet. */
+  /** The identity that all copies share, with its generation (generation.ts). It is absent for data that have none yet. */
   readonly dataset?: string | undefined;
   /** The identity of this copy. It changes whenever the copy may have lost something that it had confirmed. */
   readonly incarnation?: string | undefined;
@@ -149,6 +149,10 @@ export interface ReplicationDriver {
   resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'>;
   /** It is called once a replica streams. */
   discardOldData(call: Call): Promise<void>;
+  /** Moves the data of a stopped instance away, so that it has none. `discardOldData` does not remove them. */
+  setAside?(call: Call): Promise<void>;
+  /** Sets the data of a stopped instance aside, and puts the restored ones in their place. Without those it changes nothing. */
+  installRestored?(dataset: string, call: Call): Promise<void>;
   /** It is called once a `fault` of a running instance is over, to mend what that may have damaged. */
   repairFiles?(call: Call): Promise<void>;
   /** It is called every few seconds on a running instance. It may undo a setting that would break a guarantee. */
