@@ -29,8 +29,19 @@ export async function openStorage(
   environment: Environment = process.env,
   clock: BackupClock = systemClock,
 ): Promise<Storage> {
-  const { to, envFile } = settings;
+  const { to } = settings;
   if (to !== '' && !/^s3:|^\w+:\/\//i.test(to)) return folderStorage(resolve(to));
+  const access = await bucketAccess(settings, environment);
+  const { s3Storage } = await import('./s3.js');
+  return s3Storage({ place: to, ...access, clock });
+}
+
+/** Finds the address and the credentials of an `s3://` place. */
+export async function bucketAccess(
+  settings: StorageSettings,
+  environment: Environment = process.env,
+): Promise<Pick<S3Settings, 'url' | 'region' | 'prefix' | 'credentials'> & { readonly bucket: string }> {
+  const { to, envFile } = settings;
   const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]*)(?:\/(.*))?$/.exec(to) ?? [];
   const folders = path.split('/').filter((part) => part !== '');
   if (bucket === undefined || folders.some((part) => /^\.\.?$/.test(part)))
@@ -42,8 +53,7 @@ export async function openStorage(
   const source = envFile ?? 'the environment';
   credentialsIn(env, source);
   const credentials = async (): Promise<S3Credentials> => credentialsIn(await readEnvironment(), source);
-  const { s3Storage } = await import('./s3.js');
-  return s3Storage({ place: to, ...address, prefix: folders.map((part) => `${part}/`).join(''), clock, credentials });
+  return { bucket, ...address, prefix: folders.map((part) => `${part}/`).join(''), credentials };
 }
 
 const AMAZON_HOST = /(?:^|\.)s3(?:-fips)?(?:\.dualstack)?[.-]([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com(?:\.cn)?$/;
