@@ -1,26 +1,26 @@
 // Machines as Linux namespaces on one bridge, and an operator's desk from which `ssh NAME` reaches them. Each has its own network,
 // processes and system folders, and all share /mnt. The namespaces have no names and end with this process, so nothing is left behind.
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+// ssh, sshd and sudo are the real ones, and systemctl.mjs stands in for systemd.
+import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Namespace, Running } from '@reknit/drill/rig';
+import { ADDRESSES, deskFiles, machineFiles, makeKeys } from './system-files.js';
 
-const ADDRESSES = { a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3', d: '10.0.0.4' } as const;
 export type MachineName = keyof typeof ADDRESSES;
 
-const SYSTEMCTL = fileURLToPath(new URL('systemctl.mjs', import.meta.url));
+const PATH = `/usr/local/bin:${dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin:/sbin`;
 /** What a machine writes below these folders goes to its own disk. */
-const OWN_FOLDERS = ['/etc', '/opt', '/usr/local', '/var/lib'];
+const OWN_FOLDERS = ['/etc', '/opt', '/srv', '/usr/local', '/var/lib', '/var/log'];
 /** One script may restart every machine in turn, on a busy computer. */
 const SCRIPT_WITHIN_MS = 400_000;
 
 /** False, with a line that says why, where namespaces cannot be made. */
 export function canHaveMachines(): boolean {
   const probe = ['--net', '--mount', '--pid', '--fork', 'ip', 'link', 'add', 'probe', 'type', 'bridge'];
-  if (spawnSync('unshare', probe).status === 0) return true;
-  console.warn('not tried on several machines: that needs root, util-linux and iproute2');
+  if (spawnSync('unshare', probe).status === 0 && existsSync('/usr/sbin/sshd')) return true;
+  console.warn('not tried on several machines: that needs root, util-linux, iproute2, OpenSSH and sudo');
   return false;
 }
 
@@ -33,8 +33,8 @@ export class Site {
 
   /** Starts the desk and these machines. */
   async open(...names: readonly MachineName[]): Promise<void> {
-    for (const folder of ['bin', 'pids', 'shared']) mkdirSync(join(this.directory, folder));
-    this.#writeStandIns();
+    mkdirSync(join(this.directory, 'shared'));
+    makeKeys(this.directory);
     const desk = await this.#hold('desk', ['--mount']);
     desk.ip('link set lo up', 'link add lan type bridge', 'address add 10.0.0.100/24 dev lan', 'link set lan up');
     for (const name of names) await this.boot(name);
@@ -45,20 +45,34 @@ export class Site {
     return join(this.#disk('desk'), 'home', ...parts);
   }
 
+  /** The path at which this process finds a file of a machine that is on. */
+  fileOn(name: MachineName | 'desk', path: string): string {
+    return `/proc/${this.#holders.get(name)!.pid}/root${path}`;
+  }
+
   /** Turns a machine on, and starts its enabled units. Resolves when they are ready or have failed. */
   async boot(name: MachineName): Promise<void> {
-    const machine = await this.#hold(name, ['--mount', '--uts', '--pid', '--fork', '--mount-proc'], `hostname ${name}`);
+    const startUp = `hostname ${name}
+      mkdir -p /run/sshd /run/systemd/system
+      /usr/sbin/sshd -E /run/sshd.log
+      timeout 60 sh -c 'until [ -s /run/sshd.pid ]; do sleep 0.05; done'`;
+    const machine = await this.#hold(name, ['--mount', '--uts', '--pid', '--fork', '--mount-proc'], startUp);
     const [desk, address] = [this.#holders.get('desk')!, ADDRESSES[name]];
     desk.connect(`to-${name}`, machine, address);
     desk.ip(`link set to-${name} master lan`);
-    for (const alias of [name, address]) writeFileSync(join(this.directory, 'pids', alias), `${machine.pid}`);
     await this.start('ssh', name, 'systemctl default').ended();
+  }
+
+  /** Stops the units of a machine as `poweroff` does, and then turns it off. */
+  async shutDown(name: MachineName): Promise<void> {
+    const { code, errors } = await this.start('ssh', name, 'systemctl stop-all').ended();
+    await this.powerOff(name);
+    if (code !== 0) throw new Error(`${name} has not shut down in order: ${errors}`);
   }
 
   /** The cable goes first, so that no peer is told that its connections have ended. */
   async powerOff(...names: readonly MachineName[]): Promise<void> {
     this.#holders.get('desk')!.ip(...names.map((name) => `link delete to-${name}`));
-    for (const name of names) for (const alias of [name, ADDRESSES[name]]) rmSync(join(this.directory, 'pids', alias));
     await Promise.all(names.map((name) => this.#end(name)));
   }
 
@@ -82,6 +96,11 @@ export class Site {
     return this.#spawn(words, 'ignore');
   }
 
+  /** Starts a program at the desk, with the terminal of this process. */
+  attach(...words: readonly string[]): ChildProcess {
+    return this.#enterDesk(words, 'inherit');
+  }
+
   async close(): Promise<void> {
     this.#shell?.child.stdin?.end();
     await Promise.all([...this.#holders.keys()].map((name) => this.#end(name)));
@@ -93,20 +112,31 @@ export class Site {
     return join(this.directory, 'disks', name);
   }
 
-  #path(): string {
-    return `${join(this.directory, 'bin')}:/usr/local/bin:${dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin:/sbin`;
-  }
-
   #spawn(words: readonly string[], input: 'pipe' | 'ignore'): Running {
-    const enter = ['--target', `${this.#holders.get('desk')!.pid}`, '--net', '--mount', 'sh', '-c', 'cd && exec "$@"', 'sh'];
-    const env = { PATH: this.#path(), HOME: this.atDesk() };
-    const running = new Running(spawn('nsenter', [...enter, ...words], { env, stdio: [input, 'pipe', 'pipe'] }));
+    const running = new Running(this.#enterDesk(words, [input, 'pipe', 'pipe']));
     this.#started.push(running);
     return running;
   }
 
+  #enterDesk(words: readonly string[], stdio: StdioOptions): ChildProcess {
+    const enter = ['--target', `${this.#holders.get('desk')!.pid}`, '--net', '--mount', 'sh', '-c', 'cd && exec "$@"', 'sh'];
+    return spawn('nsenter', [...enter, ...words], { env: { PATH, HOME: this.atDesk() }, stdio });
+  }
+
+  #formatDisk(name: string): void {
+    const home = join(this.#disk(name), 'home');
+    mkdirSync(home, { recursive: true });
+    const files = name === 'desk' ? deskFiles(this.directory, home) : machineFiles(this.directory, { name, home, path: PATH });
+    for (const [path, text] of Object.entries(files)) {
+      const file = join(this.#disk(name), 'files', path);
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, `${text}\n`, { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+    }
+  }
+
   async #hold(name: string, namespaces: readonly string[], prepare: string = 'true'): Promise<Namespace> {
-    mkdirSync(join(this.#disk(name), 'home'), { recursive: true });
+    if (this.#holders.has(name)) throw new Error(`${name} is on already`);
+    if (!existsSync(this.#disk(name))) this.#formatDisk(name);
     const overlays = OWN_FOLDERS.map((folder) => {
       const [upper, work] = ['files', 'work'].map((part) => join(this.#disk(name), part, folder));
       for (const each of [upper!, work!]) mkdirSync(each, { recursive: true });
@@ -123,17 +153,5 @@ export class Site {
     const holder = this.#holders.get(name)!;
     this.#holders.delete(name);
     await holder.close();
-  }
-
-  #writeStandIns(): void {
-    const scripts = {
-      ssh: `pid=$(cat "${this.directory}/pids/$1") || exit 255
-shift
-exec nsenter --target "$pid" --net --mount --uts --pid env -i PATH="${this.#path()}" sh -c 'export HOME="${this.directory}/disks/$(hostname)/home"; cd; eval "$1"' sh "$*"`,
-      systemctl: `exec "${process.execPath}" "${SYSTEMCTL}" "$@"`,
-      'systemd-notify': 'echo "$@" >> "$NOTIFY_SOCKET"',
-    };
-    for (const [name, script] of Object.entries(scripts))
-      writeFileSync(join(this.directory, 'bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   }
 }

@@ -71,7 +71,7 @@ async function stop(unit) {
 }
 
 const given = process.argv.slice(2);
-const [verb, path = ''] = given.filter((word) => !['--now', '--no-block'].includes(word));
+const [verb, path = ''] = given.filter((word) => !['--now', '--no-block', '--quiet', '--property=MainPID'].includes(word));
 const unit = basename(path).replace(/(\.service)?$/, '.service');
 const verbs = {
   async enable() {
@@ -87,6 +87,13 @@ const verbs = {
   start: () => start(unit),
   stop: () => stop(unit),
   restart: () => stop(unit).then(() => start(unit)),
+  show: () => console.log(`MainPID=${mainPid(unit) ?? 0}`),
+  'is-active': () => process.exit(mainPid(unit) === undefined ? 3 : 0),
+  'is-enabled': () => process.exit(existsSync(join(ENABLED, unit)) ? 0 : 1),
+  // A unit is read each time that it is used.
+  'daemon-reload': () => undefined,
+  // The site calls these two when it shuts a machine down, and when it boots one.
+  'stop-all': () => Promise.all(readdirSync(ENABLED).map(stop)),
   default: () => Promise.all(readdirSync(ENABLED).map(start)),
 };
 mkdirSync(ENABLED, { recursive: true });
