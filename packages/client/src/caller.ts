@@ -1,12 +1,14 @@
 // Sends a call until it has an answer, its time is up, or repeating it could do harm. A read is repeated after any failure that may
 // not occur on another member or later. A write is repeated only if it is idempotent, or if the last attempt provably had no effect.
 import { unreachable } from '@reknit/base';
+import { ROUTE_METADATA } from '@reknit/etcd-api';
 import { onAbort } from './abort.js';
 import { AuthToken, type Credentials, isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import { type Balance, Endpoints } from './endpoints.js';
 import { abortedError, Code, closedError, EtcdError, isIndefinite, isLearnersRefusal } from './errors.js';
 import { SuspendDetector } from './lease/suspend-detector.js';
 import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
+import { Routes } from './routes.js';
 import type { CallOutcome, OpenStream, StreamHandlers, StreamRequest, Timer, Transport } from './transport.js';
 
 export interface CallOptions {
@@ -34,6 +36,7 @@ export interface CallerOptions {
 }
 
 export interface Exchange {
+  readonly endpoint: string;
   readonly message: Uint8Array;
   /** The time at which the answered attempt began. The server acted no earlier. */
   readonly sentAt: number;
@@ -61,6 +64,8 @@ export class Caller {
   readonly suspensions: SuspendDetector;
   readonly #options: CallerOptions;
   readonly #endpoints: Endpoints;
+  /** Only a caller that spreads the calls of a sharded keyspace over several endpoints has routes. */
+  readonly #routes: Routes | undefined;
   readonly #fixedMetadata: Metadata;
   /** All callers of one client share it. */
   readonly #life: { closed: boolean; readonly closing: Set<() => void> };
@@ -72,6 +77,8 @@ export class Caller {
     this.#endpoints = new Endpoints(options.endpoints, options.balance);
     // A member that still joins then refuses a call at once instead of holding it, and the next one is asked.
     this.#fixedMetadata = options.endpoints.length > 1 ? { ...options.metadata, 'reknit-failover': 'true' } : options.metadata;
+    this.#routes = usesRoutes(options) ? new Routes() : undefined;
+    if (this.#routes !== undefined) this.#fixedMetadata = { ...this.#fixedMetadata, [ROUTE_METADATA]: 'true' };
     this.#life = root === undefined ? { closed: false, closing: new Set() } : root.#life;
     this.suspensions = root?.suspensions ?? new SuspendDetector(options.transport);
     this.token =
@@ -88,10 +95,23 @@ export class Caller {
     return (await this.exchange(operation, message, options)).message;
   }
 
-  async exchange(operation: Operation, message: Uint8Array, options: CallOptions): Promise<Exchange> {
+  /** Like `call`, but tries the leader of the key's shard first, unless the last call to it has failed. */
+  async callLeader(
+    key: Uint8Array | undefined,
+    operation: Operation,
+    request: Uint8Array,
+    options: CallOptions,
+  ): Promise<Uint8Array> {
+    const routes = options.endpoint === undefined ? this.#routes : undefined;
+    const { endpoint, message } = await this.exchange(operation, request, options, key && routes?.endpointOf(key));
+    routes?.learn(endpoint, message);
+    return message;
+  }
+
+  async exchange(operation: Operation, message: Uint8Array, options: CallOptions, preferred?: string): Promise<Exchange> {
     const { transport, timeoutMs } = this.#options;
     const deadline = transport.now() + (options.timeoutMs ?? timeoutMs);
-    let endpoint = options.endpoint ?? this.#endpoints.pick(transport.now()).endpoint;
+    let endpoint = options.endpoint ?? this.#endpoints.pick(transport.now(), preferred).endpoint;
     const auth = operation === AUTHENTICATE ? undefined : this.token;
     let reached = false;
     let tokenRenewals = 0;
@@ -103,7 +123,7 @@ export class Caller {
         this.#learn(endpoint, attempt, transport.now() - sentAt);
         if (attempt.kind === 'response') {
           auth?.noteAnswer();
-          return { message: attempt.message, sentAt };
+          return { endpoint, message: attempt.message, sentAt };
         }
         if (isTimeout(attempt)) auth?.noteTimeout(transport.now(), timeoutMs);
         reached ||= mayHaveReached(attempt);
@@ -281,6 +301,9 @@ export class Caller {
     });
   }
 }
+
+const usesRoutes = ({ endpoints, balance, metadata }: CallerOptions): boolean =>
+  endpoints.length > 1 && balance !== 'sticky' && ![undefined, 'default', '_system'].includes(metadata['reknit-keyspace']);
 
 /** Whether it is certain that no member has acted on the attempt. */
 const hadNoEffect = (attempt: Attempt): boolean =>

@@ -34,8 +34,9 @@ export class Endpoints {
     this.#balance = balance;
   }
 
-  /** Returns the endpoint, and how long to wait before a repeated attempt on it. */
-  pick(now: number): { readonly endpoint: string; readonly waitMs: number } {
+  /** Returns the endpoint, and how long to wait before a repeated attempt on it. A preferred one is taken while it works. */
+  pick(now: number, preferred?: string): { readonly endpoint: string; readonly waitMs: number } {
+    if (preferred !== undefined && this.#find(preferred)?.penaltyMs === 0) return { endpoint: preferred, waitMs: 0 };
     const count = this.#states.length;
     const oneWorks = this.#states.some(({ penaltyMs }) => penaltyMs === 0);
     for (let offset = 0; offset < count; offset++) {

@@ -15,6 +15,7 @@ import {
   encodeTxnRequest,
   type PutResponse,
   type RangeResponse,
+  type TxnRequest,
   type TxnResponse,
 } from '@reknit/etcd-api';
 import type { Caller, CallOptions, Operation } from './caller.js';
@@ -125,17 +126,25 @@ export function kvClient(caller: Caller): KvClient {
   return {
     async range(input, options = {}) {
       const serializable = options.linearizable === undefined ? (input.serializable ?? false) : !options.linearizable;
-      return decodeRangeResponse(await caller.call(RANGE, encodeRangeRequest(toRange({ ...input, serializable })), options));
+      const request = toRange({ ...input, serializable });
+      // Any replica answers a serializable read, so those stay spread over the members.
+      const key = serializable ? undefined : request.key;
+      return decodeRangeResponse(await caller.callLeader(key, RANGE, encodeRangeRequest(request), options));
     },
     async put(input, options = {}) {
-      return decodePutResponse(await caller.call(PUT, encodePutRequest(toPut(input)), options));
+      const request = toPut(input);
+      return decodePutResponse(await caller.callLeader(request.key, PUT, encodePutRequest(request), options));
     },
     async deleteRange(input, options = {}) {
-      return decodeDeleteRangeResponse(await caller.call(DELETE_RANGE, encodeDeleteRangeRequest(toDeleteRange(input)), options));
+      const request = toDeleteRange(input);
+      return decodeDeleteRangeResponse(
+        await caller.callLeader(request.key, DELETE_RANGE, encodeDeleteRangeRequest(request), options),
+      );
     },
     async txn(input, options = {}) {
       const operation = onlyReads(input) ? TXN_OF_READS : TXN;
-      return decodeTxnResponse(await caller.call(operation, encodeTxnRequest(toTxn(input)), options));
+      const request = toTxn(input);
+      return decodeTxnResponse(await caller.callLeader(firstKeyOf(request), operation, encodeTxnRequest(request), options));
     },
     async compact(revision, options = {}) {
       const request = createCompactionRequest({ revision, physical: options.physical ?? false });
@@ -143,6 +152,10 @@ export function kvClient(caller: Caller): KvClient {
     },
   };
 }
+
+/** All keys of a transaction share a shard. */
+const firstKeyOf = ({ compare, success: [first] }: TxnRequest): Uint8Array | undefined =>
+  (compare[0] ?? first?.requestPut ?? first?.requestRange ?? first?.requestDeleteRange)?.key;
 
 const onlyReads = ({ success = [], failure = [] }: TxnInput): boolean =>
   [...success, ...failure].every((operation) => 'range' in operation || ('txn' in operation && onlyReads(operation.txn)));

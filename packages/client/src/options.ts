@@ -26,7 +26,10 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** The default is `reads`. With `none`, each call is attempted once. */
   readonly retry?: 'reads' | 'none';
-  /** The default is `round-robin`. With `sticky`, the client stays with an endpoint until it fails. */
+  /**
+   * The default is `round-robin`, with which calls for a sharded keyspace go to their shard's leader. With `sticky`, the client
+   * stays with an endpoint until it fails.
+   */
   readonly balance?: Balance;
   /** The default is HTTP/2 on Node.js. */
   readonly transport?: Transport;

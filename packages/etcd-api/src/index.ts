@@ -2,3 +2,4 @@ export { decodeFillRequest, encodeFillRequest, type FilledKey, type FilledLease,
 export * from './generated/index.js';
 export { decodeBase64View } from './json/base64.js';
 export { type GatewayMethod, gatewayMethods } from './json/gateway-methods.js';
+export { decodeRouteHint, encodeRouteHint, ROUTE_METADATA, type RouteHint } from './route-hint.js';

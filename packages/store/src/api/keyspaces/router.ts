@@ -1,6 +1,7 @@
 // Stands in front of the etcd services. A call that names a sharded keyspace is checked here and sent to its shard; every other
 // call passes. A shard has no users and allows everything, so this is the only place that checks a caller's roles.
 import { EMPTY_BYTES, type Millis } from '@reknit/base';
+import { ROUTE_METADATA } from '@reknit/etcd-api';
 import {
   type CallContext,
   type Failure,
@@ -27,6 +28,7 @@ import { FILL, HOLDINGS, type ShardRequest, type Sink, type Source, streamSink, 
 import { FILL_METHOD } from './fill-method.js';
 import { withKeyspace } from './listener.js';
 import { IncomingCall } from './relayed-call.js';
+import { RouteHints } from './route-hints.js';
 import { ShardCall, servingReplica } from './shard-call.js';
 import { SpreadWatch } from './spread-watch.js';
 import { holdingsMethod } from './survey.js';
@@ -54,6 +56,7 @@ interface Routing {
 export class KeyspaceRouter {
   readonly #member: GuardedMember;
   readonly #methods: Services;
+  readonly #hints: RouteHints;
   readonly #watchRequests = { bytes: 0 };
   #rolesTrustedUntil: Millis = Number.NEGATIVE_INFINITY;
   /** Calls come in runs with the same metadata. */
@@ -66,6 +69,7 @@ export class KeyspaceRouter {
     methods.set(HOLDINGS, holdingsMethod(member)).set(FILL, FILL_METHOD);
     this.#member = member;
     this.#methods = methods;
+    this.#hints = new RouteHints(member);
     const replicaFor = (shard: number, path: string): Replica | undefined =>
       path === HOLDINGS ? replicas.of(shard) : servingReplica(member, shard);
     relay.acceptor = (channel) => new IncomingCall(replicaFor, relay, methods, channel);
@@ -160,11 +164,15 @@ export class KeyspaceRouter {
     if (refusal === 'unsure') this.#confirm(users, routing);
     else if (refusal !== undefined) sink.end(refusal);
     else if (isSpread) routing.onBegun(this.#spreadWatch(routing, address, users), address);
-    else {
-      const call = this.#callOn(routing, address, destination.index, sink);
-      routing.onBegun(call, address);
-      call.begin();
-    }
+    else this.#begin(routing, address, destination.index);
+  }
+
+  #begin(routing: Routing, address: Address, index: number): void {
+    const { context, path, sink } = routing;
+    const wantsHint = context.metadata(ROUTE_METADATA) !== undefined && this.#methods.get(path)?.kind === 'unary';
+    const call = this.#callOn(routing, address, index, wantsHint ? this.#hints.appendTo(sink, address, index) : sink);
+    routing.onBegun(call, address);
+    call.begin();
   }
 
   #addressOf(metadata: string): Address | Failure {

@@ -30,6 +30,20 @@ export function servingReplica({ shards }: ApiMember, shard: number): Replica | 
   return replica !== undefined && isListed && isServing(replica) ? replica : undefined;
 }
 
+/** The preferred leader comes first, which saves a hop. A replica that is leaving or damaged comes last. */
+export function relayTarget(
+  { shards, self }: ApiMember,
+  shard: ShardRecord,
+  asked: readonly NodeId[] = [],
+  first?: NodeId,
+): NodeId | undefined {
+  const peers = allReplicas(shard).filter(
+    ({ member }) => member !== self.nodeId && !asked.includes(member) && shards.answers(member),
+  );
+  const named = peers.find(({ member }) => member === first);
+  return (named ?? peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
+}
+
 export class ShardCall implements Source, Sink {
   readonly #member: ApiMember;
   readonly #method: Method;
@@ -70,7 +84,7 @@ export class ShardCall implements Source, Sink {
     const { first } = this.#call;
     // A replica that is about to go would end its calls with an unknown outcome.
     const prefersLocal = local !== undefined && (first === undefined ? shard.move?.from !== self.nodeId : first === self.nodeId);
-    const peer = prefersLocal ? undefined : this.#nextPeer(shard);
+    const peer = prefersLocal ? undefined : relayTarget(this.#member, shard, this.#asked, first);
     if (peer !== undefined) return this.#relayTo(peer);
     if (local === undefined) return this.#wait();
     const call = new LocalCall(local, this.#call, this);
@@ -127,16 +141,6 @@ export class ShardCall implements Source, Sink {
       !this.#member.closed &&
       !this.#member.shards.table.keyspaces.some(({ id }) => id === this.#keyspace);
     this.#sink.end(isDeleted ? DELETED : failure);
-  }
-
-  /** The preferred leader comes first, which saves a hop. A replica that is leaving or damaged comes last. */
-  #nextPeer(shard: ShardRecord): NodeId | undefined {
-    const { shards, self } = this.#member;
-    const peers = allReplicas(shard).filter(
-      ({ member }) => member !== self.nodeId && !this.#asked.includes(member) && shards.answers(member),
-    );
-    const first = peers.find(({ member }) => member === this.#call.first);
-    return (first ?? peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
   }
 
   #relayTo(peer: NodeId): void {
