@@ -1,23 +1,30 @@
 // Knows how many keys each block of the key space holds, now and at recent revisions, so that a range is counted without a scan.
 // All of it is in memory and local to this member. It begins as one block with all keys, and ranges cut it where they count.
+// The host also cuts large blocks in the background, so that no range has to scan more than a few thousand keys.
 //
 // Each creation and deletion changes the current tally and is noted in a short log. The tally of an earlier revision is the current
 // one with the log undone. A finer tally of an earlier revision becomes the current one with the log redone.
+import { countFront } from './block-split.js';
 import { PageCounts } from './page-counts.js';
+import type { ReadView } from './read-view.js';
 import { Tally, UNKNOWN } from './tally.js';
 
 /** The older half is dropped at this length. Undoing all of it takes about ten milliseconds. */
 const LOG_LENGTH_MAX = 65_536;
 /** Tallies are kept for this many revisions, so that a client can page for longer than the log reaches. */
 const REVISIONS_MAX = 16;
+/** A range that ends in a block of this size scans about as long as a page of 500 keys takes to read. */
+const BLOCK_KEYS_MAX = 4096;
 
 export class KeyCounts {
   readonly pages: PageCounts = new PageCounts();
   #current: Tally;
   /** The log holds every change above this revision. */
   #loggedAbove: number;
-  /** Nothing is logged until a large range has been counted. */
+  /** Nothing is logged until a large range has been counted, or a block was split. */
   #logging = false;
+  #inUse = false;
+  #splitting: 'due' | 'done' | 'abandoned' = 'due';
   readonly #logKeys: string[] = [];
   /** The revision of each change. It is negative for a deletion. */
   readonly #logRevisions: number[] = [];
@@ -31,7 +38,7 @@ export class KeyCounts {
 
   /** @param change 1 if the key was created, -1 if it was deleted */
   note(key: string, revision: number, change: 1 | -1): void {
-    this.#current.add(key, change);
+    if (this.#current.add(key, change) > BLOCK_KEYS_MAX) this.#splitAgain();
     if (!this.#logging) {
       this.#loggedAbove = revision;
       return;
@@ -48,6 +55,7 @@ export class KeyCounts {
    */
   at(revision: number): Tally {
     this.#logging = true;
+    this.#inUse = true;
     const tally =
       this.#kept.get(revision) ??
       (revision >= this.#loggedAbove ? this.#replay(this.#current, revision, -1) : new Tally([''], [UNKNOWN]));
@@ -59,6 +67,39 @@ export class KeyCounts {
   improve(revision: number, tally: Tally): void {
     this.#keep(revision, tally);
     if (revision >= this.#loggedAbove) this.#current = this.#replay(tally, revision, 1);
+    this.#splitAgain();
+  }
+
+  /** Whether a large range has been counted. */
+  get inUse(): boolean {
+    return this.#inUse;
+  }
+
+  /**
+   * Takes one step towards blocks that are all small, and returns whether more are needed. After damage it takes no more.
+   * @param revision the current one, whose entry is completely applied
+   */
+  splitSome(readView: ReadView, revision: number): boolean {
+    if (this.#splitting !== 'due') return false;
+    const { starts, counts } = this.#current;
+    const at = counts.findIndex((count) => !(count <= BLOCK_KEYS_MAX));
+    if (at < 0) {
+      // This joins the empty blocks that a queue leaves behind.
+      this.#current = this.#current.refined(new Map());
+      this.#splitting = 'done';
+      return false;
+    }
+    this.#splitting = 'abandoned';
+    const front = countFront(readView, { from: starts[at]!, to: starts[at + 1] }, revision);
+    this.#splitting = 'due';
+    this.#current = this.#current.split(at, front, BLOCK_KEYS_MAX / 2);
+    this.#logging = true;
+    this.#kept.delete(revision);
+    return true;
+  }
+
+  #splitAgain(): void {
+    if (this.#splitting === 'done') this.#splitting = 'due';
   }
 
   /** Returns a copy in which the changes above `revision` are redone (1) or undone (-1). */

@@ -32,7 +32,7 @@ export class KeyScan {
     this.#sources = [...layers, pages, new LongSource(readView, interval, revision)];
   }
 
-  /** The live key that `step` found. */
+  /** The key that `step` found or skipped. */
   get key(): string {
     return this.#key;
   }
@@ -46,8 +46,8 @@ export class KeyScan {
     const key = this.#smallest();
     if (key === undefined) return 'end';
     const head = this.#take(key);
-    if (head === undefined || head.deleted) return 'skipped';
     this.#key = key;
+    if (head === undefined || head.deleted) return 'skipped';
     this.#head = head;
     return 'live';
   }

@@ -254,6 +254,11 @@ class PagedKeySpace implements KeySpace {
     return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#overlay.readView, stored: this.#stored }), pace);
   }
 
+  countAhead(host: 'quiet' | 'busy'): boolean {
+    if (this.#midEntry || this.#install?.underWay === true || (host === 'busy' && !this.#keyCounts.inUse)) return false;
+    return this.#keyCounts.splitSome(this.#overlay.readView, this.#revision);
+  }
+
   get leases(): Leases {
     return this.#leases;
   }

@@ -1,5 +1,6 @@
 // The number of live keys in each block of the key space, at one revision. Blocks are adjacent and cover all keys. They are found by
-// range-count.ts, so a block may be of any size, and its count may be unknown.
+// range-count.ts and block-split.ts, so a block may be of any size, and its count may be unknown.
+import type { Front } from './block-split.js';
 
 /** Counting cuts blocks of this many keys. Scanning one takes about half a millisecond. */
 export const BLOCK_KEYS = 256;
@@ -28,8 +29,20 @@ export class Tally {
     return low;
   }
 
-  add(key: string, keys: number): void {
-    this.counts[this.blockOf(key)]! += keys;
+  /** Returns the new count of the key's block. */
+  add(key: string, keys: number): number {
+    const at = this.blockOf(key);
+    this.counts[at]! += keys;
+    return this.counts[at]!;
+  }
+
+  /** Returns a tally in which the counted front of a block is cut off. It joins the block before if both have few keys. */
+  split(at: number, { count, rest }: Front, joinedKeysMax: number): Tally {
+    const { starts, counts } = this;
+    if (rest === undefined) return new Tally(starts, counts.with(at, count));
+    const [joined, left] = [(counts[at - 1] ?? UNKNOWN) + count, counts[at]! - count];
+    if (joined <= joinedKeysMax) return new Tally(starts.with(at, rest), counts.toSpliced(at - 1, 2, joined, left));
+    return new Tally(starts.toSpliced(at + 1, 0, rest), counts.toSpliced(at, 1, count, left));
   }
 
   copy(): Tally {

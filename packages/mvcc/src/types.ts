@@ -330,6 +330,11 @@ export interface KeySpace {
    * @param pace 'at-once' is several times as fast, but does nearly all the work in this call, which `checked` does not count
    */
   scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult>;
+  /**
+   * Counts keys for about a millisecond, so that later ranges need not. Returns whether more is left.
+   * @param host while it is 'busy', this is done only if a large range has been counted before
+   */
+  countAhead(host: 'quiet' | 'busy'): boolean;
   readonly leases: Leases;
   /** The key space has no clock. The caller detects expiry and calls `revokeLease`. */
   grantLease(grant: LeaseGrant): Outcome<undefined>;

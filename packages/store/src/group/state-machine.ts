@@ -203,6 +203,7 @@ export class StateMachine {
     const permits = {
       flush: host.diskSpace.permit(() => space.statistics().overlayBytes, host.budget?.flush),
       compaction: host.diskSpace.permit(() => 0, host.budget?.compaction),
+      counting: host.budget?.counting,
     };
     const options = { snapshotCount, catchupEntries, random: () => host.runtime.random.next(), permits };
     return new StorageMaintenance(space, host.runtime.clock, options, {

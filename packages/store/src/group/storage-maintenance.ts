@@ -1,5 +1,5 @@
 // Housekeeping of one group, off the request path: the overlay is flushed, the log shortened behind the flush, compacted
-// revisions removed. The order is what makes a crash harmless: the state is durable before the log's base moves over it.
+// revisions removed, keys counted. The order is what makes a crash harmless: the state is durable before the log's base moves over it.
 import type { Millis } from '@reknit/base';
 import { CorruptRecordError, type Job, type KeySpace } from '@reknit/mvcc';
 import type { Clock } from '@reknit/runtime';
@@ -16,6 +16,8 @@ const COMPACT_PAUSE: Millis = 1;
 const QUIET_AFTER: Millis = 1000;
 /** A compaction that waits for another group's asks this often. */
 const PERMIT_PAUSE: Millis = 20;
+/** The pause after each millisecond of counting, while entries are being applied. */
+const COUNT_PAUSE_BUSY: Millis = 10;
 
 /** Limits how many groups do one kind of work at once. */
 export interface Permit {
@@ -31,7 +33,7 @@ export interface MaintenanceOptions {
   readonly catchupEntries: number;
   /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
-  readonly permits?: { readonly flush: Permit; readonly compaction: Permit } | undefined;
+  readonly permits?: { readonly flush: Permit; readonly compaction: Permit; readonly counting?: Permit | undefined } | undefined;
 }
 
 export interface MaintenanceCallbacks {
@@ -47,7 +49,7 @@ export interface MaintenanceCallbacks {
   moveBase(index: number): void;
   /** A flush has freed memory. @param took its duration in ms */
   flushed(took: Millis): void;
-  /** A compaction met damage and was given up. */
+  /** A compaction or a count met damage and was given up. */
   damaged(damage: string): void;
   /** A flush or a compaction could not be written. */
   failed(error: Error): void;
@@ -73,6 +75,7 @@ export class StorageMaintenance {
   readonly #options: MaintenanceOptions;
   readonly #callbacks: MaintenanceCallbacks;
   #flushing = false;
+  #counting = false;
   #flushAt: Millis;
   #inUseBeforeFlush = 0;
   #compaction: Job<true> | undefined;
@@ -98,6 +101,7 @@ export class StorageMaintenance {
     const { applied, flushed } = this.#space;
     if (applied.index !== this.#lastApplied.index) this.#lastApplied = { index: applied.index, at: now };
     if (this.#closed || this.#flushing || this.#space.midEntry) return;
+    if (!this.#counting) this.#countStep(now);
     if (this.#callbacks.base() < flushed.index) this.#dropOldSegments(flushed.index);
     if (applied.index === flushed.index) return;
     if (applied.index > this.#callbacks.durableIndex()) return;
@@ -140,6 +144,7 @@ export class StorageMaintenance {
     this.#compaction?.cancel();
     this.#options.permits?.flush.release();
     this.#options.permits?.compaction.release();
+    this.#options.permits?.counting?.release();
     for (const waiter of this.#takeWaiters()) waiter.closed();
   }
 
@@ -194,7 +199,16 @@ export class StorageMaintenance {
     return waiters;
   }
 
-  #stepUnlessFailed(job: Job<true>): boolean | undefined {
+  #countStep(now: Millis): void {
+    const permit = this.#options.permits?.counting;
+    const host = now - this.#lastApplied.at < QUIET_AFTER ? 'busy' : 'quiet';
+    if (this.#closed || permit?.take() === false) return;
+    this.#counting = this.#stepUnlessFailed({ step: () => this.#space.countAhead(host) }) === true;
+    if (!this.#counting) return permit?.release();
+    this.#clock.after(host === 'busy' ? COUNT_PAUSE_BUSY : COMPACT_PAUSE, () => this.#countStep(this.#clock.now()));
+  }
+
+  #stepUnlessFailed(job: Pick<Job<boolean>, 'step'>): boolean | undefined {
     try {
       return job.step() ?? false;
     } catch (error) {

@@ -16,6 +16,7 @@ export interface BudgetShare {
   readonly writes: { waitingBytes: number };
   readonly flush: Permit;
   readonly compaction: Permit;
+  readonly counting: Permit;
   /** Tells whether applying must wait. The shard is then woken when it may go on. */
   mustPause(): boolean;
 }
@@ -28,12 +29,15 @@ export interface Spender {
   wake(): void;
 }
 
+/** One shard at a time does each of these. */
+type SoleWork = 'compaction' | 'counting';
+
 export class ShardBudget {
   readonly #writes = { waitingBytes: 0 };
   readonly #spenders = new Set<Spender>();
   readonly #flushing = new Set<Spender>();
   readonly #paused = new Set<Spender>();
-  #compacting: Spender | undefined;
+  readonly #holders: Record<SoleWork, Spender | undefined> = { compaction: undefined, counting: undefined };
   /** The shards that were refused a flush, in the order in which they get it. Otherwise busy ones would take every permit. */
   #waiting = new Set<Spender>();
   #full = false;
@@ -43,15 +47,8 @@ export class ShardBudget {
     return {
       writes: this.#writes,
       flush: { take: () => this.#takeFlush(spender), release: () => this.#releaseFlush(spender) },
-      compaction: {
-        take: () => {
-          this.#compacting ??= spender;
-          return this.#compacting === spender;
-        },
-        release: () => {
-          if (this.#compacting === spender) this.#compacting = undefined;
-        },
-      },
+      compaction: this.#solePermit('compaction', spender),
+      counting: this.#solePermit('counting', spender),
       mustPause: () => {
         // Without a running flush nothing would end the pause.
         const pauses = this.#full && this.#flushing.size > 0;
@@ -71,6 +68,18 @@ export class ShardBudget {
   tick(): void {
     this.#measure();
     this.#grant();
+  }
+
+  #solePermit(work: SoleWork, spender: Spender): Permit {
+    return {
+      take: () => {
+        this.#holders[work] ??= spender;
+        return this.#holders[work] === spender;
+      },
+      release: () => {
+        if (this.#holders[work] === spender) this.#holders[work] = undefined;
+      },
+    };
   }
 
   #measure(): void {

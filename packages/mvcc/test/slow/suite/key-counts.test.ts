@@ -18,7 +18,7 @@ import {
   text,
 } from '../../support/requests.js';
 
-const KEYS = 4000;
+const KEYS = 12_000;
 
 /** Every key has a neighbour that follows it immediately, and a few are too long for the index. */
 function keyAt(at: number): string {
@@ -73,7 +73,10 @@ async function apply(space: KeySpace, { kind, from, count, stride }: Change): Pr
     const deletion = space.deletionJob(deleteOf(keyAt(from), keyAt(from + count)));
     const all = rangeOf({ ...ALL, countOnly: true });
     const before = granted(space.range(all)).count;
-    while (deletion.step() === undefined) expect(stepsOf(space, all).count).toBe(before);
+    while (deletion.step() === undefined) {
+      space.countAhead('quiet');
+      expect(stepsOf(space, all).count).toBe(before);
+    }
     return;
   }
   if (kind === 'compact') space.compact(space.revision - 1);
@@ -98,6 +101,7 @@ describe.each(backEnds())('counting by blocks, on $name', ({ name, newHome }) =>
           for (let left = early; left > 0 && outcome === undefined; left--) outcome = job.step();
           return { job, outcome, expected: summary(space.range(request)) };
         });
+        for (let left = next.stride; left > 0; left--) space.countAhead('quiet');
         await apply(space, next);
         for (const { job, outcome, expected } of asked) expect(summary(outcome ?? (await finish(job)))).toEqual(expected);
         if (next.kind !== 'restart' || name !== 'memory') continue;
@@ -133,6 +137,24 @@ describe('the cost of counting', () => {
     const again = stepsOf(space, half);
     expect(again.count).toBe(20_001);
     expect(again.steps).toBeLessThan(8);
+  });
+
+  test('after counting ahead, the first page from the middle scans only one block, also at an older revision', () => {
+    const space = filled();
+    granted(space.deleteRange(deleteOf(keyAt(1000), keyAt(3000))));
+    expect(space.countAhead('busy')).toBe(false);
+    while (space.countAhead('quiet'));
+    const { revision } = space;
+    put(space, `${keyAt(30_000)}new`, '');
+    const page = stepsOf(space, rangeOf({ key: keyAt(20_000), rangeEnd: 'l', limit: 500, revision }));
+    expect(page.count).toBe(20_000);
+    expect(page.steps).toBeLessThan(25);
+
+    putMany(space, MANY, MANY);
+    while (space.countAhead('busy'));
+    const grown = stepsOf(space, rangeOf({ key: keyAt(2000), rangeEnd: keyAt(60_000), countOnly: true }));
+    expect(grown.count).toBe(57_001);
+    expect(grown.steps).toBeLessThan(45);
   });
 
   test('every third page at an older revision costs a few times what it holds', () => {
