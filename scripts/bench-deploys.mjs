@@ -8,16 +8,18 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readFlags } from './flags.mjs';
 
-const USAGE = `npm run bench:deploys -- [--deploys N] [--drain] [--pm2 PATH] [--port P]
+const USAGE = `npm run bench:deploys -- [--deploys N] [--upstreams | --drain] [--pm2 PATH] [--port P]
 
   --deploys N   good versions, before the five broken ones (default 20)
+  --upstreams   declare upstreams, so that the agent writes nginx's list of servers
   --drain       declare rollout.drain and undrain, which edit nginx's upstream
   --pm2 PATH    also run "pm2 reload" in cluster mode, behind an nginx of its own
   --port P      the first of 6 free ports on the loopback (default 23000)
 
-Exit code 1: a good deploy of Reknit failed or lost a request, or a broken one was not rolled back with exit code 1.`;
+Exit code 1: a good deploy of Reknit failed or lost a request, or a broken one was not rolled back with exit code 1.
+With --upstreams a broken one must not lose a request either.`;
 
-const values = readFlags(USAGE, { deploys: '20', drain: false, pm2: undefined, port: '23000' });
+const values = readFlags(USAGE, { deploys: '20', upstreams: false, drain: false, pm2: undefined, port: '23000' });
 
 const REKNIT = join(import.meta.dirname, '../packages/cli/bin/reknit.mjs');
 const PORT = ['$', '{port}'].join('');
@@ -40,7 +42,7 @@ server.listen(PORT, '127.0.0.1');
 for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => server.close(() => process.exit(0)));`;
 
 /** The old workers of nginx get a second to finish. */
-const UPSTREAM = `sed -i "s/:$2[ a-z]*;/:$2 $1;/" nginx.conf && kill -HUP "$(cat nginx.pid)" && sleep 1`;
+const UPSTREAM = `sed -i "s/:$2[ a-z]*;/:$2 $1;/" web.upstream && kill -HUP "$(cat nginx.pid)" && sleep 1`;
 
 const envFileOf = (version) => (version === 'lacks-env-file' ? 'missing.env' : 'web.env');
 const migrationOf = (version) => ['sh', '-c', `test ${version} != fails-migration`];
@@ -69,13 +71,14 @@ function createSite(front, upstreams) {
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
   write('server.cjs', SERVER);
   write('upstream.sh', UPSTREAM);
+  write('web.upstream', upstreams.map((port) => `server 127.0.0.1:${port};\n`).join(''));
   write('web.env', 'GREETING=hello\n');
   write(
     'nginx.conf',
     `daemon off; pid nginx.pid; events {}
     http {
       access_log off; ${temporary.join(' ')}
-      upstream web { ${upstreams.map((port) => `server 127.0.0.1:${port};`).join(' ')} }
+      upstream web { include web.upstream; }
       server { listen 127.0.0.1:${front}; location / { proxy_pass http://web; } }
     }`,
   );
@@ -91,6 +94,8 @@ function createSite(front, upstreams) {
 function withReknit(port) {
   const site = createSite(port, [port + 1, port + 2]);
   const rollout = { drain: ['sh', 'upstream.sh', 'down', PORT], undrain: ['sh', 'upstream.sh', '', PORT], pause: '1s' };
+  const reload = '/usr/sbin/nginx -e stderr -p . -c nginx.conf -s reload';
+  const upstreams = { file: 'web.upstream', format: 'nginx', reload, pidFile: 'nginx.pid' };
   const declare = (version) => {
     const web = {
       driver: 'process',
@@ -102,6 +107,7 @@ function withReknit(port) {
       detect: [{ http: `http://127.0.0.1:${PORT}/health` }],
       recover: { dependsOn: ['migrate'] },
       ...(values.drain ? { rollout } : {}),
+      ...(values.upstreams ? { upstreams } : {}),
     };
     const migrate = { driver: 'process', oneShot: true, command: migrationOf(version) };
     site.write('reknit.yaml', JSON.stringify({ components: { migrate, web } }));
@@ -180,6 +186,7 @@ async function runAll(supervisor) {
         `${name}  ${version}: exit code ${code} after ${seconds.toFixed(1)} s, ${failed} of ${sent} failed, then serves ${serves}`,
       );
       isRight &&= isBroken ? code === 1 && `${serves}` === last : code === 0 && failed === 0 && `${serves}` === version;
+      isRight &&= failed === 0 || !values.upstreams;
       if (isBroken) await repair?.(last);
       await untilServed(site.front, isBroken ? last : version);
     }

@@ -27,6 +27,7 @@ components:
     instances: 2
     ports: 7811
     config: [app.json]
+    upstreams: { file: var/app.upstream, format: nginx, proxy: nginx, options: max_fails=0 }   # nginx.conf includes it
     detect:
       - { http: "http://127.0.0.1:${port}/health" }   # fails while PostgreSQL is away
       - { disk: var/app, minFree: 10MB, every: 1s }

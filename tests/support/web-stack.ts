@@ -28,7 +28,7 @@ export class WebStack {
     this.#url = `http://127.0.0.1:${port}`;
     cpSync(inRepository('examples/web-stack'), bench.directory, {
       recursive: true,
-      filter: (path) => !/web-stack\/(var\/\w+\/|\.reknit|node_modules)/.test(path),
+      filter: (path) => !/web-stack\/(var\/\w+[/.]|\.reknit|node_modules)/.test(path),
     });
     chmodSync(bench.directory, 0o755);
     symlinkSync(inRepository('node_modules'), bench.path('node_modules'));

@@ -40,6 +40,7 @@ test.each([
   [web('command: no-such-program'), /cannot run web: there is no program/],
   [web('command: ./reknit.yaml'), /chmod \+x/],
   [web('command: sh, rollout: { undrain: no-such-hook }'), /a command of web/],
+  [web('command: sh, ports: 5, upstreams: { file: web.up, format: nginx, reload: no-such-proxy }'), /the reload for .*web\.up/],
   [web('command: sh, cwd: absent'), /working directory of web/],
   [web('command: sh, detect: [{ command: no-such-probe }]'), /a probe of web/],
   [`${web('command: sh')}pages: [{ command: [no-such-pager] }]`, /a page command/],

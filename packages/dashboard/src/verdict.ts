@@ -17,6 +17,7 @@ const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
   component: 'Component {name}',
   keyspace: 'Keyspace {name}',
   certificates: 'TLS on {name}',
+  proxy: 'The proxy on {name}',
 };
 
 const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {

@@ -58,3 +58,5 @@ export { type Usage, usageByPid } from './process/usage.js';
 export { frontComponentsOf, proxyOf } from './proxy/proxy-component.js';
 export { type PrimaryAddress, ROUTE_WAIT_MS, waitValueOf } from './proxy/route-protocol.js';
 export { Connection as RedisConnection } from './redis/connection.js';
+export { upstreamsComponentOf } from './upstreams/files-component.js';
+export { createUpstreamsDriver } from './upstreams/upstreams-driver.js';

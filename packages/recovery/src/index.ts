@@ -254,6 +254,16 @@ export {
   type Transaction,
   type Write,
 } from './store-client.js';
+export type {
+  Backend,
+  FileReport,
+  ReloadProgress,
+  UpstreamFile,
+  UpstreamsDriver,
+  UpstreamsMemory,
+  UpstreamsOptions,
+  UpstreamsReport,
+} from './upstreams/contract.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './verify/check.js';
 export { type ComparisonRequest, compareReplicas, type ReplicaComparison, type ReplicaHash } from './verify/compare.js';
 export { compareShards } from './verify/compare-shards.js';

@@ -4,7 +4,7 @@ import { LAUNCH_VARIABLE, type MarkedProcess, type ProcessPlatform } from '@rekn
 import type { FencingWatchdog, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import type { Clock, ProcessExit, Processes, ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
-import { BREAKAGES, type Breakage, type Host, JOB, UNMIGRATED } from '../world.js';
+import { BREAKAGES, type Breakage, HOSTS, type Host, JOB, UNMIGRATED } from '../world.js';
 
 /** These stand in place of the name of an instance. */
 export const MEMBER = 'member';
@@ -31,6 +31,8 @@ export interface Running {
 interface Guests {
   onSpawned(running: Running): void;
   onListening(running: Running, runtime: Runtime): void;
+  /** Returns undefined if this host cannot reach that one. */
+  reach(host: Host): HostMachine | undefined;
 }
 
 export class HostMachine {
@@ -105,6 +107,8 @@ export class HostMachine {
   /** Returns undefined if the probe gets no answer. */
   answer(probe: ProbeSpec): ProbeAnswer | undefined {
     const address = probe.kind === 'http' ? probe.url : probe.kind === 'tcp' ? probe.address : '';
+    const other = HOSTS.find((host) => host !== this.name && address.startsWith(`${host}:`));
+    if (other !== undefined) return this.#guests.reach(other)?.answer(probe);
     const server = [...this.#running.values()].find(
       ({ subject, env, listens }) =>
         listens && (probe.kind === 'driver' ? probe.target?.subject === subject : address.includes(`:${env.PORT}`)),

@@ -114,6 +114,11 @@ export class VirtualWorld implements World {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
+  /** The path of a file beside reknit.yaml, or of that one. */
+  pathOf(name: string): string {
+    return join(this.#directory, name);
+  }
+
   now(): number {
     return this.#clock.wall();
   }
@@ -250,6 +255,7 @@ export class VirtualWorld implements World {
   #machineOf(host: Host): HostMachine {
     return new HostMachine(this.#simulation, host, {
       onSpawned: (running) => void (instancesOf('db').includes(running.subject) && this.#databases!.run(running)),
+      reach: (other) => (this.#reaches(host, other) ? this.#hosts[other] : undefined),
       onListening: (running, runtime) => {
         if (running.subject !== MEMBER) return;
         if (this.#store instanceof Members) return this.#store.run(host, running, runtime);

@@ -15,6 +15,7 @@ import { absolute, duration, flag, oneOf, template, text, whole } from './scalar
 import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, storedAs, unlessEmpty } from './schema.js';
 import { reload, stop } from './signals.js';
 import * as stored from './stored-form.js';
+import { upstreams } from './upstreams.js';
 
 const fields = map(
   'a map with at least driver and command',
@@ -113,6 +114,7 @@ const fields = map(
     backup: field(databaseBackup, 'Where `postgres` and `redis` are backed up, and when.'),
     recover: field(recover, 'How failures are repaired.', { default: {} }),
     verify: field(verify, 'Checks that must pass after a repair or a deploy.', { default: [] }),
+    upstreams: field(upstreams, 'Files that the agent keeps filled with its ready instances, for proxies and Prometheus.'),
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
   },
   ({ oneShot, restart }, given) => {

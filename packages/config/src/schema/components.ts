@@ -5,9 +5,10 @@ import * as v from 'valibot';
 import { frontsOf } from '../fronts.js';
 import type { Field } from '../yaml/reader.js';
 import { anyMap, notEmpty, type Schema } from './schema.js';
+import { checkUpstreams, type WithUpstreams } from './upstreams.js';
 
 /** What the file's own rules need to know of a component of any kind. */
-export interface Component {
+export interface Component extends WithUpstreams {
   readonly name: string;
   readonly instances: number;
   readonly ports: readonly number[];
@@ -39,6 +40,7 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
     refuseNamesOfFronts(all, given);
     refuseUnknownDependencies(all, given);
     refuseCycles(all, given);
+    checkUpstreams(all, given);
     // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
     if (scope.fleetHosts === undefined || given.isInWrongFile) return all;
     return all.map((each) => ({ ...each, policy: { ...each.policy, digest: digestOf(each.name, given.get(each.name)) } }));

@@ -99,6 +99,7 @@ export const CHINESE = {
   'Member {name}': '成员 {name}',
   'Component {name}': '组件 {name}',
   'Keyspace {name}': '键空间 {name}',
+  'The proxy on {name}': '{name} 上的代理',
   'TLS on {name}': '{name} 的 TLS',
   '{what} is OK': '{what}：正常',
   '{what} is degraded': '{what}：已降级',

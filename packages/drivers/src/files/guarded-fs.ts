@@ -161,7 +161,7 @@ export function makeDirectory(path: string, owner?: Owner): void {
 
 const isEmpty = (directory: string): boolean => fs.readdirSync(directory).every((name) => name === 'lost+found');
 
-function createDirectory(path: string, mode: number): void {
+export function createDirectory(path: string, mode: number): void {
   if (attempt(() => fs.lstatSync(path)) !== undefined) return;
   createDirectory(dirname(path), 0o755);
   try {
@@ -176,7 +176,7 @@ function createDirectory(path: string, mode: number): void {
 /** These work on a descriptor, or tell nothing of a file's content. */
 type Unguarded =
   | 'constants'
-  | `${'close' | 'fchown' | 'fstat' | 'fsync' | 'read' | 'exists' | 'lstat' | 'readlink' | 'realpath' | 'statfs' | 'stat'}Sync`;
+  | `${'close' | 'fchmod' | 'fchown' | 'fstat' | 'fsync' | 'read' | 'exists' | 'lstat' | 'readlink' | 'realpath' | 'statfs' | 'stat'}Sync`;
 
 interface GuardedPromises extends Pick<typeof fs.promises, 'lstat' | 'readlink' | 'realpath' | 'stat' | 'statfs'> {
   readonly open: typeof open;

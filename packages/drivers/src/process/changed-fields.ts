@@ -100,6 +100,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
     ...differs('check', 'refresh', oldCheck, check),
   ],
   reload: whole('reload', 'refresh'),
+  upstreams: whole('upstreams', 'refresh'),
   runs: whole('runs', 'refresh', 'recover.ladder'),
   rollout: whole('rollout', 'refresh'),
   observe: whole('observe', 'restart'),

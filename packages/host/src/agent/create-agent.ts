@@ -27,6 +27,7 @@ import { delayingOrderlyExits } from './orderly-exits.js';
 import type { AgentPlatform } from './platform.js';
 import { openReplication } from './replication.js';
 import { pendingStop } from './stop-mark.js';
+import { upstreamsOptionsOf } from './upstreams.js';
 
 export interface RunningAgent {
   readonly engine: Engine;
@@ -69,6 +70,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     settings: settingsOf(config),
     hostName,
     pages: channels.list,
+    upstreams: upstreamsOptionsOf(config, platform, () => components),
     replication,
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),

@@ -1,7 +1,7 @@
 // Finds out which host of a fleet this machine is. All hosts have the same file.
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
-import { frontComponentsOf, type ProcessComponent } from '@reknit/drivers';
+import { frontComponentsOf, type ProcessComponent, upstreamsComponentOf } from '@reknit/drivers';
 import type { GossipConfig } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError } from '../common/operation-error.js';
@@ -77,6 +77,7 @@ export function componentsOn(host: FleetHost | undefined, { components, fleet }:
   return [
     ...components.filter(({ policy: { hosts = [name] } }) => hosts.includes(name)).map((each) => pinnedTo(name, each)),
     ...components.flatMap((each) => frontComponentsOf(each, { name, address, number })),
+    ...components.flatMap((each) => upstreamsComponentOf(each, name) ?? []),
   ];
 }
 

@@ -78,6 +78,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
     () => requireEtcdFiles(layout),
     () => file.backup && checkBackupFiles(file.backup),
     ...components.flatMap(programChecks),
+    ...components.flatMap((each) => reloadChecks(each, host?.seat.host)),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
     ),
@@ -130,6 +131,13 @@ function programChecks(component: ProcessComponent): readonly Check[] {
       ),
   ];
 }
+
+const reloadChecks = ({ upstreams = [] }: ProcessComponent, host = ''): readonly Check[] =>
+  upstreams.flatMap(({ file, reload, hosts = [host] }) =>
+    reload === undefined || !hosts.includes(host)
+      ? []
+      : [() => refuseMissing(`the reload for ${file}`, { command: reload.command[0] ?? '', cwd: reload.cwd, env: {} })],
+  );
 
 /** Ports that this very deployment holds are no obstacle, so that a file can be checked while it runs. */
 function portChecks({ dataDir, layout, host, components }: UpPlan, config: AgentConfig): readonly Check[] {

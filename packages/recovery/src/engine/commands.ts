@@ -2,7 +2,7 @@
 // supervisor's business. A driver that throws gives a result too.
 
 import { type Millis, messageOf, unreachable } from '@reknit/base';
-import { sleep } from '@reknit/runtime';
+import { type ProcessIdentity, sleep } from '@reknit/runtime';
 import { CONTROLLER_KEY } from '../controller/keys.js';
 import type { Diagnosis } from '../diagnose/diagnose.js';
 import { investigate } from '../diagnose/investigate.js';
@@ -50,7 +50,7 @@ export function carryOut(
   };
   switch (command.kind) {
     case 'stop':
-      return driver.stop(subject, command.process, settings.stopGraceMs).catch(notEnded);
+      return stop(task, command.process).catch(notEnded);
     case 'fence':
     case 'evict':
       return driver.fence(subject, command.process, settings.fenceTimeoutMs).catch(notEnded);
@@ -77,6 +77,14 @@ export function carryOut(
     default:
       return unreachable(command);
   }
+}
+
+/** Every orderly stop passes through here, so this is where an instance leaves its proxies. */
+function stop({ host, supervisor: { subject } }: Task, process: ProcessIdentity): Promise<Results['stop']> {
+  const signal = (): Promise<Results['stop']> => host.driver.stop(subject, process, host.settings.stopGraceMs);
+  const isGone = (): boolean => host.driver.state(process) === 'gone';
+  const withdrawal = host.upstreams?.withdraw(subject, process, isGone);
+  return withdrawal?.then(() => (isGone() ? 'already-gone' : host.hasEnded ? 'still-there' : signal())) ?? signal();
 }
 
 const identify = ({ host, supervisor }: Task): Promise<Boot | undefined> =>

@@ -32,6 +32,7 @@ import { incidentIn, type MendRequest, type ModeRequest, type PauseRequest, Requ
 import { Shutdown, type StartConditions } from './shutdown.js';
 import { type EngineStatus, subjectStatus } from './status.js';
 import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
+import { createUpstreams } from './upstreams.js';
 import { type Why, whyOf } from './why.js';
 
 /** A channel that does not answer delays a stop by this much. */
@@ -58,6 +59,7 @@ export class Engine {
     const reporter = new Reporter(host, options, (incident) => executor.send(incident.subject, { kind: 'further', incident }));
     const executor: Executor = new Executor(host, reporter, (trace) => {
       options.onStep?.(trace);
+      host.upstreams?.updateSoon();
       if (trace.input.kind !== 'health') this.#replication?.wakeSoon();
     });
     this.#host = host;
@@ -82,6 +84,7 @@ export class Engine {
     this.#replication =
       options.replication && new Replication({ ...options.replication, host, executor, reporter, fleet: options.health?.fleet });
     host.roles = this.#replication ?? host.roles;
+    host.upstreams = createUpstreams(host, executor, name, options);
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);
     this.#since = host.stamp();
@@ -171,6 +174,11 @@ export class Engine {
   /** True unless the subject is known to run on another host. */
   runsHere(subject: string): boolean {
     return this.#host.supervisors.get(subject)?.state.kind !== 'elsewhere';
+  }
+
+  /** Returns why a proxy would go on sending requests to this instance after its stop. */
+  whyNotWithdrawn(subject: string): string | undefined {
+    return this.#host.upstreams?.whyNotWithdrawn(subject);
   }
 
   /** Lists the incidents, oldest first. */
@@ -357,6 +365,7 @@ export class Engine {
   }
 
   async #begin(subjects: readonly string[]): Promise<void> {
+    this.#host.upstreams?.update();
     for (const subject of subjects) {
       const incident = this.#host.incidents().findLast((each) => each.subject === subject && !isFinal(each));
       this.#executor.send(subject, { kind: 'begin', incident });
@@ -375,6 +384,8 @@ export class Engine {
   }
 
   async #repair(subject: string, order: RepairOrder): Promise<Incident> {
+    const stuck = order.force || order.kind === 'reload' ? undefined : this.whyNotWithdrawn(subject);
+    if (stuck !== undefined) throw new RequestRefused(`${subject} is left running, because ${stuck}; repair the proxy first`);
     try {
       return await this.#order(subject, order);
     } catch (error) {

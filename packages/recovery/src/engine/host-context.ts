@@ -25,6 +25,7 @@ import { Restraints } from '../recover/restraint.js';
 import { NO_ROLES, type RoleControl } from '../replication/role-control.js';
 import { sharedRecords } from '../shared-records.js';
 import type { StoreClient } from '../store-client.js';
+import type { Upstreams } from '../upstreams/upstreams.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import type { EngineOptions } from './options.js';
@@ -64,6 +65,8 @@ export class HostContext {
   places: PlacementControl = NOTHING_MOVES;
   /** Knows the roles of the instances of databases. */
   roles: RoleControl = NO_ROLES;
+  /** Tells the proxies where the instances are. */
+  upstreams: Upstreams | undefined;
   hasEnded = false;
   /** The members that other agents supervise. */
   readonly otherMembers: readonly MemberEndpoint[];
@@ -166,6 +169,7 @@ export class HostContext {
 
   end(): void {
     this.hasEnded = true;
+    this.upstreams?.end();
     this.service.end();
     this.repairLock.end();
   }

@@ -5,6 +5,7 @@ import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import type { KillSwitchReader } from '../recover/kill-switch.js';
 import type { PageChannel } from '../recover/pager.js';
 import type { StoreClient } from '../store-client.js';
+import type { UpstreamsOptions } from '../upstreams/contract.js';
 import type { EngineEvent } from './events.js';
 import type { HealthOptions } from './health/options.js';
 import type { ReplicationOptions } from './replication/options.js';
@@ -46,6 +47,8 @@ export interface EngineOptions {
   readonly health?: HealthOptions;
   /** Without this no subject whose policy has `replication` is started. */
   readonly replication?: ReplicationOptions;
+  /** Without this no upstream file is written. */
+  readonly upstreams?: UpstreamsOptions;
   readonly settings?: Partial<EngineSettings>;
   readonly onEvent?: (event: EngineEvent) => void;
   /** A hook for transcripts and debugging. It is called before the effects are carried out. */

@@ -41,6 +41,8 @@ export interface SubjectStatus {
   readonly isPendingJob?: true;
   /** Its database has a primary, from which it does not stream yet. */
   readonly joining?: { readonly text: string; readonly isFailing: boolean };
+  /** It lives, but a proxy that should send it requests is not known to do so. `isFailing` blames the proxy. */
+  readonly unlisted?: { readonly text: string; readonly isFailing: boolean };
   /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */
@@ -76,6 +78,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   const reasons = state.kind === 'elsewhere' ? host.places.whyNotMoved(subject) : supervisor.heldBy(view);
   const reason = whyDown(host, supervisor, reasons);
   const slow = state.kind === 'living' ? describeSlowness(host.signals(subject)) : undefined;
+  const unlisted = state.kind === 'living' ? host.upstreams?.whyUnlisted(subject) : undefined;
   const next = reasons[0]?.next;
   const isPendingJob = view.policy.oneShot === true && view.hostView(state, view.memory).isRepeatedJob !== true;
   return {
@@ -91,6 +94,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...('until' in state && state.until !== undefined ? { until: state.until + host.skewMs() } : {}),
     ...(next === undefined ? {} : { next }),
     ...(slow === undefined ? {} : { slow }),
+    ...(unlisted && { unlisted }),
     ...(isPendingJob ? { isPendingJob } : {}),
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,

@@ -1,7 +1,7 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
 
-export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates';
+export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates' | 'proxy';
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -138,6 +138,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   store: () => 'the store',
   keyspace: (name) => `keyspace ${name}`,
   backup: () => 'the backup',
+  proxy: (name) => `the proxy on ${name}`,
   certificates: (name) => `TLS on ${name}`,
 };
 

@@ -5,6 +5,7 @@ import type { HealthCondition } from './condition.js';
 import type { HealthEvidence } from './evidence.js';
 import { certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
+import { proxyConditions } from './proxies.js';
 import { storeConditions } from './store.js';
 import { knownSubjects } from './subjects.js';
 
@@ -14,7 +15,8 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const subjects = knownSubjects(evidence, hosts);
   const base = [...machines, ...storeConditions(evidence, subjects, machines)];
   const stored = [...base, ...keyspaceConditions(evidence, base)];
-  return [...stored, ...componentConditions(subjects, base, evidence), ...backupConditions(evidence, stored)];
+  const proxies = evidence.hosts.flatMap((host) => proxyConditions(host, evidence));
+  return [...stored, ...proxies, ...componentConditions(subjects, base, evidence), ...backupConditions(evidence, stored)];
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -2,6 +2,7 @@
 // others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
 import type { Millis } from '@reknit/base';
 import type { RoleReport } from '../replication/contract.js';
+import type { UpstreamsReport } from '../upstreams/contract.js';
 
 /** A report comes every second, and each probe of the store every two. Older evidence proves nothing. */
 export const FRESH_MS: Millis = 5000;
@@ -139,6 +140,8 @@ export interface HostReport {
   readonly maintenanceMs?: Millis | undefined;
   /** Everything on this host is being stopped in order. */
   readonly isStopping?: boolean | undefined;
+  /** This is absent unless a component declares `upstreams`. */
+  readonly upstreams?: UpstreamsReport | undefined;
   /** It has a channel for pages. */
   readonly canPage: boolean;
   readonly alarms: readonly Alarm[];

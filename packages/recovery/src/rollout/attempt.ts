@@ -339,6 +339,7 @@ export class Attempt {
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,
       joining: own.joining,
+      unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
       isJob: policy.oneShot === true,
       isOutdated,
       update: this.#needsRestart ? 'restart' : drift?.update,

@@ -5,6 +5,7 @@ import type { HookOutcome } from '../driver.js';
 import type { Boot } from '../incidents/incident.js';
 import type { Policy } from '../recover/actions.js';
 import type { ReplicationSettings } from '../replication/driver.js';
+import type { UpstreamFile } from '../upstreams/contract.js';
 import type { Answer } from '../verify/check.js';
 
 export interface Component {
@@ -14,6 +15,7 @@ export interface Component {
   /** This is present if it can read changed files without a restart. */
   readonly reload?: unknown;
   readonly rollout?: RolloutSettings | undefined;
+  readonly upstreams?: readonly UpstreamFile[] | undefined;
   readonly replication?: Pick<ReplicationSettings, 'peers'> | undefined;
 }
 

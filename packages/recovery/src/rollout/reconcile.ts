@@ -15,6 +15,7 @@ export interface StepView {
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
   readonly joining?: SubjectStatus['joining'];
+  readonly unlisted?: (NonNullable<SubjectStatus['unlisted']> & { readonly forMs: Millis }) | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob: boolean;
   /** Its process has yet to take up the declaration or the files. */
@@ -104,7 +105,8 @@ function orderFinished({ action, isRestoring }: Step): Decision | undefined {
   return action === 'restart' && isRestoring !== true ? RESTART : skipped('it has finished');
 }
 
-function verify({ action }: Step, view: StepView): Decision {
+function verify(step: Step, view: StepView): Decision {
+  const { action } = step;
   const { state, isJob, isOutdated, hasOpenIncident, hasSoaked, probes, failingMs, failAfterMs } = view;
   if (isOutdated) return WAIT;
   if (state === 'finished' && !hasOpenIncident) return { kind: 'finish', outcome: 'done' };
@@ -117,7 +119,18 @@ function verify({ action }: Step, view: StepView): Decision {
   // Wrong probes must be found out before the engine restarts healthy instances because of them.
   if (action === 'probe' && probes.kind !== 'good') return { kind: 'ask-probes' };
   if (hasOpenIncident || !hasSoaked) return view.isProbeDue ? { kind: 'ask-probes' } : WAIT;
-  return probes.kind === 'good' ? { kind: 'finish', outcome: 'done' } : { kind: 'ask-probes' };
+  return probes.kind === 'good' ? finishOnceListed(step, view) : { kind: 'ask-probes' };
+}
+
+/**
+ * The next instance is not touched before the proxies use this one. A failing proxy fails only the step that has taken a process
+ * away: it may start after a new component, and on the way back the engine refuses to stop what it depends on.
+ */
+function finishOnceListed({ action, isRestoring }: Step, { unlisted, failAfterMs }: StepView): Decision {
+  if (unlisted === undefined) return { kind: 'finish', outcome: 'done' };
+  const detail = `it is not in every proxy: ${unlisted.text}`;
+  if (unlisted.isFailing && (isRestoring === true || action !== 'restart')) return { kind: 'finish', outcome: 'done', detail };
+  return unlisted.forMs < failAfterMs ? WAIT : failed(detail);
 }
 
 const whyFailing = ({ state, probes, reason }: StepView): string =>
@@ -134,5 +147,6 @@ export function describeWait(step: Step, view: StepView): string | undefined {
   if (view.isJob) return 'the job to finish';
   if (view.failingMs !== undefined) return `its probes to pass, for up to ${seconds(view.failAfterMs)}: ${whyFailing(view)}`;
   if (state !== 'living') return `it to be ready${reason === undefined ? '' : `: ${reason}`}`;
+  if (view.hasSoaked && view.unlisted !== undefined) return `the proxies to use it: ${view.unlisted.text}`;
   return view.hasSoaked ? 'its verification' : `it to stay healthy for ${seconds(view.soakMs)}`;
 }

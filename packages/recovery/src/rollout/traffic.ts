@@ -3,6 +3,7 @@
 //
 // Nothing here is durable. Every step that starts an instance undrains it, so both commands may run more than once.
 import type { Millis } from '@reknit/base';
+import { routesRequests } from '../upstreams/formats.js';
 import type { Component, RolloutSettings } from './components.js';
 import type { Command, RolloutView } from './contract.js';
 import { isRemoval, type Rollout, type RolloutRecord, type Step } from './record.js';
@@ -15,9 +16,9 @@ const PROXY_PAUSE_MS: Millis = 12_000;
 /** A proxy that was just reloaded may fail a request. It does not fail this many rounds in a row. */
 const BAD_ROUNDS_MAX = 3;
 
-/** The least time from the return of one instance to the stop of the next. */
-export const pauseOf = ({ rollout, policy }: Component, port: number | undefined): Millis =>
-  rollout?.pauseMs ?? (port !== undefined && policy.soakMs === undefined ? PROXY_PAUSE_MS : 0);
+/** The least time from the return of one instance to the stop of the next. A proxy that is told of each change needs none. */
+export const pauseOf = ({ rollout, policy, upstreams = [] }: Component, port: number | undefined): Millis =>
+  rollout?.pauseMs ?? (port !== undefined && policy.soakMs === undefined && !upstreams.some(routesRequests) ? PROXY_PAUSE_MS : 0);
 
 export interface TrafficContext extends RolloutRecord {
   readonly rollout: Rollout;
@@ -56,7 +57,9 @@ export class Traffic {
       (each) =>
         each.outcome === undefined && ['restart', 'remove'].includes(each.action) && this.#siblings.includes(each.subject),
     );
-    this.#pauseMs = own[0] === undefined ? 0 : pauseOf(own[0], port?.port ?? port?.nextPort);
+    // Only the files of the declaration in force are kept, also on the way back.
+    const { upstreams } = declaration.components.find((each) => each.name === name) ?? own[0] ?? {};
+    this.#pauseMs = own[0] === undefined ? 0 : pauseOf({ ...own[0], upstreams }, port?.port ?? port?.nextPort);
   }
 
   /** The instance must serve for this long, so that the proxy uses it again before another one stops, or before the proxy is judged. */

@@ -56,7 +56,7 @@ const ROLE = v.object({
 
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
-  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates']),
+  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'proxy']),
   name: text(),
   state: oneOf(['ok', 'degraded', 'down', 'unknown'], '`unknown`: the evidence is missing or old'),
   reason: text(),

@@ -72,7 +72,7 @@ export class Gossip implements FleetLink {
   /** The subjects that each other agent supervises. */
   readonly #owned: Map<string, readonly Owned[]> = new Map();
   readonly #timers: Set<Timer> = new Set();
-  #onReport: (() => void) | undefined;
+  readonly #reportListeners: (() => void)[] = [];
   #hasNamesake = false;
 
   constructor(options: GossipOptions) {
@@ -171,7 +171,7 @@ export class Gossip implements FleetLink {
   }
 
   onReport(listener: () => void): void {
-    this.#onReport = listener;
+    this.#reportListeners.push(listener);
   }
 
   votesOn(subject: string): VoteCount {
@@ -255,7 +255,7 @@ export class Gossip implements FleetLink {
     this.#owned.set(from, owns);
     // The first message of an agent has no echo, so its time on the way is not known.
     if (travelMs !== undefined || views.echo === undefined) this.#reports.note(from, healthIn(views.health), travelMs ?? 0);
-    this.#onReport?.();
+    for (const listener of this.#reportListeners) listener();
     // It may have waited in a cut connection for longer than a vote is fresh.
     if (travelMs === undefined) return;
     const now = this.#options.runtime.clock.now();

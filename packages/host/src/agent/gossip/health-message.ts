@@ -14,6 +14,7 @@ import {
 import * as v from 'valibot';
 import { type Fields, list, text, time } from './checks.js';
 import { ROLE_REPORT } from './role-message.js';
+import { UPSTREAMS_REPORT } from './upstreams-message.js';
 
 export interface HealthViews {
   readonly report: HostReport;
@@ -96,6 +97,7 @@ const REPORT: Fields<HostReport> = {
   ),
   maintenanceMs: v.optional(time),
   isStopping: v.optional(v.boolean()),
+  upstreams: v.optional(v.object(UPSTREAMS_REPORT)),
   canPage: v.boolean(),
   alarms: list(v.object(ALARM), ITEMS_MAX),
 };

@@ -103,6 +103,7 @@ export class HealthWatch {
       certificates: certificates?.(),
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),
       isStopping: supervisors.length > 0 && supervisors.every(({ subject }) => isStopped(subject)) ? true : undefined,
+      upstreams: host.upstreams?.report(),
       canPage: reporter.pager.hasChannels,
       alarms: this.#alarms.shared,
     };

@@ -56,7 +56,7 @@ export function maintenanceLeft(host: HostContext, scopes: readonly string[]): M
 }
 
 /** One bad answer may be chance. A probe that has used up its whole timeout is not. */
-const isFailingProbe = (signal: Signal): boolean =>
+export const isFailingProbe = (signal: Signal): boolean =>
   signal.kind === 'probe' && (signal.failing || signal.failuresInARow >= 2 || signal.outcome === 'silent');
 
 function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living): Finding {
@@ -87,13 +87,16 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
       activity: 'impaired',
       problem: { text: 'it is still drained, so its proxy sends it nothing', next: 'reknit logs agent' },
     };
-  const unchecked = host.driver.whyUnchecked(subject);
-  if (unchecked !== undefined) return { activity: 'impaired', problem: advised(sources, unchecked) };
+  const doubt = whyInDoubt(host, subject);
+  if (doubt !== undefined) return { activity: 'impaired', problem: advised(sources, doubt) };
   const [complaint] = badAmong(signals);
   if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
   const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
   return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
 }
+
+const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string | undefined =>
+  driver.whyUnchecked(subject) ?? upstreams?.whyNotAdmitted(subject);
 
 /** Full shards do not make the store as a whole refuse writes. The condition of their keyspace says what does. */
 function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources): Finding | undefined {

@@ -1,0 +1,21 @@
+// Gives the engine what it needs to keep the upstream files of this host.
+import { join } from 'node:path';
+import { createUpstreamsDriver, type ProcessComponent } from '@reknit/drivers';
+import type { UpstreamsOptions } from '@reknit/recovery';
+import type { AgentConfig } from './agent-config.js';
+import { agentDirectory } from './agent-files.js';
+import { isUpstreamsMemory } from './gossip/upstreams-message.js';
+import type { AgentPlatform } from './platform.js';
+
+export function upstreamsOptionsOf(
+  { dataDir, gossip }: AgentConfig,
+  { runtime, instruments, processes }: AgentPlatform,
+  components: () => readonly ProcessComponent[],
+): UpstreamsOptions {
+  const directory = join(agentDirectory(dataDir), 'upstreams');
+  return {
+    driver: createUpstreamsDriver({ runtime, instruments, directory, platform: processes, isMemory: isUpstreamsMemory }),
+    declared: () => components().flatMap(({ upstreams = [] }) => upstreams),
+    address: gossip?.listen.replace(/:\d+$/, ''),
+  };
+}
