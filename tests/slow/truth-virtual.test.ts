@@ -127,3 +127,23 @@ test('a rollout spares the last copy of a Redis that has no primary', async () =
   expect(history.steps.find(({ step }) => step.kind === 'restart')!.succeeded).toBe(false);
   expect(history.samples.at(-1)!.data!.copies).toHaveLength(3);
 });
+
+test('a component stays scaled to 0 for the others when a host is lost right after the command', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'scale-to-zero', component: 'web' }, holdMs: 50 },
+    { step: { kind: 'lose-hosts', hosts: ['c'] }, holdMs: 22_000 },
+  ];
+  expect((await expectTruth({ ...fleetOn('external'), seed: 1, steps })).pages).toEqual([]);
+});
+
+test('the page of a replica stays open while its database has no primary', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'break-program', component: 'db', hosts: ['a'], how: 'crash', only: ['db-3'] }, holdMs: 4000 },
+    { step: { kind: 'mode', component: 'db', mode: 'passive' }, holdMs: 0 },
+    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 1000 },
+    { step: { kind: 'mend-program', component: 'db' }, holdMs: 6000 },
+  ];
+  const history = await expectTruth({ ...oneHost('postgres'), seed: 1, steps });
+  const resolution = history.pages.find(({ subject, resolved }) => subject === 'db-3' && resolved)!;
+  expect(resolution.receivedAt).toBeGreaterThan(history.samples.findLast(({ data }) => data!.primary === undefined)!.to);
+});

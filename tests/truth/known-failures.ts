@@ -16,7 +16,6 @@ interface KnownFailure {
 
 const FLEET = fleetOn('external');
 const rollsOut = (step: Step): boolean => isCommand(step) && (step.kind === 'restart' || 'version' in step || 'how' in step);
-const stopsHost = ({ kind }: Step): boolean => kind === 'stop-host';
 
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
@@ -33,36 +32,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     seeds: [83],
     example: { deployment: FLEET, round: { state: 'one-left', operation: 'restart', fault: 'none', component: 'web' } },
     matches: ({ kind, text }, steps) => kind === 'harm' && text.startsWith('web-') && steps.some(rollsOut),
-  },
-  {
-    cause: 'a host that returns pages an old escalation of an instance that has moved away and serves',
-    seeds: [11],
-    matches: ({ kind, text }, steps) =>
-      kind === 'needless-page' && text.includes('"down, and diagnosed as') && steps.some((step) => step.kind === 'start-hosts'),
-  },
-  {
-    cause: 'two hosts page a full database at the same moment when a rollout begins',
-    seeds: [3],
-    matches: ({ kind, text }, steps) =>
-      kind === 'duplicate-page' &&
-      text.includes('came 0 s after "db is down') &&
-      steps.some(rollsOut) &&
-      steps.some((step) => step.kind === 'fill'),
-  },
-  {
-    cause: 'a host without the store calls a component unknown that was just scaled to 0',
-    seeds: [11, 22],
-    matches: ({ text }, steps) => /is unknown(:| \() ?0 of/.test(text) && steps.some(({ kind }) => kind === 'scale-to-zero'),
-  },
-  {
-    cause: 'an outage is paged late while another host is stopped in order',
-    seeds: [13],
-    matches: ({ kind, text }, steps) => kind === 'missing-page' && text.startsWith('component/') && steps.some(stopsHost),
-  },
-  {
-    cause: 'a host that starts again resolves the page of its instance before that serves',
-    seeds: [14],
-    matches: ({ kind, text }, steps) => kind === 'false-resolved' && text.startsWith('"down, and diag') && steps.some(stopsHost),
   },
   {
     cause: 'after a cut and a scale to 0, instances return with another version than the applied one',

@@ -150,7 +150,8 @@ export class Timeline {
       ({ step, from }) => (step.kind === 'stop' || step.kind === 'scale-to-zero') && step.component === component && from <= at,
     );
     if (made?.succeeded !== true || (made.unfinished ?? []).length > 0) return false;
-    return !this.stepsDuring({ from: made.from, to: at }).some(
+    // A virtual host starts within one instant.
+    return !this.stepsDuring({ from: made.from, to: at + 1 }).some(
       (step) => step.kind === 'start-hosts' || (step.kind === 'apply' && step.component === component),
     );
   }

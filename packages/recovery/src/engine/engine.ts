@@ -348,6 +348,7 @@ export class Engine {
     const added = driver.subjects.filter((subject) => !supervisors.has(subject));
     for (const subject of added) this.#executor.add(subject);
     this.#placement?.refresh();
+    this.#health?.announce();
     await this.#begin(added);
   }
 

@@ -22,8 +22,8 @@ export interface PageScreen {
   scopeOf(page: Page): PageScope;
   /** A page is held in the journal until `Pager.release` is called. */
   onHeld(): void;
-  /** Whether the conditions contradict an announcement that the subject is healthy again. */
-  isStillUnwell(subject: string): boolean;
+  /** Whether the conditions contradict an announcement that its subject is healthy again. */
+  isStillUnwell(page: Page): boolean;
 }
 
 export class Reporter {
@@ -88,7 +88,7 @@ export class Reporter {
 
   /** Reports what no supervisor does: the end of what was paged, and a wall clock that was set. */
   review(): void {
-    this.pager.resolve(this.#host.wall(), (page) => this.#isOver(page) && this.screen?.isStillUnwell(page.subject) !== true);
+    this.pager.resolve(this.#host.wall(), (page) => this.#isOver(page) && this.screen?.isStillUnwell(page) !== true);
     const stepMs = this.#noteSkew(this.#host.skewMs());
     if (stepMs === 0) return;
     // An open incident moves with the clock, so that its age stays right.

@@ -1,6 +1,6 @@
 // The condition of each component, over its instances on all hosts.
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
-import type { HealthEvidence } from './evidence.js';
+import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting } from './evidence.js';
 import { withRoles } from './roles.js';
 import type { KnownSubject } from './subjects.js';
 
@@ -21,27 +21,37 @@ export function componentConditions(
     if (done.has(name)) return done.get(name);
     // The files of two hosts could form a circle of dependencies, which ends at this entry.
     done.set(name, undefined);
-    const instances = subjects.filter(({ component }) => component === name).map((each) => withCause(each, failedAmong));
+    const instances = subjects
+      .filter(({ component }) => component === name)
+      .map((each) => withCause(each, causeOf(each), evidence));
     done.set(name, conditionOf('component', name, withRoles(judgeComponent(instances, hosts), name, evidence)));
     return done.get(name);
   };
   // A dependency explains a failure if it serves nobody, or if it is a job that has not finished.
-  const isJob = (name: string): boolean => subjects.some((each) => each.component === name && each.isJob === true);
-  const failedAmong = (needs: readonly string[]): HealthCondition | undefined =>
-    needs.flatMap((name) => lookUp(name) ?? []).find(({ name, state, outage }) => outage || (state !== 'ok' && isJob(name)));
+  const causeOf = (instance: KnownSubject): HealthCondition | undefined =>
+    instance.needs
+      .flatMap((name) => lookUp(name) ?? [])
+      .find(({ name, outage }) => outage || subjects.some((each) => each.component === name && isAwaitedJob(each, instance)));
   return names.flatMap((name) => lookUp(name) ?? []);
 }
 
 const serves = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'impaired';
 const isWell = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'finished';
 
-function withCause(instance: KnownSubject, failedAmong: (needs: readonly string[]) => HealthCondition | undefined): KnownSubject {
-  if (isWell(instance) || instance.isExpected) return instance;
-  const cause = failedAmong(instance.needs);
-  if (cause === undefined) return instance;
+/** Nothing waits for a job that was stopped, or lost in a maintenance, on another host. */
+const isAwaitedJob = (job: KnownSubject, { host }: KnownSubject): boolean =>
+  job.isJob === true && !isWell(job) && (job.host === host || job.activity === 'starting' || !job.isExpected);
+
+const hasStopped = (host: HostEvidence): boolean =>
+  !isReporting(host) && host.report?.isStopping === true && !isInMaintenance(host.report, host);
+
+function withCause(instance: KnownSubject, cause: HealthCondition | undefined, { hosts }: HealthEvidence): KnownSubject {
+  if (isWell(instance) || instance.isExpected || cause === undefined) return instance;
   // A lost host is news even while the store is expected to be away.
   if (cause.expected === true && instance.causedBy !== undefined) return instance;
-  return { ...instance, causedBy: cause.id, isExpected: cause.expected === true };
+  // Whoever stops hosts until the quorum is gone has not asked for an outage on the others.
+  const isSideEffect = cause.id === STORE_ID && hosts.some(hasStopped);
+  return { ...instance, causedBy: cause.id, isExpected: cause.expected === true && !isSideEffect };
 }
 
 function judgeComponent(instances: readonly KnownSubject[], hosts: readonly HealthCondition[]): Judgement {

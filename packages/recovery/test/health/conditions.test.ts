@@ -107,6 +107,26 @@ describe('a component', () => {
     expect(seen['component/web']).toMatchObject({ causedBy: 'component/db', expected: true });
     expect(seen['component/db'].outage).toBeUndefined();
   });
+
+  it('is not excused by a job on another host that was stopped in order', () => {
+    const job = { subject: 'migrate-1', component: 'migrate', activity: 'stopped', isJob: true } as const;
+    const seen = derive([
+      host('a', { subjects: [web(1, 'failing', { needs: ['migrate'] })] }),
+      host('b', { subjects: [job], isStopping: true }, LOST),
+    ]);
+    expect([seen['component/web'].outage, seen['component/web'].expected]).toEqual([true, undefined]);
+  });
+
+  it.each([
+    [undefined, undefined],
+    [DAY, true],
+  ])('that is fenced because other hosts have stopped is expected only in their maintenance (%s)', (maintenanceMs, expected) => {
+    const seen = derive([
+      host('a', { subjects: [leaderless('a'), web(1, 'failing', { needs: ['store'] })], store: REFUSED }),
+      ...['b', 'c'].map((name) => host(name, { subjects: [member(name, 'stopped')], isStopping: true, maintenanceMs }, LOST)),
+    ]);
+    expect([seen.store.expected, seen['component/web'].expected]).toEqual([true, expected]);
+  });
 });
 
 describe('a host', () => {

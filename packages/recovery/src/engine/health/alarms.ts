@@ -71,6 +71,8 @@ export class Alarms {
   readonly #options: AlarmsOptions;
   readonly #foreign: ForeignAlarms = new ForeignAlarms();
   #episodes: Episodes = new Map();
+  /** The conditions at the last review. */
+  #conditions: readonly HealthCondition[] = [];
   /** The open pages of all hosts at the last review. */
   #open: readonly Alarm[] = [];
   #proposals: ReadonlyMap<string, Proposal> = new Map();
@@ -86,7 +88,7 @@ export class Alarms {
     reporter.screen = {
       scopeOf: (page) => this.#scopeOfUnheld(page),
       onHeld: () => host.runtime.clock.soon(() => host.hasEnded || this.review()),
-      isStillUnwell: (subject) => this.#isStillUnwell(subject),
+      isStillUnwell: (page) => this.#isStillUnwell(page.subject) || this.#isStillOut(page),
     };
   }
 
@@ -102,6 +104,7 @@ export class Alarms {
     const now = host.runtime.clock.now();
     const evidence = this.#options.evidence();
     const conditions = deriveConditions(evidence);
+    this.#conditions = conditions;
     const writable = memberReports(evidence).filter(isWritable);
     this.#writableSince = new Map(writable.map(({ subject }) => [subject, this.#writableSince.get(subject) ?? now]));
     const others = evidence.hosts.filter(({ isLocal }) => isLocal !== true);
@@ -113,6 +116,7 @@ export class Alarms {
     this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open }, fresh);
     const hasPeers = manner === 'by-agreement' && others.some(isReporting);
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
+    this.#dropMoved(evidence);
     this.#releaseHeld(review);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
     this.#proposals = review.proposals;
@@ -127,7 +131,9 @@ export class Alarms {
 
   /** Returns true once the other hosts have had the time to object. Until then the page is proposed. */
   #isAgreed(alarm: Alarm, { now, hasPeers, proposals, alarms }: Review): boolean {
-    const { at = now } = this.#proposals.get(alarm.incident) ?? {};
+    const before = this.#proposals.get(alarm.incident);
+    // The others could not object to the page of an outage while it was proposed as a milder one.
+    const at = before === undefined || (alarm.isOutage && !before.alarm.isOutage) ? now : before.at;
     const isAgreed = !hasPeers || now - at >= PROPOSAL_MS;
     if (!isAgreed) proposals.set(alarm.incident, { alarm, at });
     alarms.push(alarm);
@@ -147,6 +153,19 @@ export class Alarms {
       onsetAgoMs: review.now - (episodeOf(this.#episodes, lead)?.since ?? review.now),
       scope: pageScope(scope),
     });
+  }
+
+  /** A held page is out of date once its instance serves on another host. */
+  #dropMoved({ hosts }: HealthEvidence): void {
+    const { host, reporter } = this.#options;
+    const serves = (subject: string): boolean =>
+      hosts
+        .filter(isReporting)
+        .some(({ report }) => report.subjects.some((each) => each.subject === subject && each.activity === 'serving'));
+    reporter.pager.resolve(
+      host.wall(),
+      ({ held, subject }) => held === true && host.places.elsewhere(subject) !== undefined && serves(subject),
+    );
   }
 
   #releaseHeld(review: Review): void {
@@ -196,6 +215,12 @@ export class Alarms {
     if (reports.length === 0) return false;
     const now = this.#options.host.runtime.clock.now();
     return !reports.some(isWritable) || now - (this.#writableSince.get(subject) ?? now) < ALARMS_KNOWN_MS;
+  }
+
+  /** An instance of a database may be back before any primary takes writes. */
+  #isStillOut({ held, conditions = [] }: Page): boolean {
+    const own = this.#conditions.find(({ id }) => id === conditions[0]);
+    return held !== true && own?.roles !== undefined && own.outage === true;
   }
 
   /** @param isComplete all hosts report */

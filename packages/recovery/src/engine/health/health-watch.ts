@@ -59,6 +59,11 @@ export class HealthWatch {
     if (this.#last === undefined) this.#alarms.review('alone');
   }
 
+  /** Tells the other hosts at once. If this one is lost a moment later, they go by that report. */
+  announce(): void {
+    this.#options.fleet?.announce();
+  }
+
   end(): void {
     this.#last ??= this.report();
     this.#timer?.cancel();

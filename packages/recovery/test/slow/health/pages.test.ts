@@ -55,6 +55,7 @@ async function linkedFleet(policy: Partial<Policy> = {}, channel: Partial<PageCh
     ill,
     apart,
     mute,
+    announce,
     /** Waits, and returns the pages of that time. */
     within: async (ms: number): Promise<string[]> => {
       const before = pages.length;
@@ -230,6 +231,36 @@ describe('a service', () => {
     expect(await within(15_000)).toEqual([expect.stringMatching(/: component\/web$/)]);
     ill.add('n1').add('n3');
     expect(await within(20_000)).toEqual([expect.stringMatching(/: component\/web$/)]);
+  });
+
+  it('that goes down while its page is proposed has the outage proposed too, so that no two hosts send it', async () => {
+    const { world, agents, ill, pages, announce } = await linkedFleet();
+    const alarms = () => [...agents.values()].flatMap(({ engine }) => engine.hostReport().alarms);
+    for (const { engine } of agents.values()) engine.setMode({ mode: 'observe', by: 'ada' });
+    ill.add('n2');
+    await world.clock.advance(295_000);
+    await world.clock.until(() => alarms().length > 0);
+    ill.add('n1').add('n3');
+    HOSTS.forEach(announce);
+    await world.clock.until(() => alarms().some(({ isOutage }) => isOutage));
+    expect(pages).toEqual([]);
+    await world.clock.advance(5000);
+    expect(pages).toMatchObject([{ outage: true }]);
+  });
+
+  it('loses the held page of an instance that has moved away and serves', async () => {
+    const { world, agents, ill, within, pages } = await linkedFleet({ ladder: WAIT_LONG });
+    for (const subject of world.subjects) ill.add(subject);
+    await within(120_000);
+    world.loseHost(agents.get('c'));
+    ill.clear();
+    await within(50_000);
+    expect(hostsOf(world, 'n3')).toHaveLength(1);
+    agents.set('c', agents.get('c').restart());
+    await within(30_000);
+    ill.add('n2');
+    await within(5000);
+    expect(pages.filter(({ subject }) => subject === 'n3')).toEqual([]);
   });
 
   it('is not paged in a maintenance', async () => {
