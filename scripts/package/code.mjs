@@ -11,9 +11,10 @@ const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
 
 /**
  * @param plugins more plugins of rolldown
+ * @param home the folder with the package.json from which the bundle reads its version
  * @returns the paths of all bundled modules
  */
-export async function bundleCode(root, output, plugins = []) {
+export async function bundleCode(root, output, plugins = [], home = root) {
   const { version, dependencies, peerDependencies } = manifestIn(root);
   requireSameVersions(root, version, dependencies);
   const outside = Object.keys({ ...dependencies, ...peerDependencies });
@@ -23,12 +24,15 @@ export async function bundleCode(root, output, plugins = []) {
     platform: 'node',
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),
-    plugins: [...plugins, filesByUrl(root, output)],
+    plugins: [...plugins, filesByUrl(root, relativePath(output, join(home, 'package.json')))],
     output: { dir: output, format: 'esm' },
     logLevel: 'warn',
   });
   return result.output.flatMap((chunk) => chunk.moduleIds ?? []);
 }
+
+/** Bundles for a folder outside the checkout. `reknit install` calls this when it runs from a checkout. */
+export const bundleStandalone = (root, home) => bundleCode(root, join(home, 'dist/package'), [], home);
 
 const manifestIn = (directory) => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
 
@@ -45,9 +49,9 @@ function requireSameVersions(root, version, dependencies) {
 const isOurs = (root, id) => id.startsWith(join(root, 'packages/')) && !relativePath(root, id).includes('node_modules/');
 
 /** Ships each file that a module names by its URL, and points the URL at the shipped file. A `.js` file becomes an entry point. */
-function filesByUrl(root, output) {
+function filesByUrl(root, manifest) {
   const main = join(root, 'packages/cli/dist/main.js');
-  const shipped = new Map([[join(root, 'packages/cli/package.json'), relativePath(output, join(root, 'package.json'))]]);
+  const shipped = new Map([[join(root, 'packages/cli/package.json'), manifest]]);
   const shipSite = (context, directory, name) => {
     shipped.set(directory, name);
     for (const file of readdirSync(directory))

@@ -61,6 +61,11 @@ export class ReknitCommand extends Command {
 
   async #runOnHosts(): Promise<number | undefined> {
     const flags = this.opts();
+    if (flags.fleet === true) {
+      const dir = await (await import('@reknit/operations/fleet-folder')).findFleetFolder(this.name(), flags);
+      const { args } = this.parent!.parent ?? this.parent!;
+      if (dir !== undefined) return await (await import('./commands/install.js')).runFromFolder(dir, args, flags);
+    }
     const target = this.#routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
     if (this.#routing === undefined || (flags.host ?? flags.fleet ?? target) === undefined) return undefined;
     const isNearest = !this.#locators.has('data');

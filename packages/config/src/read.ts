@@ -6,6 +6,7 @@ import type { Schema } from './schema/schema.js';
 import { type Problem, YamlReader } from './yaml/reader.js';
 
 export { withChangedHosts } from './yaml/edit-hosts.js';
+export { valuesOf, withSectionsOf } from './yaml/edit-sections.js';
 export type { FileOf, Kinds, Schema };
 
 export type Parsed<File> =

@@ -16,10 +16,12 @@ export const REKNIT_SCHEMA: Schema<ReknitFile> = schemaFor({ builtIn: Object.key
 export const parseReknitFile = (text: string, directory: string): ReadFile => parseFile(REKNIT_SCHEMA, text, directory);
 
 /** @throws the system's error when it cannot be read */
-export const readReknitFile = (path: string): ReadFile => parseReknitFile(decode(readFileSync(path)), dirname(resolve(path)));
+export const readReknitFile = (path: string): ReadFile => parseReknitFile(readReknitText(path), dirname(resolve(path)));
+
+export const readReknitText = (path: string): string => decodeYaml(readFileSync(path));
 
 /** YAML may be UTF-16, which is what Windows PowerShell writes. */
-function decode(bytes: Buffer): string {
+export function decodeYaml(bytes: Buffer): string {
   const mark = bytes.toString('hex', 0, 2);
   if (mark === 'fffe') return new TextDecoder('utf-16le').decode(bytes);
   return new TextDecoder(mark === 'feff' ? 'utf-16be' : 'utf-8').decode(bytes);

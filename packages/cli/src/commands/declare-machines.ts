@@ -1,9 +1,13 @@
-// Declares `reknit init`, `unit` and `reknit ports`. What they do is loaded when they run.
+// Declares `reknit init`, `install`, `unit` and `ports`. What they do is loaded when they run.
 import { existsSync } from 'node:fs';
 import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit/operations/machines';
+import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { whole } from '../flag-values.js';
+import { duration, whole } from '../flag-values.js';
+
+/** A member with much data may need long to start and to catch up. */
+const TIMEOUT_MAX = 24 * 3_600_000;
 
 export function addMachines(program: ReknitCommand): void {
   const { name, clientPort, agentPort, configDir, data } = INIT_DEFAULTS;
@@ -12,11 +16,12 @@ export function addMachines(program: ReknitCommand): void {
     .command('init')
     .summary('Generate the files for a cluster of several machines')
     .description(
-      'Writes a folder for each machine with reknit.yaml, the secret, a certificate and systemd units, and the files for Prometheus and Grafana. It replaces no file. To add a machine, run it again with all machines that the cluster is to have.',
+      'Writes a reknit.yaml for the fleet, a folder for each machine with the secret, a certificate and systemd units, and the files for Prometheus and Grafana. To add a machine, run it again with all machines that the cluster is to have. That updates the hosts in DIR/reknit.yaml, and changes no other existing file.',
     )
     .argument('[dir]', "the output directory; keep it off the cluster's machines", 'fleet')
     .requiredOption('--hosts <list>', 'NAME=ADDRESS of each machine, separated by commas', parseMachines)
     .option('--name <name>', `the name of the cluster (default: ${name})`, parseFleetName)
+    .option('--remote-commands', 'allow --fleet and --host; whoever has the secret can then run programs on every machine')
     .option('--insecure', 'do not use TLS; anyone on the network can then read and write')
     .option(
       '--client-port <port>',
@@ -36,8 +41,12 @@ export function addMachines(program: ReknitCommand): void {
     .option('--data <dir>', `the data directory on each machine (default: ${data})`, plainPath('--data'))
     .option('--program <file>', `the path of reknit on each machine (default: ${INIT_DEFAULTS.program})`, plainPath('--program'))
     .json('init')
-    .examples('init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3', 'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4')
+    .examples(
+      'init --remote-commands --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3',
+      'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4',
+    )
     .runs(async (dir, options) => (await import('./init.js')).init(dir, options));
+  addInstall(program);
   program
     .command('unit')
     .summary('Print a systemd user unit for a reknit.yaml')
@@ -58,8 +67,43 @@ export function addMachines(program: ReknitCommand): void {
     .description('Lists the ports on which the machines of a reknit.yaml listen, and who must reach them. Nothing needs to run.')
     .option('-f, --file <file>', `the reknit.yaml (default: ./reknit.yaml, else ${installed})`)
     .json('ports')
-    .examples('ports', 'ports -f fleet/machines/a/reknit.yaml --json')
+    .examples('ports', 'ports -f fleet/reknit.yaml --json')
     .runs(async ({ file = existsSync('reknit.yaml') ? 'reknit.yaml' : installed, json }) =>
       (await import('./ports.js')).ports({ file, json }),
     );
+}
+
+function addInstall(program: ReknitCommand): void {
+  program
+    .command('install')
+    .summary('Install, extend or upgrade a cluster over ssh')
+    .description(
+      'Brings this version of Reknit and the files of "reknit init" to all machines, and starts them. It uses your ssh and its configuration, and sudo unless you log in as root. It checks all hosts and ports first. Run it again to continue after an interruption, to add a machine, to roll out settings or certificates, or to upgrade. Programs keep running, and it stops at the first unhealthy host. It never finishes an upgrade.',
+    )
+    .argument('[dir]', 'the directory of "reknit init"', 'fleet')
+    .option('--user <name>', 'the user for ssh; it is remembered in the directory')
+    .option('--ssh-config <file>', 'a file in place of ~/.ssh/config; it is remembered too')
+    .option(
+      '--tarball <file>',
+      'install this instead of the running version (repeatable, one for each processor)',
+      (file, files: string[] = []) => [...files, file],
+    )
+    .addOption(new Option('--back', 'return to the version from before the last upgrade').conflicts('tarball'))
+    .option('--skip <hosts>', 'leave these hosts out, separated by commas', (list) => list.split(','))
+    .option('--force', "also replace what was changed on a host, and keep a copy of edited files; never another cluster's")
+    .option('--no-start', 'install without starting, to restore a backup first')
+    .option('--timeout <duration>', 'how long to wait for a host to be healthy (default: 2m)', duration('--timeout', TIMEOUT_MAX))
+    .option('--dry-run', 'check the hosts, show the plan, and change nothing')
+    .json('install')
+    .examples(
+      'install',
+      'install --user admin --dry-run',
+      'install staging --tarball reknit-linux-arm64.tar.gz',
+      'install --back',
+    )
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 done, or a dry run; 1 a check or a host has failed; 2 wrong usage, or a mistake in the directory.',
+    )
+    .runs(async (dir, options) => (await import('./install.js')).install(dir, options));
 }

@@ -1,8 +1,9 @@
 // `reknit init`: says what was written for the machines of a cluster, and what to do with it.
 import { join } from 'node:path';
+import { shellWord } from '@reknit/base';
 import { formatCount } from '@reknit/operations/common';
 import { initMachines } from '@reknit/operations/init';
-import { hostPort, type InitPlan, type InitSettings, type Machine, machineFolder } from '@reknit/operations/machines';
+import { type InitPlan, type InitSettings, type Machine, machineFolder, sharedYamlPath } from '@reknit/operations/machines';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
@@ -32,32 +33,24 @@ export async function init(dir: string, { hosts, json = false, ...given }: InitO
 
 function adviceFor(dir: string, { settings, joining }: InitPlan, written: number): readonly string[] {
   if (written === 0) return ['Everything exists already, and nothing was changed. To add a machine, add it to --hosts.'];
-  const { configDir, clientPort, insecure } = settings;
-  const install = (name: string): readonly string[] => [
-    `  cp -rT ${machineFolder(dir, name)} ${configDir}`,
-    `  systemctl enable --now ${configDir}/reknit.service`,
-  ];
-  const steps = joining.flatMap((machine) => [
-    'On a machine of the cluster:',
-    `  reknit member add ${machine.name} --peer-urls ${insecure ? 'http' : 'https'}://${hostPort(machine, clientPort + 1)}`,
-    `Then on ${machine.name}, as root:`,
-    ...install(machine.name),
-  ]);
-  const [first] = joining;
+  const file = sharedYamlPath(dir);
+  const install = `reknit install${dir === 'fleet' ? '' : ` ${shellWord(dir)}`}`;
+  const wrote = [`Wrote ${formatCount(written)} files below ${dir}.`, ''];
+  if (joining.length > 0)
+    return [
+      ...wrote,
+      `Add ${joining.map(({ name }) => name).join(', ')} to the cluster over ssh:  ${install}`,
+      `If the secret was rotated, first copy it from a running machine over each secret in ${dir}.`,
+    ];
   return [
-    `Wrote ${formatCount(written)} files below ${dir}.`,
+    ...wrote,
+    `Ports for the firewall:  reknit ports -f ${shellWord(file)}`,
+    `Install and start all machines over ssh:  ${install}`,
+    ...(settings.remoteCommands
+      ? []
+      : [`To deploy with  reknit apply --fleet , first set  fleet.remoteCommands: true  in ${file}.`]),
     '',
-    ...(first === undefined ? ['On each machine, as root:', ...install('NAME')] : steps),
-    '',
-    ...(first === undefined
-      ? [
-          `Ports for the firewall:  reknit ports -f ${configDir}/reknit.yaml`,
-          `The files for Prometheus and Grafana are in ${join(dir, 'monitoring')}.`,
-          `Keep ${dir} safe and off the machines: it holds the secret${insecure ? '' : " and the authority's key"}.`,
-        ]
-      : [
-          `Copy ${join(machineFolder(dir, first.name), 'reknit.yaml')} to the other machines, and restart them one at a time.`,
-          `If the secret was rotated, take it from a running machine instead of ${dir}.`,
-        ]),
+    `The files for Prometheus and Grafana are in ${join(dir, 'monitoring')}.`,
+    `Keep ${dir} safe and off the machines: it holds the secret${settings.insecure ? '' : " and the authority's key"}.`,
   ];
 }

@@ -55,10 +55,29 @@ export const MACHINE_OUTPUTS = {
       name: text(),
       address: text(),
       folder: text(),
-      joins: flag('It was added by this run, and needs `reknit member add`.'),
+      joins: flag('It was added by this run, and needs `reknit install` or `reknit member add`.'),
     }),
     written: WRITTEN,
     warnings: texts(),
+  }),
+  install: document('reknit install --json', '', {
+    outcome: oneOf(
+      ['installed', 'unchanged', 'dry-run', 'refused', 'stopped'],
+      'After `refused` nothing was changed. After `stopped` a part of the actions may be done.',
+    ),
+    hosts: rows(
+      {
+        name: text(),
+        arch: text(),
+        from: v.nullable(text('The version that it had.')),
+        to: v.nullable(text('The version that it is to have.')),
+        actions: list(oneOf(['install', 'upgrade', 'back', 'write', 'join', 'start', 'restart']), 'What was planned.'),
+        files: texts('The files to write, relative to the configuration directory.'),
+      },
+      'The hosts that were reached.',
+    ),
+    problems: rows({ host: v.nullable(text()), text: text() }),
+    next: texts('What the operator may do next.'),
   }),
   ports: document('reknit ports --json', '', {
     ports: rows({

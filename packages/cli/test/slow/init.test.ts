@@ -49,15 +49,17 @@ test("machines share reknit.yaml and a private secret, have their own keys, and 
   ]);
 });
 
-test('a later run changes no file, and gives a new machine the secret, the settings and the edited reknit.yaml', async () => {
+test("a later run changes only the fleet's list of hosts, and gives a new machine the secret, the settings and the edited reknit.yaml", async () => {
   await init(HOSTS, '--data', '/srv/store', '--program', '/etc/reknit/bin');
   appendFileSync(join(dir, 'machines/b/reknit.yaml'), 'components: { web: { driver: process, command: web } } # ours\n');
   utimesSync(join(dir, 'machines/b/reknit.yaml'), new Date(), new Date(Date.now() + 60_000));
-  const before = contents();
+  appendFileSync(join(dir, 'reknit.yaml'), '# shared\n');
+  const { 'reknit.yaml': _, ...before } = contents();
   expect(await init(HOSTS)).toMatchObject({ written: [] });
   const { machines } = await init(`${HOSTS},d=[fd00:0::4],e=e.example`);
   expect(machines.map(({ joins }: { joins: boolean }) => joins)).toEqual([false, false, false, true, true]);
   expect(contents()).toMatchObject(before);
+  expect(text('reknit.yaml')).toMatch(/e: e.example:7400.*# shared/s);
   expect(text('machines/d/secret')).toBe(text('machines/a/secret'));
   expect(text('machines/d/reknit.service')).toContain('/etc/reknit/bin down --data /srv/store');
   expect(text('machines/d/d.env')).toContain('ETCD_INITIAL_CLUSTER_STATE=existing');
@@ -65,6 +67,13 @@ test('a later run changes no file, and gives a new machine the secret, the setti
   expect(parseReknitFile(text('machines/d/reknit.yaml'), dir)).toMatchObject({
     file: { cluster: { perHost: true, state: 'existing' }, fleet: { hosts: { a: '10.0.0.1:7400', d: '[fd00::4]:7400' } } },
   });
+});
+
+test.each([[[]], [['--remote-commands']]])('hosts take commands from each other only with the flag: %j', async (words) => {
+  await init(HOSTS, '--insecure', ...words);
+  await init(`${HOSTS},d=10.0.0.4`);
+  for (const file of ['reknit.yaml', 'machines/a/reknit.yaml', 'machines/d/reknit.yaml'])
+    expect(text(file).includes('remoteCommands: true')).toBe(words.length > 0);
 });
 
 test('a secret that exists is used, with a warning if others can read it', async () => {
@@ -114,6 +123,7 @@ test.each([
 test.each([
   ['', 'a=10.0.0.9', [], /has a at 10.0.0.1:7400, not at 10.0.0.9/],
   ['', HOSTS, ['--insecure'], /made without --insecure/],
+  ['', HOSTS, ['--remote-commands'], /made without --remote-commands.*remoteCommands: true/],
   ['', HOSTS, ['--client-port', '3379'], /made with --client-port 2379/],
   ['secret', `${HOSTS},d=10.0.0.4`, [], /copy the secret/],
   ['authority', `${HOSTS},d=10.0.0.4`, [], /the authority's key/],

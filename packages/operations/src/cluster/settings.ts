@@ -23,7 +23,7 @@ export async function readReknit(path: string): Promise<ReturnType<typeof import
 }
 
 /** A single problem is reported on one line. */
-function describeProblems(path: string, problems: readonly Problem[]): string {
+export function describeProblems(path: string, problems: readonly Problem[]): string {
   const lines = problems.map((each) => lineOf(path, each));
   return lines.length === 1 ? lines.join('') : [`${path} has ${lines.length} mistakes`, ...lines].join('\n  ');
 }

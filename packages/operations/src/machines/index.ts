@@ -1,6 +1,5 @@
-export { type InitPlan, machineFolder } from './plan-init.js';
+export { type InitPlan, machineFolder, sharedYamlPath } from './plan-init.js';
 export {
-  hostPort,
   INIT_DEFAULTS,
   type InitSettings,
   type Machine,

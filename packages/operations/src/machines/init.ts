@@ -1,17 +1,18 @@
-// Writes what each machine of a cluster needs, and replaces no file. DIR stays with the operator:
+// Writes what each machine of a cluster needs. It replaces no file, but enters a new machine in reknit.yaml. DIR stays with the operator:
 //
+//   reknit.yaml      the file that `reknit install` and `apply --fleet` bring to all machines
 //   machines/NAME/   reknit.yaml, secret, certs/, the units and NAME.env   for /etc/reknit on that machine
 //   monitoring/      prometheus.yml, alerts.yml, grafana.json, targets/, certs/
 //   clients/root/    a certificate for etcdctl
 //   authority/       the key that signs the certificates
 //   secret, init.json   what a later run needs to add a machine
-import { lstatSync, mkdirSync } from 'node:fs';
+import { lstatSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { exposedSecretWarning } from '@reknit/host/agent';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { OperationError, systemReason } from '../common/operation-error.js';
 import { type Holder, issueMissing, memberHolder } from './certificates.js';
-import { type InitPlan, machineFolder, planInit } from './plan-init.js';
+import { type InitPlan, machineFolder, planInit, sharedYamlPath } from './plan-init.js';
 import type { InitSettings, Machine } from './settings.js';
 
 export interface Initialised {
@@ -24,6 +25,11 @@ export async function initMachines(dir: string, hosts: readonly Machine[], given
   const plan = planInit(dir, hosts, given);
   // The certificates come first, so that a machine gets no folder if the authority's key is missing.
   const written = plan.settings.insecure ? [] : [...(await issueMissing(dir, holdersOf(dir, hosts)))];
+  if (plan.extended !== undefined) {
+    const path = sharedYamlPath(dir);
+    replaceNodeFile(realpathSync(path), plan.extended, { mode: statSync(path).mode & 0o777 });
+    written.push(path);
+  }
   for (const [path, content] of plan.files) if (writeNew(path, content)) written.push(path);
   const warnings = [
     ...[...plan.files.keys()].filter(isSecret).flatMap((path) => exposedSecretWarning(path) ?? []),

@@ -37,6 +37,7 @@ export const reknitYaml = (settings: InitSettings, machines: readonly Machine[])
     `  name: ${scalar(settings.name)}`,
     '  secret: secret',
     ...(settings.insecure ? ['  insecure: true'] : []),
+    ...(settings.remoteCommands ? ['  remoteCommands: true'] : []),
     '  hosts:',
     ...machines.map((machine) => `    ${scalar(machine.name)}: ${scalar(hostPort(machine, settings.agentPort))}`),
     'cluster:',

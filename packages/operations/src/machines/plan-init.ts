@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
 import { AgentError, readSecret } from '@reknit/host/agent';
-import { parseReknitFile, type ReknitFile, withChangedHosts } from '@reknit/host/components';
+import { parseReknitFile, type ReknitFile, readReknitText, withChangedHosts } from '@reknit/host/components';
 import { lineOf } from '../cluster/settings.js';
 import { orElse } from '../common/files.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
@@ -18,6 +18,8 @@ export interface InitPlan {
   readonly files: ReadonlyMap<string, string | Uint8Array>;
   /** The machines that get a folder now, although they did not found the cluster. */
   readonly joining: readonly Machine[];
+  /** The shared reknit.yaml with the new list of hosts, if it exists and lacks a joining machine. */
+  readonly extended: string | undefined;
 }
 
 interface InitRecord {
@@ -29,7 +31,8 @@ interface InitRecord {
 const SECRET_BYTES = 32;
 
 export const machineFolder = (dir: string, name: string): string => join(dir, 'machines', name);
-const yamlPath = (dir: string, name: string): string => join(machineFolder(dir, name), 'reknit.yaml');
+export const sharedYamlPath = (dir: string): string => join(dir, 'reknit.yaml');
+export const yamlPath = (dir: string, name: string): string => join(machineFolder(dir, name), 'reknit.yaml');
 
 /** @throws OperationError */
 export function planInit(dir: string, machines: readonly Machine[], given: Partial<InitSettings>): InitPlan {
@@ -50,23 +53,39 @@ export function planInit(dir: string, machines: readonly Machine[], given: Parti
   const files = new Map<string, string | Uint8Array>([
     [join(dir, 'init.json'), `${JSON.stringify(record, null, 2)}\n`],
     [join(dir, 'secret'), secret],
+    [sharedYamlPath(dir), yaml],
     ...machines.flatMap((machine) => [
       [join(machineFolder(dir, machine.name), 'secret'), secret] as const,
       ...within(machineFolder(dir, machine.name), { ...serviceFiles(settings, machine, file), 'reknit.yaml': yaml }),
     ]),
     ...within(join(dir, 'monitoring'), monitoringFiles(settings, machines)),
   ]);
-  return { settings, files, joining: isFounding ? [] : fresh };
+  const joining = isFounding ? [] : fresh;
+  return { settings, files, joining, extended: joining.length === 0 ? undefined : extendedYaml(dir, settings, machines) };
 }
+
+function extendedYaml(dir: string, settings: InitSettings, machines: readonly Machine[]): string | undefined {
+  const path = sharedYamlPath(dir);
+  if (!isShared(path)) return undefined;
+  const text = readText(path);
+  parsed(text, settings, path);
+  const extended = withChangedHosts(text, agentsOf(settings, machines));
+  return extended === text ? undefined : extended;
+}
+
+/** The directory may have had a reknit.yaml for something else before `init` wrote into it. */
+const isShared = (path: string): boolean => existsSync(path) && readText(path).includes('per-host');
 
 const agentsOf = ({ agentPort }: InitSettings, machines: readonly Machine[]): Readonly<Record<string, string>> =>
   Object.fromEntries(machines.map((machine) => [machine.name, hostPort(machine, agentPort)]));
 
-function readRecord(dir: string): InitRecord | undefined {
+export function readRecord(dir: string): InitRecord | undefined {
   const path = join(dir, 'init.json');
   if (!existsSync(path) && knownMachines(dir).length === 0) return undefined;
   try {
-    const { format, settings, founders }: InitRecord = JSON.parse(readFileSync(path, 'utf8'));
+    const { format, settings: stored, founders }: InitRecord = JSON.parse(readFileSync(path, 'utf8'));
+    // The records of earlier versions lack this setting.
+    const settings = { ...stored, remoteCommands: stored.remoteCommands === true };
     const isComplete = Object.entries(INIT_DEFAULTS).every(
       ([key, value]) => typeof settings[key as keyof InitSettings] === typeof value,
     );
@@ -82,6 +101,11 @@ function refuseOtherSettings(dir: string, settings: InitSettings, given: Partial
   for (const key of Object.keys(given) as (keyof InitSettings)[]) {
     if (given[key] === settings[key]) continue;
     const flag = `--${key.replace(/[A-Z]/g, (capital) => `-${capital.toLowerCase()}`)}`;
+    if (key === 'remoteCommands')
+      throw invalidError(
+        `${dir} was made without ${flag}`,
+        `leave it out, add  remoteCommands: true  below  fleet:  in ${sharedYamlPath(dir)}, and run  reknit install`,
+      );
     const how = key === 'insecure' ? `without ${flag}` : `with ${flag} ${settings[key]}`;
     throw invalidError(`${dir} was made ${how}`, `leave ${flag} out, or name another directory for another cluster`);
   }
@@ -97,12 +121,13 @@ function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machin
   );
 }
 
-const knownMachines = (dir: string): readonly string[] =>
+export const knownMachines = (dir: string): readonly string[] =>
   orElse(() => readdirSync(join(dir, 'machines')).filter((name) => existsSync(yamlPath(dir, name))), []);
 
 /** A new machine gets the file that was changed last, with whatever the operator has added to it. */
 function latestYaml(dir: string, settings: InitSettings): string | undefined {
   const paths = knownMachines(dir).map((name) => yamlPath(dir, name));
+  if (paths.length > 0 && isShared(sharedYamlPath(dir))) paths.push(sharedYamlPath(dir));
   const [path] = paths.sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   if (path === undefined) return undefined;
   const text = readText(path);
@@ -122,7 +147,7 @@ function parsed(text: string, { configDir }: InitSettings, path?: string): Rekni
 
 function readText(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readReknitText(path);
   } catch (error) {
     throw new OperationError(`cannot read ${path}: ${systemReason(error)}`, 'check the path and its permissions');
   }

@@ -11,6 +11,7 @@ export interface Machine {
 export interface InitSettings {
   readonly name: string;
   readonly insecure: boolean;
+  readonly remoteCommands: boolean;
   /** Peers use the next port. */
   readonly clientPort: number;
   /** The agent's metrics use the next port. */
@@ -24,6 +25,7 @@ export interface InitSettings {
 export const INIT_DEFAULTS: InitSettings = {
   name: 'reknit',
   insecure: false,
+  remoteCommands: false,
   clientPort: 2379,
   agentPort: 7400,
   configDir: '/etc/reknit',

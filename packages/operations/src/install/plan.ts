@@ -1,0 +1,197 @@
+// Decides from the folder and the hosts' facts what `reknit install` changes on each host, and what forbids it. It does no I/O.
+import { isIP } from 'node:net';
+import { isLoopback } from '@reknit/config';
+import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
+import { formatElapsed } from '../common/format.js';
+import { type PortUse, portUsesIn } from '../machines/port-uses.js';
+import { hostPort, type Machine } from '../machines/settings.js';
+import { compareVersions } from '../upgrade/order.js';
+import { areEquivalent, type FleetFolder, IDENTITY_FILES, type MachineFile, withDeclarationOf, YAML } from './fleet-folder.js';
+import { HOMES } from './host-paths.js';
+import { digestOf, type InspectedMachine, isEdited, isOfThisCluster } from './inspect.js';
+import type { Release } from './release.js';
+
+export interface Member {
+  /** It is empty until the member has started. */
+  readonly name: string;
+  readonly id: string;
+  readonly peerUrls: readonly string[];
+}
+
+export interface Situation {
+  readonly folder: FleetFolder;
+  readonly machines: readonly InspectedMachine[];
+  /** It is undefined on the way back. */
+  readonly release: Omit<Release, 'tarballFor'> | undefined;
+  /** It is undefined if no member answers. */
+  readonly members: readonly Member[] | undefined;
+  readonly force: boolean;
+  readonly start: boolean;
+}
+
+export interface HostPlan {
+  /** The files whose content changes, without reknit.yaml. */
+  readonly files: readonly MachineFile[];
+  /** The files that are right, but were copied by hand and so are not in the host's record. */
+  readonly unrecorded: readonly MachineFile[];
+  readonly yaml: string | undefined;
+  /** The paths that are replaced although they were edited on the host. */
+  readonly edited: readonly string[];
+  /** With `upgrade`, the member has data, and so its program changes only while the cluster is healthy. */
+  readonly program: 'install' | 'upgrade' | 'back' | undefined;
+  readonly isRunning: boolean;
+  readonly joins: boolean;
+  readonly starts: boolean;
+  /** Whether its agent and its member are restarted. */
+  readonly restarts: boolean;
+}
+
+/** A certificate is not valid before it was issued, and agents refuse old commands. */
+const CLOCK_SKEW_MS_MAX = 5 * 60_000;
+
+export const portsOf = ({ settings }: FleetFolder, { name }: Machine): readonly PortUse[] =>
+  portUsesIn(settings).filter(({ hosts }) => hosts.includes(name));
+
+export function peerUrlOf(folder: FleetFolder, machine: Machine): string {
+  const { port } = portsOf(folder, machine).find(({ purpose }) => purpose === 'peers')!;
+  return `${folder.settings.tls === undefined ? 'http' : 'https'}://${hostPort(machine, port)}`;
+}
+
+const isMemberOn = (folder: FleetFolder, machine: Machine, { name, peerUrls }: Member): boolean =>
+  name === machine.name || peerUrls.includes(peerUrlOf(folder, machine));
+
+export function planHost(situation: Situation, machine: InspectedMachine): HostPlan {
+  const { folder, members, start } = situation;
+  const { facts } = machine;
+  const files = machine.files.filter(({ path, content }) => facts.digests.get(path) !== digestOf(content));
+  const yaml = nextYaml(situation, machine);
+  const program = programChange(situation, machine);
+  const isRunning = facts.isActive || facts.hasProcesses;
+  const isOutdated = program !== undefined || yaml !== undefined || facts.isPending;
+  return {
+    files,
+    unrecorded: machine.files.filter((file) => !files.includes(file) && !facts.unedited.has(file.path)),
+    yaml,
+    edited: [...files.map(({ path }) => path), ...(yaml === undefined ? [] : [YAML])].filter((path) => isEdited(machine, path)),
+    program,
+    isRunning,
+    joins: members !== undefined && !members.some((member) => isMemberOn(folder, machine, member)),
+    starts: start && !facts.isActive,
+    restarts: isRunning ? isOutdated : !facts.isPending && (program === 'upgrade' || program === 'back'),
+  };
+}
+
+function programChange({ release }: Situation, { facts }: InspectedMachine): HostPlan['program'] {
+  if (release === undefined) return facts.builds.older === undefined ? undefined : 'back';
+  if (facts.builds.current?.id === release.id && facts.otherProgram === undefined) return undefined;
+  return facts.hasMemberData && (facts.builds.current ?? facts.otherProgram) !== undefined ? 'upgrade' : 'install';
+}
+
+/** While the fleet runs, a host keeps the declaration that was deployed, and a new host gets it. */
+function nextYaml({ folder, machines }: Situation, { facts }: InspectedMachine): string | undefined {
+  const running = machines.find((each) => each.facts.isActive && each.facts.yaml !== undefined);
+  const deployed = running && ((facts.isActive || facts.hasMemberData ? facts.yaml : undefined) ?? running.facts.yaml);
+  const wanted = deployed === undefined ? folder.text : withDeclarationOf(deployed, folder.text);
+  return facts.yaml !== undefined && areEquivalent(facts.yaml, wanted) ? undefined : wanted;
+}
+
+/** Each problem names its cause and its cure. */
+export function problemsOf(situation: Situation, machine: InspectedMachine, plan: HostPlan): readonly string[] {
+  const unfit = whyUnfit(situation, machine) ?? whyForeign(situation.folder, machine);
+  if (unfit !== undefined) return [unfit];
+  const { folder, force } = situation;
+  const { name, facts } = machine;
+  const busy = plan.isRunning ? [] : portsOf(folder, machine).filter(({ port }) => facts.busyPorts.includes(port));
+  return [
+    ...busy.map(
+      ({ port }) => `port ${port} is in use; stop what  ss -ltnp  shows there, or choose other ports with  reknit init`,
+    ),
+    ...(force ? [] : plan.edited).map(
+      (path) =>
+        `${folder.configDir}/${path} was changed on the host; copy it to ${path === YAML ? folder.file : `${folder.dir}/machines/${name}/${path}`}, or replace it with --force`,
+    ),
+    !force &&
+      facts.otherProgram !== undefined &&
+      `${facts.otherProgram} is another installation; remove it, or replace it by a link into ${HOMES.current} with --force`,
+    Math.abs(facts.clockAheadMs) > CLOCK_SKEW_MS_MAX &&
+      `its clock differs from this one by ${formatElapsed(Math.abs(facts.clockAheadMs))}; set the one that is wrong`,
+    plan.joins &&
+      facts.hasMemberData &&
+      `it has data, but is not a member of the cluster; take it out of ${folder.file}, or stop it and move ${folder.data} away to add it anew`,
+    plan.restarts && whyNoRestart(situation, machine),
+    whyNotThisVersion(situation, machine),
+    plan.yaml !== undefined && whyNotThisYaml(folder, machine, plan.yaml),
+  ].filter((problem) => typeof problem === 'string');
+}
+
+function whyUnfit({ release }: Situation, { address, facts }: InspectedMachine): string | undefined {
+  const { system, arch, missingTools, addresses } = facts;
+  if (system !== 'Linux' || !['x64', 'arm64'].includes(arch)) return `it is ${system} on ${arch}; use Linux on x64 or arm64`;
+  if (missingTools.length > 0) return `it lacks ${missingTools.join(', ')}; install that first`;
+  if (release?.arches.includes(arch) === false)
+    return `it is ${arch}, and the tarball is for ${release.arches.join(', ')}; add a --tarball from  npm run tarball -- --arch ${arch}`;
+  if (isIP(address) === 0 || isLoopback(address) || addresses.length === 0 || addresses.includes(address)) return undefined;
+  return `ssh reaches a machine that does not have the address ${address}; correct your ssh configuration, or the address`;
+}
+
+/** No flag overrides this. */
+function whyForeign({ configDir, data, dir }: FleetFolder, machine: InspectedMachine): string | undefined {
+  const { digests, hasData, isActive, otherUnit } = machine.facts;
+  if (otherUnit !== undefined)
+    return `${otherUnit} is not a link to ${configDir}/reknit.service; remove it, or use another machine`;
+  if (isOfThisCluster(machine)) return undefined;
+  const cure = `use another machine, or stop that cluster and move its files away; if it is this cluster, make ${configDir}/secret and ${dir}/machines/${machine.name}/secret equal`;
+  if ([...IDENTITY_FILES, YAML].some((path) => digests.has(path))) return `${configDir} belongs to another cluster; ${cure}`;
+  if (hasData) return `${data} holds the data of an unknown cluster; ${cure}`;
+  return isActive ? `the unit reknit runs another cluster; ${cure}` : undefined;
+}
+
+function whyNoRestart({ start }: Situation, { files, facts }: InspectedMachine): string | undefined {
+  if (!start) return 'its change needs a restart; leave --no-start out';
+  const unit = Buffer.from(files.find(({ path }) => path === 'reknit.service')!.content);
+  if (unit.includes('ExecStopPost=') || !/\blimits"?:/.test(facts.yaml ?? '')) return undefined;
+  return 'its unit cannot restart beside programs with limits; renew the units as docs/upgrading.md says';
+}
+
+function whyNotThisVersion({ release }: Situation, { facts: { builds, hasMemberData } }: InspectedMachine): string | undefined {
+  if (release === undefined)
+    return (builds.older ?? builds.next) === undefined
+      ? `it has no earlier version in ${HOMES.older}; go back by hand with  reknit upgrade --back`
+      : undefined;
+  const version = hasMemberData ? builds.current?.version : undefined;
+  return compareVersions({ knows: 0, release: version }, { knows: 0, release: release.version }) > 0
+    ? `it has Reknit ${version}, which is newer than ${release.version}; use that version, or undo an upgrade with --back`
+    : undefined;
+}
+
+function whyNotThisYaml(folder: FleetFolder, { name, facts }: InspectedMachine, yaml: string): string | undefined {
+  const { configDir, file, settings } = folder;
+  const merged = parseReknitFile(yaml, configDir);
+  const clash = merged.ok ? undefined : merged.problems.find(({ path }) => /\.hosts\b/.test(path));
+  if (clash !== undefined) return `the deployed ${clash.path} ${clash.text}; change that first with  reknit apply --fleet`;
+  const before = facts.yaml === undefined ? undefined : parseReknitFile(withDeclarationOf('', facts.yaml), configDir);
+  if (!before?.ok || !(facts.hasMemberData || before.file.data !== settings.data)) return undefined;
+  const fixedIn = ({ data, fleet, cluster, tls }: ReknitFile): Readonly<Record<string, unknown>> => ({
+    data,
+    tls: tls !== undefined,
+    'fleet.name': fleet?.name,
+    [`fleet.hosts.${name}`]: fleet?.hosts[name],
+    'cluster.clientPort': cluster?.clientPort,
+    'cluster.protocol': cluster?.protocol ?? 'raft',
+  });
+  const [field] = Object.entries(fixedIn(before.file)).find(([key, value]) => fixedIn(settings)[key] !== value) ?? [];
+  return field && `${file} changes ${field}, which cannot change one host at a time; leave it as ${configDir}/${YAML} has it`;
+}
+
+/** The problems that concern no single host. */
+export function problemsOfFleet({ folder, machines, members, start }: Situation): readonly string[] {
+  const isEmpty = machines.length === folder.machines.length && machines.every(({ facts }) => !facts.hasMemberData);
+  if (start && isEmpty && folder.settings.cluster?.state === 'existing')
+    return [
+      `no host has data, but ${folder.file} has  state: existing ; restore a backup after  reknit install --no-start , or delete that line to begin an empty cluster`,
+    ];
+  return (members ?? [])
+    .filter((member) => !folder.machines.some((machine) => isMemberOn(folder, machine, member)))
+    .map(({ name, id }) => name || id)
+    .map((name) => `the member ${name} is not in ${folder.file}; add it there, or run  reknit member remove ${name}  on a host`);
+}

@@ -1,0 +1,194 @@
+// What `reknit install` and `apply --fleet` do on one host. A file or a program appears whole or not at all, so each step can be
+// interrupted and repeated. The cluster is asked through the host's own `reknit`, so the operator's machine needs no port but ssh's.
+import { randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { attempt, shellWord, utf8Encode } from '@reknit/base';
+import type { HealthCondition } from '@reknit/recovery';
+import { type FleetFolder, type FleetMachine, type MachineFile, YAML } from './fleet-folder.js';
+import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
+import { type InspectedMachine, inspect } from './inspect.js';
+import { type Ended, failureOf, type OnLine, type RemoteShell, UNTIL_RELEASED } from './ssh.js';
+
+/** `upgrade` keeps the replaced program for `back`, and `replace` deletes it. */
+export type Swap = 'upgrade' | 'replace' | 'back';
+
+const { current, next, older } = HOMES;
+const moveAside = (to: string): string => `if [ -e ${current} ]; then rm -rf ${to}; mv ${current} ${to}; fi`;
+const SWAPS: Readonly<Record<Swap, string>> = {
+  upgrade: `${moveAside(older)}; mv ${next} ${current}`,
+  replace: `${moveAside(`${current}.replaced`)}; mv ${next} ${current}; rm -rf ${current}.replaced`,
+  back: `${moveAside(next)}; mv ${older} ${current}`,
+};
+const LINK = `[ "$program" -ef ${current}/bin/reknit ] || { (umask 022; mkdir -p "$(dirname "$program")"); ln -sfn ${current}/bin/reknit "$program"; }`;
+const START = 'systemctl start reknit || { journalctl -u reknit -t reknit -n 5 -o cat >&2; exit 1; }';
+
+/** `commit STAGED PATH`. While the file is replaced, the record has both its digests. */
+const COMMIT = String.raw`commit() {
+  line="$(sha256sum < "$etc/$1" | cut -c 1-64) $2"
+  printf '%s\n' "$line" >> "$record"
+  mv "$etc/$1" "$etc/$2"
+  { while read -r sum path; do [ "$path" = "$2" ] || printf '%s %s\n' "$sum" "$path"; done; printf '%s\n' "$line"; } < "$record" > "$record.$$"
+  mv "$record.$$" "$record"
+}`;
+
+/**
+ * `systemctl stop` would stop the programs. Instead the agent gets SIGTERM, which leaves them to its successor, and the unit's main
+ * process is killed, for which the unit stops nothing. That process is frozen first, or it would start the old agent again.
+ */
+const STOP_AGENT = String.raw`mainPid() { systemctl show --property=MainPID reknit | cut -d = -f 2; }
+agentRuns() { grep -qszxF "$data/agent/config.json" "/proc/$agent/cmdline"; }
+mainRuns() { [ "$(mainPid)" = "$main" ]; }
+waitWhile() { tries=0; while $1; do [ $((tries += 1)) -lt 400 ] || return 1; sleep 0.1; done; }
+killMain() { [ "$main" = 0 ] || { kill -KILL "$main"; waitWhile mainRuns; }; }
+main=$(mainPid)
+agent=$(sed -n 's/.*"process":{[^}]*"pid":\([0-9]*\).*/\1/p' "$data/agent/agent.json" || true)
+trap killMain EXIT
+[ "$main" = 0 ] || kill -STOP "$main"
+if agentRuns; then kill -TERM "$agent"; waitWhile agentRuns || kill -KILL "$agent"; fi`;
+
+export interface Replacement {
+  readonly swap?: Swap | undefined;
+  readonly yaml?: string | undefined;
+}
+
+export class RemoteHost {
+  readonly shell: RemoteShell;
+  readonly machine: InspectedMachine;
+  readonly name: string;
+  readonly #folder: FleetFolder;
+
+  private constructor(shell: RemoteShell, folder: FleetFolder, machine: InspectedMachine) {
+    this.shell = shell;
+    this.machine = machine;
+    this.name = machine.name;
+    this.#folder = folder;
+  }
+
+  static async open(shell: RemoteShell, folder: FleetFolder, machine: FleetMachine): Promise<RemoteHost> {
+    return new RemoteHost(shell, folder, { ...machine, facts: await inspect(shell, folder, machine) });
+  }
+
+  lock(): Promise<AsyncDisposable> {
+    const refuse = '{ echo "another  reknit install  is at work" >&2; exit 1; }';
+    return this.shell.hold('lock the host', `exec 9> ${LOCKS.run}; flock -w 2 9 || ${refuse}; echo locked; ${UNTIL_RELEASED}`);
+  }
+
+  /** Runs the installed command, or that of another home. */
+  reknit(words: readonly string[], { home, onLine }: { readonly home?: Home; readonly onLine?: OnLine } = {}): Promise<Ended> {
+    const command = `${home === undefined ? '"$program"' : `${HOMES[home]}/bin/reknit`} ${words.map(shellWord).join(' ')}`;
+    return this.shell.attempt(`${variablesOf(this.#folder)}\nexec ${command}`, { onLine });
+  }
+
+  /** Returns undefined if the host and the store are healthy. */
+  async whyUnhealthy(): Promise<string | undefined> {
+    const ended = await this.reknit(['status', '--local', '--json']);
+    if (ended.code === 0) return undefined;
+    const conditions: readonly HealthCondition[] = attempt(() => JSON.parse(ended.output).conditions) ?? [];
+    const bad = conditions.filter(({ state }) => state !== 'ok').map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
+    return bad.join('; ') || failureOf({ ...ended, output: 'its agent does not answer' });
+  }
+
+  /** Returns undefined if the host runs what this file of its configuration directory declares. */
+  async differenceFrom(file: string): Promise<string | undefined> {
+    const ended = await this.reknit(['apply', '-f', `${this.#folder.configDir}/${file}`, '--dry-run', '--json']);
+    if (ended.code !== 0) return failureOf(ended);
+    const changes: readonly { readonly component?: string; readonly kind: string }[] = JSON.parse(ended.output).changes;
+    return changes.map(({ component = 'pages or backup', kind }) => `${component} would be ${kind}`).join(', ') || undefined;
+  }
+
+  /** Unpacks a tarball beside the installation, and tries its Node.js and its native libraries. */
+  async upload(tarball: string): Promise<void> {
+    const script = `scratch=${next}.partial; trap 'rm -rf $scratch' EXIT
+rm -rf $scratch ${next}; (umask 022; mkdir -p /opt); mkdir $scratch
+tar -xzof - -C $scratch; chmod -R go-w,a+rX $scratch/reknit
+$scratch/reknit/bin/reknit --version
+(cd $scratch/reknit; node/bin/node -e 'require("lmdb"); require("@node-rs/crc32")')
+sync -f $scratch; mv $scratch/reknit ${next}`;
+    await this.shell.run('unpack and run Reknit', script, { input: createReadStream(tarball) });
+  }
+
+  async discardUpload(): Promise<void> {
+    await this.#run('remove the upload', `rm -rf ${next}`);
+  }
+
+  async write(file: MachineFile): Promise<void> {
+    const staged = `${file.path}.partial`;
+    const commit = `${COMMIT}\ncommit ${shellWord(staged)} ${shellWord(file.path)}`;
+    await this.#run(`write ${file.path}`, `${receive({ ...file, path: staged })}\n${commit}`, file.content);
+  }
+
+  /** @returns the path of the copy */
+  keepCopy(path: string): Promise<string> {
+    const script = `file="$etc"/${shellWord(path)}; copy="$file.edited-$(date +%Y%m%dT%H%M%S)"; cp -p "$file" "$copy"; echo "$copy"`;
+    return this.#run(`keep a copy of ${path}`, script);
+  }
+
+  /** Writes a candidate for reknit.yaml beside it, where its relative paths mean the same. Those of interrupted runs go after a day. */
+  async stage(path: string, yaml: string): Promise<void> {
+    const content = utf8Encode(yaml);
+    const prune = `find "$etc" -maxdepth 1 -name '.staged-*.yaml' -mtime +0 -delete || true`;
+    await this.#run(`write ${YAML}`, `${receive({ path, content, mode: 0o644 })}\n${prune}`, content);
+  }
+
+  /** @param as `edited` if it contains an edit that was made on the host, which must stay recognisable */
+  async commit(staged: string, as: 'installed' | 'edited'): Promise<void> {
+    await this.#run(`write ${YAML}`, as === 'edited' ? `mv "$etc/${staged}" "$etc/${YAML}"` : commitYaml(staged));
+  }
+
+  async discard(staged: string): Promise<void> {
+    await this.#run(`remove ${staged}`, `rm -f "$etc/${staged}"`);
+  }
+
+  /** Changes the program and the settings of a host on which nothing runs. */
+  async replace(replacement: Replacement): Promise<void> {
+    await this.#runToItsEnd('install Reknit', await this.#prepare(replacement));
+  }
+
+  /** Changes them under running programs. The member goes on as it was started, until it is restarted. */
+  async replaceAgent(replacement: Replacement): Promise<void> {
+    const change = await this.#prepare(replacement);
+    await this.#runToItsEnd('replace the agent', `touch "$pending"\n${STOP_AGENT}\n${change}\ntrap - EXIT; killMain\n${START}`);
+  }
+
+  async clearPending(): Promise<void> {
+    await this.#run('finish the restart', 'rm -f "$pending"');
+  }
+
+  async enable(): Promise<void> {
+    const enable = 'systemctl is-enabled --quiet reknit || systemctl enable "$etc/reknit.service"';
+    await this.#run('enable the unit', `[ -e "$program" ] || ${LINK}\n${enable}; systemctl daemon-reload`);
+  }
+
+  async start(): Promise<void> {
+    await this.#run('start the unit', START);
+  }
+
+  /** Lets the coming program check the coming file, while the old ones still run. @returns the script that puts both in place */
+  async #prepare({ swap, yaml }: Replacement): Promise<string> {
+    const file = yaml === undefined ? YAML : stagedName();
+    if (yaml !== undefined) await this.stage(file, yaml);
+    const command = swap === undefined ? '"$program"' : `${swap === 'back' ? older : next}/bin/reknit`;
+    await this.#run(`use ${YAML}`, `${command} config check "$etc/${file}" --host ${this.name}`);
+    return [...(swap === undefined ? [] : [SWAPS[swap], LINK]), ...(yaml === undefined ? [] : [commitYaml(file)])].join('\n');
+  }
+
+  /** The output is held back, because writing to a lost connection would end the script. */
+  #runToItsEnd(purpose: string, script: string): Promise<string> {
+    const whole = shellWord(`${variablesOf(this.#folder)}\n${script}`);
+    const locked = `said=$(flock -o ${LOCKS.restart} sh -ec ${whole} 2>&1) || { echo "$said" >&2; exit 1; }`;
+    return this.shell.run(purpose, `trap '' HUP; ${locked}`);
+  }
+
+  #run(purpose: string, script: string, input?: Uint8Array): Promise<string> {
+    return this.shell.run(purpose, `${variablesOf(this.#folder)}\n${script}`, { input });
+  }
+}
+
+export const stagedName = (): string => `.staged-${randomBytes(4).toString('hex')}.yaml`;
+
+const commitYaml = (staged: string): string => `${COMMIT}\ncommit ${staged} ${YAML}`;
+
+/** A lost connection looks like the end of the input, so the size is checked. */
+const receive = ({ path, content, mode }: MachineFile): string => `file="$etc"/${shellWord(path)}
+mkdir -p "$(dirname "$file")"; rm -f "$file"; cat > "$file"
+[ "$(wc -c < "$file")" -eq ${content.length} ]; chmod ${mode.toString(8)} "$file"; sync "$file"`;
