@@ -42,6 +42,7 @@ const SAMPLE = [
   'slow-watcher-skips',
   'revoke-by-deposed-leader',
   'no-deadline',
+  'hold-promise-not-kept',
   'replica-from-a-message',
   'full-redis-killed',
   'shards-fill-the-disk',
@@ -60,6 +61,7 @@ const SEEDS_MAX = {
   simulator: 150,
   shards: 3,
   failover: 3,
+  stalls: 300,
   truth: 3,
 };
 /** The seeds that each search runs on the unchanged sources. */
@@ -72,6 +74,7 @@ const SEEDS_CLEAN = {
   simulator: 8,
   shards: 1,
   failover: 1,
+  stalls: 20,
   truth: 1,
 };
 

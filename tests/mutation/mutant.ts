@@ -34,6 +34,8 @@ export type Search =
   | { readonly kind: 'shards'; readonly scenario: keyof typeof SCENARIOS }
   /** The role machines of a database go through one scripted failure. */
   | { readonly kind: 'failover'; readonly scenario: keyof typeof FAILOVER_SCENARIOS }
+  /** The agents of a fleet go through stalls of the store, cuts and restarts. */
+  | { readonly kind: 'stalls' }
   /** The truth checker makes one round on a single host, and looks for harm. */
   | { readonly kind: 'truth'; readonly workload: Deployment['workload']; readonly round: Round }
   /** The log alone, against a model, through crashes and rot. */

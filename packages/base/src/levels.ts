@@ -79,6 +79,7 @@ export type Feature =
   | 'deferred-voters'
   | 'hash-checks'
   | 'keyspaces'
+  | 'hold-promises'
   | 'postgres-roles'
   | 'shard-hash-checks'
   | 'shard-recovery';
@@ -95,6 +96,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'hash-checks': 4,
   /** An older member would drop the shard table from the cluster's record. */
   keyspaces: 5,
+  /** An older agent would never remove the record of a lost host, so its instances would not move. */
+  'hold-promises': 6,
   /** An older agent logs in to PostgreSQL as `postgres`, also on other hosts. */
   'postgres-roles': 6,
   /** An older member would not replace its replica after the alarm CORRUPT, and the shard would refuse writes for good. */

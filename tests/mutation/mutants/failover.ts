@@ -1,4 +1,4 @@
-// One mutant or more for each numbered rule of packages/recovery/src/replication/machine.ts.
+// One mutant or more for each numbered rule of packages/recovery/src/replication/machine.ts, and of promises.ts for programs.
 import type { Mutant, Search } from '../mutant.js';
 
 const LEASES = { text: 'Gray and Cheriton, Leases, SOSP 1989', url: 'https://dl.acm.org/doi/10.1145/74850.74870' };
@@ -18,6 +18,12 @@ const edit = (file: string, find: string, replace: string): Mutant['edits'][numb
   replace,
 });
 
+const inPromises = (find: string, replace: string): Mutant['edits'][number] => ({
+  file: 'packages/recovery/src/promises.ts',
+  find,
+  replace,
+});
+
 const mutant = (
   name: string,
   scenario: Scenario,
@@ -26,27 +32,36 @@ const mutant = (
   ...edits: Mutant['edits']
 ): Mutant => ({ name, why, reference, part: 'failover', search: { kind: 'failover', scenario }, edits });
 
+const ofHold = (name: string, why: string, { file, ...change }: Mutant['edits'][number]): Mutant => ({
+  name,
+  why,
+  reference: FAILSAFE,
+  part: 'failover',
+  search: { kind: 'stalls' },
+  edits: [{ file: `packages/recovery/src/placement/${file}`, ...change }],
+});
+
 export const FAILOVER_MUTANTS: readonly Mutant[] = [
   mutant(
     'no-deadline',
     'the agent fences an isolated primary even without its watchdog',
     'The agent lets its primary run after the lease has run out.',
     LEASES,
-    edit('term.ts', 'const AGENT_KILLS_AT = 0.7;', 'const AGENT_KILLS_AT = 7;'),
+    inPromises('const AGENT_KILLS_AT = 0.7;', 'const AGENT_KILLS_AT = 7;'),
   ),
   mutant(
     'late-watchdog',
     'the watchdog fences the primary of a frozen agent',
     'The fencing watchdog comes after the takeover.',
     WATCHDOG,
-    edit('term.ts', 'const WATCHDOG_KILLS_AT = 0.85;', 'const WATCHDOG_KILLS_AT = 1.5;'),
+    inPromises('const WATCHDOG_KILLS_AT = 0.85;', 'const WATCHDOG_KILLS_AT = 1.5;'),
   ),
   mutant(
     'majority-of-promises',
     'the promise of one replica does not keep a primary',
     'One promise counts as a complete round.',
     FAILSAFE,
-    edit('term.ts', 'Math.min(term.ask.at, ...promisedAt)', 'Math.max(...promisedAt)'),
+    inPromises('Math.min(ask.at, ...promisedAt)', 'Math.max(...promisedAt)'),
   ),
   mutant(
     'promise-not-kept',
@@ -190,4 +205,24 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     LEASES,
     edit('resume.ts', "isHeld && isWithinDeadline(step, term) ? 'primary' : undefined", "'primary'"),
   ),
+  ofHold('hold-promise-not-kept', 'A guarantor ends the hold of a host although it has promised not to.', {
+    file: 'hold-promises.ts',
+    find: '.includes(here) && !this.#given.has(host)',
+    replace: '.includes(here)',
+  }),
+  ofHold('hold-promise-forgotten', 'A new agent ends a hold that the last one may have promised to keep.', {
+    file: 'hold-promises.ts',
+    find: ' || clock.now() < readAt + HOLD_MS',
+    replace: '',
+  }),
+  ofHold('hold-ended-by-anybody', 'A host that was never asked for a promise ends a hold.', {
+    file: 'hold-promises.ts',
+    find: 'guarantorsIn(record).includes(here) && ',
+    replace: 'guarantorsIn(record).length > 0 && ',
+  }),
+  ofHold('hold-on-one-promise', 'The promise of one host keeps a hold.', {
+    file: 'host-hold.ts',
+    find: 'promisedByAllAt(ask, answers)',
+    replace: '...answers.map((answer) => promisedByAllAt(ask, [answer]))',
+  }),
 ];

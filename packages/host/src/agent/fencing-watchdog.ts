@@ -3,10 +3,10 @@
 // file that the agent rewrites every second. Both work on a full disk: their two files are created early and never removed.
 //
 // The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
-import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import { ownerTag } from '@reknit/drivers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
@@ -40,7 +40,7 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
   let deadline = 0;
   const linesOf = (subject: string): readonly string[] => {
     const [mark, leader] = [markOf(subject), leaderOf?.(subject)];
-    return [mark, ownerTag(mark), ...(leader === undefined ? [] : [`leader=${leader.pid}:${leader.startTime}`])];
+    return [mark, ownerTag(mark), ...(leader === undefined ? [] : [leaderLine(leader)])];
   };
   const start = (): ProcessIdentity => {
     const args = ['-c', RUN_SCRIPT, 'reknit-leash', file, shell];
@@ -67,6 +67,7 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
       deadline = next;
       holder ??= start();
     },
+    hasKilled: (process) => attempt(() => isKilling(file, process) || hasLoggedKill(`${file}.log`, process)) === true,
     release: () => {
       if (holder !== undefined) runtime.processes.signal(holder, 'SIGKILL');
       holder = undefined;
@@ -78,6 +79,25 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
       }
     },
   };
+}
+
+const leaderLine = ({ pid, startTime }: ProcessIdentity): string => `leader=${pid}:${startTime}`;
+
+/** The watchdog writes its log only after it has searched all processes, which takes less than this. */
+const SEARCH_SECONDS = 10;
+/** The unit of a start time in /proc. */
+const TICK_MS: Millis = 10;
+
+function isKilling(file: string, process: ProcessIdentity): boolean {
+  const [deadline, ...lines] = readFileSync(file, 'utf8').split('\n');
+  const overdue = uptime() - Number(deadline);
+  return overdue >= 0 && overdue < SEARCH_SECONDS && lines.includes(leaderLine(process));
+}
+
+/** A log from before the start of the process is about an earlier one with its pid. */
+function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolean {
+  const startedAt = Date.now() - uptime() * 1000 + startTime * TICK_MS;
+  return statSync(log).mtimeMs > startedAt && readFileSync(log, 'utf8').includes(`killed pid ${pid}\n`);
 }
 
 /** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */

@@ -79,6 +79,7 @@ export class Engine {
             reporter,
             election: this.#election,
             host: options.host,
+            fleet: options.health?.fleet,
             fencingWatchdog: options.fencingWatchdog ?? options.leash,
           });
     this.#replication =

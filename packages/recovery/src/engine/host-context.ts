@@ -16,6 +16,7 @@ import { type Incident, isClosed } from '../incidents/incident.js';
 import { recall, type SubjectMemory } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
 import { NO_STORE } from '../no-store.js';
+import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import { NOTHING_MOVES, type PlacementControl } from '../placement/placement-control.js';
 import type { Policy } from '../recover/actions.js';
 import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
@@ -63,6 +64,7 @@ export class HostContext {
   readonly arriving: Set<string> = new Set();
   /** Knows where the subjects run that may run on several hosts. */
   places: PlacementControl = NOTHING_MOVES;
+  fencingWatchdog: FencingWatchdog | undefined;
   /** Knows the roles of the instances of databases. */
   roles: RoleControl = NO_ROLES;
   /** Tells the proxies where the instances are. */

@@ -192,6 +192,10 @@ export class LiveView implements SubjectView {
     return this.#host.places.elsewhere(this.#subject);
   }
 
+  wasFenced(process: ProcessIdentity): boolean {
+    return this.#host.fencingWatchdog?.hasKilled?.(process) === true;
+  }
+
   movedFor(): string | undefined {
     return this.#host.places.movedFor(this.#subject);
   }

@@ -15,6 +15,7 @@ import type { HostRestraint } from '../placement/host-restraint.js';
 import type { Movable } from '../placement/place.js';
 import { whyNot } from '../recover/why-not.js';
 import type { Executor } from './executor.js';
+import type { FleetLink } from './health/options.js';
 import type { HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
 import type { Reporter } from './reporter.js';
@@ -24,6 +25,7 @@ export interface PlacementOptions {
   readonly election: ControllerElection;
   readonly host: string;
   readonly fencingWatchdog: FencingWatchdog | undefined;
+  readonly fleet: FleetLink | undefined;
   readonly executor: Executor;
   readonly reporter: Reporter;
 }
@@ -49,13 +51,15 @@ export class Placement {
         ...common,
         host,
         agentId,
+        fleet: options.fleet,
+        level: context.level.inUse,
         movables: movablesOf(context),
         journal: context.journal,
         ownRestraints: () => ownRestraints(context, host),
       },
       {
         onHere: (subject, incident) => void this.#arrive(subject, incident),
-        onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how }),
+        onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how: how === 'now' ? 'fence' : how }),
         onHold: (subjects, until) => fencingWatchdog?.hold(subjects, until),
         supervises: (subject) => driver.subjects.includes(subject),
         roomFor: async (subject) => await driver.roomFor(subject),
@@ -63,6 +67,7 @@ export class Placement {
       },
     );
     context.places = this.places;
+    context.fencingWatchdog = fencingWatchdog;
     this.dispatcher = new Dispatcher({
       ...common,
       // Its times go only into incidents in the store.

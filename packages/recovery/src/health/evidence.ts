@@ -1,6 +1,7 @@
 // The input of the model of health, as plain data. Each agent describes its own host in a `HostReport`, and gossip carries it to the
 // others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
 import type { Millis } from '@reknit/base';
+import type { Ask } from '../promises.js';
 import type { RoleReport } from '../replication/contract.js';
 import type { UpstreamsReport } from '../upstreams/contract.js';
 
@@ -142,9 +143,18 @@ export interface HostReport {
   readonly isStopping?: boolean | undefined;
   /** This is absent unless a component declares `upstreams`. */
   readonly upstreams?: UpstreamsReport | undefined;
+  /** This is absent while all hosts reach the store. */
+  readonly hold?: HoldReport | undefined;
   /** It has a channel for pages. */
   readonly canPage: boolean;
   readonly alarms: readonly Alarm[];
+}
+
+/** A host's request not to have its instances replaced, and its promises to the others. */
+export interface HoldReport {
+  readonly host: string;
+  readonly ask?: Ask | undefined;
+  readonly promised: readonly Ask[];
 }
 
 export interface HostEvidence {

@@ -217,9 +217,18 @@ export const isPlannedChange = ({ request, diagnosis, runs, history }: Incident)
 /** Its subject is a database, whose primary it replaces. */
 export const isFailover = ({ plan }: Pick<Incident, 'plan'>): boolean => plan?.steps[0]?.action === 'promote';
 
-/** Names what went wrong. A failover has an election in place of a diagnosis, and a switchover is no fault. */
-export const verdictOf = (incident: Incident): string | undefined =>
-  incident.diagnosis?.verdict ?? (incident.request === undefined && isFailover(incident) ? 'failover' : undefined);
+export const fenceEvidence = (subject: string, how: string): string => `${subject}: fenced ${how}`;
+
+/** Its subject was killed because another host might have started it. */
+export const isFence = ({ subject, cause }: Incident): boolean =>
+  cause.kind === 'root' && cause.evidence.startsWith(fenceEvidence(subject, ''));
+
+/** Names what went wrong. A failover and a fence need no diagnosis, and a switchover is no fault. */
+export function verdictOf(incident: Incident): string | undefined {
+  if (incident.diagnosis !== undefined || incident.request !== undefined) return incident.diagnosis?.verdict;
+  if (isFailover(incident)) return 'failover';
+  return isFence(incident) ? 'fenced' : undefined;
+}
 
 /** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;

@@ -14,6 +14,7 @@ import { decodeIncident, encodeIncident } from '../incidents/merge.js';
 import type { Policy } from '../recover/actions.js';
 import type { CallOptions, Condition, KeyValue, StoreClient, Write } from '../store-client.js';
 import { declarationsAmong, lastHostOf } from './declarations.js';
+import { hasLostLease } from './hold-promises.js';
 import { incidentOfLoss, incidentOfStranding, type Loss } from './host-gone.js';
 import { restraintsAmong } from './host-restraint.js';
 import { decodeHost, decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
@@ -94,7 +95,7 @@ export class Dispatcher {
     const question = {
       places,
       held: new Set(held),
-      open: new Set(open),
+      open: new Set(open.filter((host) => !hasLostLease(host, this.#read))),
       epoch: controllerEpoch,
       ageMs,
       missingMs,

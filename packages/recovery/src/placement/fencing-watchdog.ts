@@ -1,4 +1,5 @@
 import type { Millis } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
 
 /** The fencing watchdog outlives the agent, and ends the subjects that it holds unless its deadline is renewed in time. */
 export interface FencingWatchdog {
@@ -9,6 +10,8 @@ export interface FencingWatchdog {
   hold(subjects: readonly string[], until: Millis): void;
   /** Prepares for `hold`, so that it also works once the disk is full. */
   reserve?(): void;
+  /** Whether it has killed this process, which is gone. The watchdog of an earlier agent counts too. */
+  hasKilled?(process: ProcessIdentity): boolean;
   /** Call this when the agent shuts down and no other host will take its subjects. */
   release(): void;
 }

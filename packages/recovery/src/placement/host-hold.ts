@@ -1,20 +1,22 @@
-// A host may run singletons only while it has its hold: a lease in the store that its agent keeps alive. Another host may
-// start them as soon as the lease's key is gone, so they must have ended before. Counted from the last answer of a
-// quorum:
+// A host may run singletons only while it has its hold: a record in the store, and a lease that its agent keeps alive. Another host may
+// start them as soon as the record is gone, so they must have ended before. Counted from the last answer of a quorum, or the last
+// complete round of promises:
 //
 // - At 0.7 of the lease's time the agent ends them.
 // - At 0.85 the fencing watchdog does, if the agent cannot.
 // - At 1 another host may start them.
-import type { Millis } from '@reknit/base';
+//
+// A record with guarantors outlives its lease until one of them removes it (hold-promises.ts). So the promises also bind a controller
+// that has given none, such as that of a new host.
+import { FIRST_RELEASED_LEVEL, type Millis, speaks } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import { Lease } from '../lease.js';
-import type { CallOptions, Committed, LeaseId, StoreClient } from '../store-client.js';
-import { type Declaration, decodeHost, type HostRecord, hostKey } from './place.js';
+import { AGENT_KILLS_AT, type Ask, nextAsk, promisedByAllAt, STORE_LOST_AT, WATCHDOG_KILLS_AT } from '../promises.js';
+import type { CallOptions, Committed, LeaseId, StoreClient, Write } from '../store-client.js';
+import { type Declaration, decodeHost, type HostRecord, hostKey, leaseKey } from './place.js';
 
 /** This is longer than all members of a store take to come back. The instances of a lost host are down for as long. */
 export const HOLD_MS: Millis = 15_000;
-const AGENT_ENDS_AT = 0.7;
-const WATCHDOG_FENCES_AT = 0.85;
 
 export interface HostHoldOptions {
   readonly clock: Clock;
@@ -23,20 +25,47 @@ export interface HostHoldOptions {
   readonly agentId: string;
   readonly observer: string;
   readonly callTimeoutMs: Millis;
+  /** Returns the level of the formats that all agents read. */
+  readonly level?: () => number;
 }
 
 interface Session {
+  /** This is the id of its first lease. It lasts for as long as the record stays in the store. */
+  readonly id: LeaseId;
   readonly lease: Lease;
+  readonly needsLease?: true;
+  /** All hosts that may remove the record. There are none if it may go with the lease. */
+  readonly guarantors: readonly string[];
   /** The revision of the host's key. A transaction that compares it knows that this session has not ended. */
   readonly modRevision: number;
   /** The key's value, or undefined after a write whose outcome is unknown. */
   readonly value: string | undefined;
 }
 
+interface Written {
+  readonly value: string;
+  readonly guarantors: readonly string[];
+}
+
+/** Until a write is known to have committed, the store may hold the old record or the new one. */
+function whileWriting(session: Session, { guarantors }: Written): Session {
+  const areBothGuaranteed = session.guarantors.length > 0 && guarantors.length > 0;
+  return {
+    ...session,
+    value: undefined,
+    guarantors: areBothGuaranteed ? [...new Set([...session.guarantors, ...guarantors])] : [],
+  };
+}
+
 export class HostHold {
   readonly #options: HostHoldOptions;
   readonly #call: CallOptions;
   #session: Session | undefined;
+  #ask: Ask | undefined;
+  #promisedAt: Millis = Number.NEGATIVE_INFINITY;
+  #silent: readonly string[] = [];
+  /** The hosts that may run one of this host's instances. They become its guarantors with the next `renew`. */
+  peers: readonly string[] = [];
   /** Another agent that claims this host's name. */
   namesake: string | undefined;
   /** This is written to the host's record with the next `renew`. */
@@ -49,7 +78,7 @@ export class HostHold {
 
   /** Identifies the session. Anything that was read under another session has to be read again. */
   get session(): LeaseId | undefined {
-    return this.#session?.lease.id;
+    return this.#session?.id;
   }
 
   get modRevision(): number {
@@ -58,12 +87,12 @@ export class HostHold {
 
   /** The monotonic time at which the agent ends the singletons. */
   get endsAt(): Millis {
-    return this.#after(AGENT_ENDS_AT);
+    return this.#after(AGENT_KILLS_AT);
   }
 
   /** The monotonic time at which the fencing watchdog ends them if the agent cannot. */
   get watchdogFencesAt(): Millis {
-    return this.#after(WATCHDOG_FENCES_AT);
+    return this.#after(WATCHDOG_KILLS_AT);
   }
 
   /** @deprecated Use `watchdogFencesAt`. */
@@ -75,25 +104,64 @@ export class HostHold {
     return this.#options.clock.now() < this.endsAt;
   }
 
+  /** Unlike `isValid`, this is false while only promises keep the hold. */
+  get reachesStore(): boolean {
+    return this.#options.clock.now() < (this.#session?.lease.timeAt(AGENT_KILLS_AT) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** The request for promises, while the store does not renew the hold. */
+  get ask(): Ask | undefined {
+    return this.#ask;
+  }
+
+  /** Says why singletons have to end, once the hold is not valid. */
+  get whyLapsed(): string {
+    const unpromised = `${this.#silent.join(', ')} did not promise not to replace it`;
+    return `no quorum of the store confirms that it may run here, and ${this.#silent.length > 0 ? unpromised : 'another host may start it'}`;
+  }
+
+  collectPromises(promisesOf: (guarantor: string) => readonly Ask[]): void {
+    const [session, now] = [this.#session, this.#options.clock.now()];
+    const mayAsk = session !== undefined && session.guarantors.length > 0 && this.isValid;
+    if (!mayAsk || now < session.lease.timeAt(STORE_LOST_AT)) {
+      this.#ask = undefined;
+      if (this.isValid) this.#silent = [];
+      return;
+    }
+    const ask = nextAsk(this.#ask, { term: `${this.#options.host}/${session.id}`, at: now, forMs: HOLD_MS });
+    const answers = session.guarantors.map((host) => promisesOf(host).find(({ term }) => term === ask.term));
+    this.#ask = ask;
+    this.#promisedAt = Math.max(this.#promisedAt, promisedByAllAt(ask, answers));
+    this.#silent = session.guarantors.filter((_, index) => promisedByAllAt(ask, [answers[index]]) <= this.#after(0));
+  }
+
   /** Rejects when the store does not answer. */
   async renew(): Promise<void> {
     const session = this.#session;
-    if (session === undefined) return this.#open();
+    if (session === undefined || session.needsLease) return this.#open();
     const outcome = await session.lease.renew();
     if (this.#session !== session) return;
-    if (outcome === 'expired') this.#session = undefined;
-    else if (session.value !== this.#value()) await this.#restate(session);
+    if (outcome === 'renewed') return session.value === this.#record(session.id).value ? undefined : this.#restate(session);
+    this.#session = session.guarantors.length > 0 ? { ...session, needsLease: true } : undefined;
+    if (this.#session !== undefined) await this.#open();
   }
 
   /** Rewrites the host's record under the same lease, so that the hold never lapses. */
   async #restate(before: Session): Promise<void> {
-    const value = this.#value();
-    const session = { ...before, value: undefined };
+    const record = this.#record(before.id);
+    const session = whileWriting(before, record);
     this.#session = session;
     const modRevision = await this.#revisionOf(before);
     if (this.#session !== session) return;
-    const outcome = await this.#put(modRevision, { value, lease: session.lease.id });
-    if (outcome.committed && this.#session === session) this.#session = { ...session, modRevision: outcome.revision, value };
+    const outcome = await this.#put(modRevision, { ...record, lease: session.lease.id });
+    if (outcome.committed && this.#session === session) this.#session = { ...session, ...record, modRevision: outcome.revision };
+  }
+
+  #record(session: LeaseId): Written {
+    const { host, level } = this.#options;
+    const peers = speaks(level?.() ?? FIRST_RELEASED_LEVEL, 'hold-promises') ? this.peers : [];
+    const guarantors = [...new Set(peers)].filter((peer) => peer !== host).sort();
+    return { guarantors, value: this.#value(guarantors.length > 0 ? { guarantors, session } : {}) };
   }
 
   /** A write whose answer was lost may have changed it. */
@@ -105,10 +173,10 @@ export class HostHold {
     return found !== undefined && holder?.agentId === agentId && holder.left === undefined ? found.modRevision : modRevision;
   }
 
-  #value(left?: readonly string[]): string {
+  #value(more: Partial<HostRecord>): string {
     const { agentId, observer } = this.#options;
     const { declares } = this;
-    const record: HostRecord = { agentId, observer, ...(declares && { declares }), ...(left && { left }) };
+    const record: HostRecord = { agentId, observer, ...(declares && { declares }), ...more };
     return JSON.stringify(record);
   }
 
@@ -117,7 +185,7 @@ export class HostHold {
     const session = this.#session;
     this.#session = undefined;
     if (session === undefined) return false;
-    const value = this.#value(living);
+    const value = this.#value({ left: living });
     const { committed } = await this.#put(await this.#revisionOf(session), { value });
     if (committed) void session.lease.revoke();
     return committed;
@@ -128,21 +196,37 @@ export class HostHold {
     const found = await store.get('_system', hostKey(host), this.#call);
     const holder = found === undefined ? undefined : decodeHost(found.value);
     this.namesake = holder === undefined || holder.agentId === agentId || holder.left !== undefined ? undefined : holder.observer;
+    // As long as the record of this session has stayed, no instance was taken from here.
+    if (holder?.session !== this.session) this.#session = undefined;
     if (this.namesake !== undefined) return;
     const lease = await Lease.grant(this.#options, HOLD_MS, this.#call);
-    const value = this.#value();
-    const outcome = await this.#put(found?.modRevision ?? 0, { value, lease: lease.id });
-    if (outcome.committed) this.#session = { lease, modRevision: outcome.revision, value };
+    const id = this.session ?? lease.id;
+    const record = this.#record(id);
+    this.#session &&= whileWriting(this.#session, record);
+    const outcome = await this.#put(found?.modRevision ?? 0, { ...record, lease: lease.id }).catch((error: unknown) => {
+      // The write may have put a deadline on the instances that the last agent left running.
+      if (holder?.left !== undefined && holder.agentId === agentId)
+        this.#session = { id, lease, needsLease: true, guarantors: [], modRevision: -1, value: undefined };
+      throw error;
+    });
+    if (outcome.committed) this.#session = { ...record, id, lease, modRevision: outcome.revision };
   }
 
   /** Writes the host's record, unless it has changed since that revision. */
-  #put(modRevision: number, record: { readonly value: string; readonly lease?: LeaseId }): Promise<Committed> {
+  #put(
+    modRevision: number,
+    { value, guarantors = [], ...leased }: Partial<Written> & { readonly value: string; readonly lease?: LeaseId },
+  ): Promise<Committed> {
     const { store, host } = this.#options;
     const key = hostKey(host);
-    return store.transact('_system', { when: [{ key, modRevision }], writes: [{ kind: 'put', key, ...record }] }, this.#call);
+    const put: Write = { kind: 'put', key, value };
+    const writes =
+      guarantors.length > 0 ? [put, { ...put, key: leaseKey(host), value: '{}', ...leased }] : [{ ...put, ...leased }];
+    return store.transact('_system', { when: [{ key, modRevision }], writes }, this.#call);
   }
 
   #after(share: number): Millis {
-    return this.#session?.lease.timeAt(share) ?? Number.NEGATIVE_INFINITY;
+    if (this.#session === undefined) return Number.NEGATIVE_INFINITY;
+    return Math.max(this.#session.lease.timeAt(share), this.#promisedAt + share * HOLD_MS);
   }
 }

@@ -1,8 +1,8 @@
 // One agent's part in placement: it tells the engine which instances are to run here, takes those that the controller
 // orders to this host, and gives up those that are to run elsewhere. Every start asks `objectionTo` first.
 //
-// A record that places an instance here counts only together with the host's hold. If no quorum has confirmed the hold
-// for ten seconds, singletons are ended here before another host may start them.
+// A record that places an instance here counts only together with the host's hold. If neither a quorum nor all other hosts have
+// confirmed the hold for ten seconds, singletons are ended here before another host may start them.
 
 import type { Millis } from '@reknit/base';
 import { sleep, type Timer } from '@reknit/runtime';
@@ -17,7 +17,8 @@ import type { ActOutcome } from '../recover/actions.js';
 import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
 import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
-import { HostHold, type HostHoldOptions } from './host-hold.js';
+import { HoldPromises, type HoldPromisesOptions, isOrphaned } from './hold-promises.js';
+import { HostHold } from './host-hold.js';
 import { askerOf, whyNotLeave, whyNotTake } from './host-restraint.js';
 import { Leftovers } from './leftovers.js';
 import {
@@ -40,7 +41,7 @@ const ROUND_EVERY_MS: Millis = 1000;
 /** A leader that is being elected is worth waiting for. */
 const KNOWN_WITHIN_MS: Millis = 15_000;
 
-export interface HostPlacementOptions extends HostHoldOptions, RestraintPublisherOptions {
+export interface HostPlacementOptions extends HoldPromisesOptions, RestraintPublisherOptions {
   readonly movables: readonly Movable[];
   /**
    * The journal remembers what ran here last, because an instance that keeps running without a quorum must also start
@@ -71,6 +72,7 @@ export interface HostPlacementCallbacks {
 
 export class HostPlacement implements PlacementControl {
   readonly hold: HostHold;
+  readonly promises: HoldPromises;
   readonly publisher: RestraintPublisher;
   readonly #options: HostPlacementOptions;
   readonly #callbacks: HostPlacementCallbacks;
@@ -80,6 +82,8 @@ export class HostPlacement implements PlacementControl {
   readonly #cover: WatchdogCover;
   /** The subjects that the engine was told to run, so that it is told of changes only. */
   readonly #here: Set<string> = new Set();
+  /** The singletons that an earlier agent left running, from this agent's first hold until their place has been read. */
+  #adopted: readonly string[] | undefined;
   /** The operator who lets each subject move from its lost host, until that is in the store. */
   readonly #resumed: Map<string, string> = new Map();
   /** The subjects that are to run as this host declares them, whatever their last host declared, until that is in the store. */
@@ -93,6 +97,7 @@ export class HostPlacement implements PlacementControl {
     this.#options = options;
     this.#callbacks = callbacks;
     this.hold = new HostHold(options);
+    this.promises = new HoldPromises(options, this.hold, { tell: callbacks.tell, onExtended: () => this.#mindHold() });
     this.#cover = new WatchdogCover(options.clock, callbacks.tell);
     this.publisher = new RestraintPublisher(options);
     this.#book = new PlacementStore(options, this.hold);
@@ -108,6 +113,7 @@ export class HostPlacement implements PlacementControl {
 
   begin(): void {
     this.#state = 'idle';
+    this.promises.begin();
     this.#beginLooking();
   }
 
@@ -119,6 +125,7 @@ export class HostPlacement implements PlacementControl {
     const before = this.#movables;
     this.#movables = new Map(movables.map((movable) => [movable.subject, movable]));
     this.hold.declares = declarationOf(movables);
+    this.hold.peers = movables.flatMap(({ hosts }) => hosts);
     for (const subject of before.keys()) if (!this.isMovable(subject)) this.#forget(subject);
     // A file that is applied while an instance is down is newer than what its last host knew.
     for (const { subject, digest } of movables) if (digest !== before.get(subject)?.digest) this.#accept(subject);
@@ -163,6 +170,7 @@ export class HostPlacement implements PlacementControl {
   async end(living: readonly string[]): Promise<boolean> {
     this.#state = 'ended';
     this.#rounds?.cancel();
+    this.promises.end();
     this.#deadline?.cancel();
     return await this.hold.leave(living.filter((subject) => this.isMovable(subject))).catch(() => false);
   }
@@ -175,7 +183,7 @@ export class HostPlacement implements PlacementControl {
     const { where } = this.#placeOf(subject) ?? {};
     if (where === undefined || this.#isOwn(where)) return undefined;
     const text = this.#spokenPlace(subject, where);
-    return this.hold.isValid ? text : `${text} (when a quorum last answered)`;
+    return this.hold.reachesStore ? text : `${text} (when a quorum last answered)`;
   }
 
   hostOf(subject: string): string | undefined {
@@ -188,6 +196,8 @@ export class HostPlacement implements PlacementControl {
     if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
     if (where.expected === true) return `is to run on ${where.host}`;
     if (!this.#book.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
+    if (this.#isOrphaned(subject, where.host))
+      return `was last on ${where.host}, which no declared host can prove lost; if it is off, run  reknit resume ${subject}`;
     if (!mayDeclare(this.#book.declarations.get(where.host), subject))
       return `was last on ${where.host}, whose file no longer lets it move`;
     return this.#book.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
@@ -229,8 +239,12 @@ export class HostPlacement implements PlacementControl {
     if (this.#state === 'looking') await this.publisher.publish();
   }
 
-  #isOnLostHost({ where }: Place): boolean {
-    return where.kind === 'at' && !this.#book.isHeld(where.host);
+  #isOnLostHost({ subject, where }: Place): boolean {
+    return where.kind === 'at' && (!this.#book.isHeld(where.host) || this.#isOrphaned(subject, where.host));
+  }
+
+  #isOrphaned(subject: string, host: string): boolean {
+    return isOrphaned(host, this.#book.records, this.#movables.get(subject)?.hosts ?? []);
   }
 
   /** This is tried again in the next round if somebody else has changed the record meanwhile. */
@@ -311,8 +325,7 @@ export class HostPlacement implements PlacementControl {
     const { host, journal } = this.#options;
     const known = this.#book.get(subject);
     if (known === undefined) return whenCutOff === 'run' && (recall(journal.memory, subject).isHere ?? hosts[0] === host);
-    const isConfirmed = known.session === this.hold.session && this.hold.isValid;
-    return this.#isOwn(known.place.where) && (whenCutOff === 'run' || isConfirmed);
+    return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.#book.isConfirmed(known));
   }
 
   #remember(subject: string, isHere: boolean): void {
@@ -321,35 +334,22 @@ export class HostPlacement implements PlacementControl {
   }
 
   #afterRound(): void {
-    this.#endInTime();
-    this.#tellHold();
-    this.#endUncovered();
+    this.#mindHold();
     this.publisher.review(this.#book.records);
   }
 
   /** This needs its own timer, because a round may be waiting for the store when the hold runs out. */
-  #endInTime(): void {
+  #mindHold(): void {
     const { clock } = this.#options;
-    if (!this.hold.isValid) return this.#endUnconfirmed();
     this.#deadline?.cancel();
-    this.#deadline = clock.after(this.hold.endsAt - clock.now(), () => this.#endUnconfirmed());
-  }
-
-  #endUnconfirmed(): void {
-    const reason = 'no quorum of the store confirms that it may run here, and another host may start it';
+    if (this.hold.isValid) this.#deadline = clock.after(Math.max(1, this.hold.endsAt - clock.now()), () => this.#mindHold());
+    this.#tellHold();
+    if (!this.hold.isValid) for (const subject of this.#adopted ?? []) this.#here.add(subject);
     for (const subject of this.#here) {
-      if (this.#whyUnconfirmed(subject) === undefined) continue;
+      const reason = this.#whyUnconfirmed(subject) !== undefined ? this.hold.whyLapsed : this.objectionTo(subject);
+      if (reason === undefined) continue;
       this.#here.delete(subject);
       this.#callbacks.onAway(subject, reason, 'now');
-    }
-  }
-
-  #endUncovered(): void {
-    for (const subject of this.#here) {
-      const objection = this.#whyUnconfirmed(subject) === undefined ? this.objectionTo(subject) : undefined;
-      if (objection === undefined) continue;
-      this.#here.delete(subject);
-      this.#callbacks.onAway(subject, objection, 'now');
     }
   }
 
@@ -358,6 +358,7 @@ export class HostPlacement implements PlacementControl {
     await this.hold.renew();
     if (this.hold.session === undefined) return;
     await this.#book.look();
+    await this.promises.expire(this.#book.records);
     for (const subject of new Set([...this.#movables.keys(), ...this.#book.subjects])) {
       const known = await this.#book.refresh(subject);
       const movable = this.#movables.get(subject);
@@ -406,6 +407,8 @@ export class HostPlacement implements PlacementControl {
 
   /** Its host is no longer declared, so another one is found once no process of it lives there. */
   async #takeBack({ place, modRevision }: KnownPlace, movable: Movable, from: string): Promise<void> {
+    if ('resumedBy' in place.where && this.#isOrphaned(place.subject, from))
+      await this.promises.abandon(from, this.#book.records);
     const { record, unchanged } = await this.#book.hostRecord(from);
     const mayLive = record !== undefined && record.left?.includes(place.subject) !== false;
     if (mayLive) return;
@@ -433,8 +436,12 @@ export class HostPlacement implements PlacementControl {
 
   /** Only singletons are passed on. Other instances may keep running while another host starts them. */
   #tellHold(): void {
-    const once = [...this.#here].filter((subject) => this.#movables.get(subject)?.whenCutOff === 'stop');
-    const { isValid, endsAt, watchdogFencesAt } = this.hold;
+    const { isValid, endsAt, watchdogFencesAt, session } = this.hold;
+    const isSingleton = (subject: string): boolean => this.#movables.get(subject)?.whenCutOff === 'stop';
+    const lives = (subject: string): boolean => recall(this.#options.journal.memory, subject).process !== undefined;
+    if (session !== undefined) this.#adopted ??= [...this.#movables.keys()];
+    this.#adopted &&= this.#adopted.filter((each) => isSingleton(each) && lives(each) && this.#book.get(each) === undefined);
+    const once = [...this.#here, ...(this.#adopted ?? [])].filter(isSingleton);
     if (isValid) this.#cover.update(once, endsAt, () => this.#callbacks.onHold(once, watchdogFencesAt));
   }
 

@@ -15,6 +15,8 @@ export const PLACEMENT_PREFIX = 'reknit/placement/';
 export const placeKey = (subject: string): string => `${PLACEMENT_PREFIX}places/${subject}`;
 /** This key exists while the host's agent holds its instances. After a graceful shutdown it stays without a lease. */
 export const hostKey = (host: string): string => `${PLACEMENT_PREFIX}hosts/${host}`;
+/** If the host's record names guarantors, this key carries the lease in its place. */
+export const leaseKey = (host: string): string => `${PLACEMENT_PREFIX}leases/${host}`;
 
 /** The step of an incident that a move belongs to. The same step moves an instance only once. */
 export interface MoveOrder {
@@ -106,6 +108,10 @@ export interface HostRecord {
   readonly observer: string;
   /** This is absent from the record of an agent of version 0.1. */
   readonly declares?: Declaration;
+  /** The hosts that may remove this record once its lease is gone. Without them it goes with the lease. */
+  readonly guarantors?: readonly string[];
+  /** The session that has written it, if it names guarantors. */
+  readonly session?: string;
   /** The instances that the agent left running when it shut down. */
   readonly left?: readonly string[];
 }

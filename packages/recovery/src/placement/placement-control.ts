@@ -1,11 +1,13 @@
 // The engine asks this interface where a subject may run before it starts or moves anything. Most subjects run only where
 // they are declared, and need no answer from the store.
+import type { HoldReport } from '../health/evidence.js';
 import type { Incident } from '../incidents/incident.js';
 import type { ActOutcome } from '../recover/actions.js';
 import type { Asker, Reason } from '../recover/why-not.js';
 import type { MoveOrder } from './place.js';
 
 export interface PlacementControl {
+  readonly promises?: { report(): HoldReport | undefined };
   isMovable(subject: string): boolean;
   /** Returns where it runs if that is another host. The result is also undefined while that is unknown. */
   elsewhere(subject: string): string | undefined;

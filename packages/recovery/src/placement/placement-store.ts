@@ -2,6 +2,7 @@
 // have changed. Each write wins or loses as a whole against concurrent writers.
 import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
 import { type Declarations, declarationsAmong } from './declarations.js';
+import { hasLostLease } from './hold-promises.js';
 import type { HostHold } from './host-hold.js';
 import { type HostRestraint, restraintsAmong } from './host-restraint.js';
 import {
@@ -33,6 +34,8 @@ export class PlacementStore {
   readonly #call: CallOptions;
   readonly #hold: HostHold;
   readonly #known: Map<string, KnownPlace> = new Map();
+  /** By subject, the revision that an unanswered write may yet replace with a record that gives the instance up. */
+  readonly #inDoubt: Map<string, number> = new Map();
   /** The revisions of the keys at the last poll. */
   #revisions: ReadonlyMap<string, number> = new Map();
   /** The records of hosts and their restraints at the last poll. */
@@ -51,6 +54,11 @@ export class PlacementStore {
     return this.#known.get(subject);
   }
 
+  /** True if the record was read under the hold that is in force, and this agent cannot have changed it since. */
+  isConfirmed({ place, modRevision, session }: KnownPlace): boolean {
+    return session === this.#hold.session && this.#hold.isValid && this.#inDoubt.get(place.subject) !== modRevision;
+  }
+
   /** True if the host has its hold, or its agent has shut down gracefully. */
   isHeld(host: string): boolean {
     return this.#revisions.has(hostKey(host));
@@ -63,7 +71,7 @@ export class PlacementStore {
 
   /** True if its agent is running and could take an instance. */
   isOpen(host: string): boolean {
-    return this.isHeld(host) && this.leftOn(host) === undefined;
+    return this.isHeld(host) && this.leftOn(host) === undefined && !hasLostLease(host, this.records);
   }
 
   async look(): Promise<void> {
@@ -89,6 +97,11 @@ export class PlacementStore {
     const revision = this.#revisions.get(placeKey(subject));
     const known = this.#known.get(subject);
     if (revision === undefined) return undefined;
+    if (known?.modRevision === revision && this.#inDoubt.get(subject) === revision) {
+      // A new revision voids the unanswered write.
+      await this.write(known.place, revision);
+      return this.get(subject);
+    }
     if (known !== undefined && known.modRevision >= revision) return this.#keep({ ...known, session });
     const found = await this.#options.store.get('_system', placeKey(subject), this.#call);
     const place = found === undefined ? undefined : decodePlace(found.value);
@@ -116,7 +129,10 @@ export class PlacementStore {
     const { session } = this.#hold;
     const put: Write = { kind: 'put', key, value: encodePlace(place) };
     const transaction = { when: [{ key, modRevision }, ...when], writes: [put, ...writes] };
-    const outcome = await this.#options.store.transact('_system', transaction, this.#call);
+    const outcome = await this.#options.store.transact('_system', transaction, this.#call).catch((error: unknown) => {
+      if (place.where.kind !== 'at') this.#inDoubt.set(place.subject, modRevision);
+      throw error;
+    });
     if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });
     return outcome.committed;
   }

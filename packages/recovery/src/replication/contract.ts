@@ -1,5 +1,6 @@
 // The inputs, the view and the effects of the role machine, and the report that instances exchange. Its rules stand in machine.ts.
 import type { Millis } from '@reknit/base';
+import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
 import type { Inspection, Observation, Peer, Position, ReplicaSet, ReplicationMode, ReplicationSettings } from './driver.js';
 import type { Election, RoleRecord } from './record.js';
@@ -12,13 +13,6 @@ export interface RoleRestraint {
   readonly next?: string | undefined;
   /** The time that is left, if it ends by itself. */
   readonly leftMs?: Millis | undefined;
-}
-
-/** A primary's request not to start an election. `at` is its own monotonic time, and only it reads that. */
-export interface Ask {
-  readonly term: string;
-  readonly at: Millis;
-  readonly forMs: Millis;
 }
 
 export interface SwitchoverRequest {

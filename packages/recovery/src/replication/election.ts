@@ -3,6 +3,7 @@
 // There are two proofs of fencing. The primary's own agent knows that its process is gone. Another agent knows that the leased key is
 // gone and that its own last promise has run out: the primary's deadline has then passed, and its term can never serve again.
 import type { Millis } from '@reknit/base';
+import { sameAsk } from '../promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
 import type { Observation } from './driver.js';
 import { rankCandidates, type Verdict } from './eligibility.js';
@@ -27,7 +28,7 @@ export function promise(step: Step): void {
   const { self, record } = step;
   for (const { report } of step.view.reports) {
     const ask = report.term?.ask;
-    if (ask === undefined || (ask.term === self.promised?.term && ask.at === self.promised.at)) continue;
+    if (ask === undefined || sameAsk(ask, self.promised)) continue;
     const epoch = Number.parseInt(ask.term, 10);
     if (epoch < self.memory.epoch || (record?.epoch === epoch && record.phase === 'electing')) continue;
     self.promised = ask;

@@ -1,7 +1,8 @@
 // The state of one instance's role machine. None of it is durable except `memory`: the next agent begins with the record.
 import type { Millis } from '@reknit/base';
+import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
-import type { Ask, Command, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
+import type { Command, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
 import type { Inspection, Observation, Position } from './driver.js';
 import type { Copy, Election, Reference, RoleRecord } from './record.js';
 

@@ -5,13 +5,12 @@
 // - At 0.85 T the fencing watchdog does, if the agent cannot.
 // - At T another instance may start an election.
 import type { Millis } from '@reknit/base';
+import { AGENT_KILLS_AT, nextAsk, promisedByAllAt, STORE_LOST_AT, WATCHDOG_KILLS_AT } from '../promises.js';
 import type { Command, Outcome, Results, Stored } from './contract.js';
 import type { RoleRecord } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
 import type { Step } from './step.js';
 
-const AGENT_KILLS_AT = 0.7;
-const WATCHDOG_KILLS_AT = 0.85;
 const RENEW_EVERY = 0.1;
 const RENEWAL_TIMEOUT = 0.15;
 /** A primary that crashes again within this time is not waited for. */
@@ -193,8 +192,7 @@ export function keepLease(step: Step, term: Term): void {
   if (term.lease === undefined) step.write(term.record, term.revision, 'take');
   else if (step.sinceBegun('lease') >= RENEW_EVERY * leaseMs)
     step.send('lease', { kind: 'renew', lease: term.lease, timeoutMs: RENEWAL_TIMEOUT * leaseMs });
-  // A renewal that hangs must not use up the time of the promises.
-  term.hasLostStore = now - term.renewedAt > (RENEW_EVERY + RENEWAL_TIMEOUT) * leaseMs;
+  term.hasLostStore = now - term.renewedAt > STORE_LOST_AT * leaseMs;
   if (term.renewedAt === NEVER) return;
   if (term.hasLostStore) collectPromises(step, term);
   else term.ask = undefined;
@@ -205,17 +203,12 @@ export function keepLease(step: Step, term: Term): void {
 
 const ARM_AGAIN_MS: Millis = 100;
 
-/** A majority would not do, because that of the store may lie elsewhere. */
 function collectPromises(step: Step, term: Term): void {
   const { leaseMs, instances } = term.record;
-  if (term.ask === undefined || step.now - term.ask.at >= RENEW_EVERY * leaseMs)
-    term.ask = { term: term.id, at: step.now, forMs: leaseMs };
+  term.ask = nextAsk(term.ask, { term: term.id, at: step.now, forMs: leaseMs });
   const asked = [...instances, ...term.added].filter((name) => name !== step.name);
-  const promisedAt = asked.map((name) => {
-    const { promised } = step.heardFrom(name)?.report ?? {};
-    return promised?.term === term.id ? promised.at : NEVER;
-  });
-  term.heldAt = Math.max(term.heldAt, Math.min(term.ask.at, ...promisedAt));
+  const answers = asked.map((name) => step.heardFrom(name)?.report.promised);
+  term.heldAt = Math.max(term.heldAt, promisedByAllAt(term.ask, answers));
 }
 
 type Sent<Kind> = Extract<Command, { readonly kind: Kind }> & { readonly sentAt: Millis };

@@ -107,7 +107,7 @@ describe('an instance that may run on several hosts', () => {
     await world.clock.advance(500);
     world.cutOff.clear();
     await world.clock.until(() => next.engine.incidents().some(({ phase }) => phase.kind === 'resolved'));
-    expect(next.engine.incidents()[0]!.runs).toMatchObject([{ action: 'restart', outcome: 'succeeded' }]);
+    expect(world.starts.filter(({ subject }) => subject === 'n1')).toHaveLength(2);
     expect(hostsOf(world, 'n1')).toEqual(['a']);
   });
 

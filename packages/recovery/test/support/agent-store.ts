@@ -25,7 +25,9 @@ export function agentStore(world: World, agent: Agent): StoreClient {
       if (options.endpoint !== undefined || world.options.recordsElsewhere !== true) world.member(options.endpoint);
       return call();
     });
+  const { level } = world.options;
   return {
+    ...(level && { level: (options: CallOptions) => through(options, () => level(agent.name)) }),
     get: (keyspace, key, options) => through(options, () => world.store.get(full(keyspace, key))),
     put: (keyspace, key, value, options) => through(options, () => void write(keyspace, key, value)),
     putIf: (keyspace, key, value, modRevision, options) =>
@@ -57,6 +59,7 @@ export function agentStore(world: World, agent: Agent): StoreClient {
           if (each.kind === 'delete') world.store.delete(full(keyspace, each.key));
           else set(full(keyspace, each.key), each.value, each.lease);
         }
+        world.onCommit?.({ when, writes });
         return { committed: true, revision: world.revision } as const;
       }),
     grantLease: (_keyspace, ttlMs, options) =>

@@ -9,7 +9,6 @@ import {
   type EngineEvent,
   type EngineSettings,
   type ExitMark,
-  type FencingWatchdog,
   type HealthOptions,
   type KeyValue,
   type LeaseId,
@@ -23,6 +22,7 @@ import {
 } from '../../src/index.js';
 import { agentStore } from './agent-store.js';
 import { answer, Killed } from './answer.js';
+import { fencingWatchdogOf } from './fencing-watchdog.js';
 import { ManualClock } from './manual-clock.js';
 import { MemoryDisk } from './memory-disk.js';
 import { type Skills, skilled } from './skills.js';
@@ -66,6 +66,8 @@ export interface WorldOptions {
   readonly isFleet?: true;
   /** The agents derive conditions, and page them. */
   readonly hasHealth?: true;
+  /** By agent: the level that it reads from the store. */
+  readonly level?: (agent: string) => number;
   /** By agent: its wall clock less the others'. */
   readonly clockOff?: Readonly<Record<string, number>>;
 }
@@ -101,6 +103,8 @@ export class World {
   onStart: ((subject: string, token: string) => void) | undefined;
   /** Set by a test to see each step of each agent's supervisors. */
   onStep: ((agent: string, trace: StepTrace) => void) | undefined;
+  /** Set by a test to see each transaction that has committed. If it throws, the answer is lost. */
+  onCommit: ((transaction: Transaction) => void) | undefined;
   /** Every value that each incident key ever had. */
   readonly writes: { key: string; value: string; revision: number }[] = [];
   readonly options: WorldOptions;
@@ -128,7 +132,7 @@ export class World {
   readonly cutOff: Set<string> = new Set();
   /** Agents whose questions for lists get no answer. */
   readonly unlisted: Set<string> = new Set();
-  /** By host. */
+  readonly killedByWatchdog: Set<number> = new Set();
   /** The hosts whose fencing watchdog cannot be given a new deadline. */
   readonly failingWatchdogs: Set<string> = new Set();
   readonly fencingWatchdogs: Map<string, Timer> = new Map();
@@ -332,23 +336,6 @@ export class Agent {
     await this.#world.clock.until(() => !this.alive || quiet());
     await this.#world.clock.advance(100);
   }
-}
-
-/** Lives on when the agent is dead. */
-function fencingWatchdogOf(world: World, host: string): FencingWatchdog {
-  const release = (): void => world.fencingWatchdogs.get(host)?.cancel();
-  return {
-    hold: (subjects, until) => {
-      if (world.failingWatchdogs.has(host)) throw new Error('no space left on device');
-      release();
-      const end = (): void => {
-        for (const { identity, subject, host: where } of [...world.processes.values()])
-          if (where === host && subjects.includes(subject)) world.end(identity.pid, { signal: 'SIGKILL' });
-      };
-      world.fencingWatchdogs.set(host, world.clock.after(until - world.clock.now(), end));
-    },
-    release,
-  };
 }
 
 function agentRuntime(world: World, agent: Agent): Runtime {

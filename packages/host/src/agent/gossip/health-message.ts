@@ -13,7 +13,7 @@ import {
 } from '@reknit/recovery';
 import * as v from 'valibot';
 import { type Fields, list, text, time } from './checks.js';
-import { ROLE_REPORT } from './role-message.js';
+import { ASK, ROLE_REPORT } from './role-message.js';
 import { UPSTREAMS_REPORT } from './upstreams-message.js';
 
 export interface HealthViews {
@@ -98,6 +98,7 @@ const REPORT: Fields<HostReport> = {
   maintenanceMs: v.optional(time),
   isStopping: v.optional(v.boolean()),
   upstreams: v.optional(v.object(UPSTREAMS_REPORT)),
+  hold: v.optional(v.object({ host: text, ask: v.optional(ASK), promised: list(ASK, ITEMS_MAX) })),
   canPage: v.boolean(),
   alarms: list(v.object(ALARM), ITEMS_MAX),
 };

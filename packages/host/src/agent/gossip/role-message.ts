@@ -10,7 +10,8 @@ const prose = v.optional(v.string());
 const flag = v.optional(v.boolean());
 const names = list(text, PEERS_MAX);
 const position = v.optional(v.object({ history: v.string(), offset: v.number() }));
-const ask = v.optional(v.object({ term: text, at: time, forMs: time }));
+export const ASK: v.GenericSchema = v.object({ term: text, at: time, forMs: time });
+const ask = v.optional(ASK);
 
 const OBSERVATION: Fields<Observation> = {
   data: v.picklist(['absent', 'empty', 'present', 'broken']),

@@ -52,6 +52,7 @@ it.each(['environment', 'marker'] as const)(
     fencingWatchdog.hold(['web-1'], soon(1500));
     await expect.poll(() => isAlive(held)).toBe(false);
     expect(isAlive(other)).toBe(true);
+    await expect.poll(() => [held, other].map((each) => fencingWatchdog.hasKilled?.(each))).toEqual([true, false]);
   },
 );
 

@@ -109,6 +109,7 @@ export class HealthWatch {
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),
       isStopping: supervisors.length > 0 && supervisors.every(({ subject }) => isStopped(subject)) ? true : undefined,
       upstreams: host.upstreams?.report(),
+      hold: host.places.promises?.report(),
       canPage: reporter.pager.hasChannels,
       alarms: this.#alarms.shared,
     };

@@ -110,7 +110,7 @@ export type Input =
   /** It is to run on this host. `incident` is the one that another host has begun. */
   | { readonly kind: 'arrive'; readonly incident: Incident | undefined }
   /** It must not run on this host. `now` means by force, because another host may start it soon. */
-  | { readonly kind: 'leave'; readonly reason: string; readonly how: 'in order' | 'now' }
+  | { readonly kind: 'leave'; readonly reason: string; readonly how: 'in order' | 'now' | 'fence' }
   /** The store has a further copy of its incident, written by the controller. */
   | { readonly kind: 'further'; readonly incident: Incident }
   /** It is no longer declared, and has been stopped. */
@@ -319,6 +319,8 @@ export interface SubjectView {
 
   isMovable(): boolean;
   elsewhere(): string | undefined;
+  /** Whether the fencing watchdog has killed this process, which is gone. */
+  wasFenced(process: ProcessIdentity): boolean;
   /** The incident that it was last moved for. */
   movedFor(): string | undefined;
   canMove(incident: string | undefined, asker: Asker): boolean;

@@ -9,6 +9,7 @@ import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '..
 import { lastRun, underWay } from '../../recover/ladder.js';
 import { reasonOf } from '../../recover/why-not.js';
 import { type Down, type Found, type Opening, patientOf, type Starting } from './contract.js';
+import { noteWatchdogFence } from './fences.js';
 import * as gate from './gate.js';
 import * as record from './incident-record.js';
 import { ENDS_BY_ORDER, severityOf, TAKES_DOWN, whyHumanIsNeeded } from './ladder-position.js';
@@ -35,6 +36,7 @@ export function searched(step: Step, found: Found | undefined): void {
     // A stop of everything sends its signals in an order of its own.
     return mark.endsWithAgent ? undefined : stops.stopAsPlanned(step, mark);
   }
+  if (found === undefined && step.memory.process !== undefined) noteWatchdogFence(step, step.memory.process, undefined);
   if (found !== undefined || starts.leaveIfMisplaced(step)) return;
   // An agent that starts has to ask where its subjects run. That is no news, so nothing is told.
   const unconfirmed = reasonOf(step.whyNot('start'), 'unconfirmed');
@@ -78,7 +80,9 @@ function noteUnseenEnd(step: Step): void {
   if (memory.process === undefined) return;
   const run = open === undefined ? undefined : underWay(open);
   const isRequested =
-    step.isPlannedDown || (run !== undefined && TAKES_DOWN.has(run.action) && sameProcess(run.process, memory.process));
+    step.isPlannedDown ||
+    step.isFenced ||
+    (run !== undefined && TAKES_DOWN.has(run.action) && sameProcess(run.process, memory.process));
   const exit = sameProcess(open?.patient.process, memory.process) ? open?.patient.exit : undefined;
   starts.noteGone(step, memory.process, exit, isRequested ? 'requested' : 'unexpected');
 }
@@ -89,12 +93,9 @@ export function exited(step: Step, process: ProcessIdentity, end: ProcessEnd): v
   const { state, open } = step;
   const { exit } = end;
   step.enter({ kind: 'diagnosing' });
-  if (state.kind === 'fencing' || (state.kind === 'stopping' && state.next === 'go-on')) {
-    starts.noteGone(step, process, exit, 'requested');
-    if (open === undefined) return starts.launch(step);
-    return repair.stopped(step, `the kernel confirms that pid ${process.pid} is gone: ${describeExit(exit)}`);
-  }
+  if (state.kind === 'fencing' || (state.kind === 'stopping' && state.next === 'go-on')) return exitedAsAsked(step, process, end);
   if (state.kind === 'stopping' || step.isPlannedDown) return stops.exitedAsPlanned(step, process, end);
+  if (noteWatchdogFence(step, process, exit)) return starts.launch(step);
   if (step.view.retired() !== undefined) {
     starts.noteGone(step, process, exit, 'requested');
     return void starts.leaveIfMisplaced(step);
@@ -114,6 +115,12 @@ export function exited(step: Step, process: ProcessIdentity, end: ProcessEnd): v
     evidence: `${step.subject}: pid ${process.pid} is gone: ${describeExit(exit)}`,
     patient: patientOf({ process, boot: state.kind === 'living' ? state.boot : undefined, exit }),
   });
+}
+
+function exitedAsAsked(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
+  starts.noteGone(step, process, exit, 'requested');
+  if (step.open === undefined || step.isFenced) return starts.launch(step);
+  repair.stopped(step, `the kernel confirms that pid ${process.pid} is gone: ${describeExit(exit)}`);
 }
 
 /** The incident comes first: an exit that is journalled without one would look like a stop that nobody has to repair. */
@@ -198,6 +205,7 @@ export function startRefused(step: Step, reason: string): void {
 
 /** The incident was left by an earlier agent or by another host, or it was not resolved before the next exit. */
 export function goOnDown(step: Step): void {
+  if (step.isFenced) return starts.launch(step);
   const { phase, diagnosis, patient, moments } = step.incident;
   if (phase.kind === 'suspected') {
     const evidence = `${step.subject}: exited while no agent was running`;
@@ -277,6 +285,8 @@ export function ready(step: Step, boot: Boot, by: Mender): void {
 
 function goOnLiving(step: Step, boot: Boot, by: Mender): void {
   const open = step.incident;
+  // The last agent has died before its kill, or somebody else has started it.
+  if (step.isFenced) return repair.verify(step, boot, by);
   if (isUntouched(open, boot)) return goOnUntouched(step, boot);
   // The operator wants more than that it serves, and nothing of that was done yet.
   if (open.request !== undefined && open.request.action !== 'restart' && open.runs.length === 0) return repair.goOn(step);

@@ -5,6 +5,7 @@
 import { type Incident, isFinal } from '../../incidents/incident.js';
 import { underWay } from '../../recover/ladder.js';
 import type { State } from './contract.js';
+import { recordFence } from './fences.js';
 import * as record from './incident-record.js';
 import { foundDown, goOnDown } from './lifecycle.js';
 import { launch, leaveIfMisplaced } from './starts.js';
@@ -23,8 +24,9 @@ const IDLE: ReadonlySet<State['kind']> = new Set<State['kind']>([
 
 /** @param moved the incident that another host has begun with it */
 export function arrive(step: Step, moved: Incident | undefined): void {
-  const { state, open } = step;
-  if (state.kind !== 'held' && state.kind !== 'elsewhere') return;
+  if (step.state.kind !== 'held' && step.state.kind !== 'elsewhere') return;
+  if (step.isFenced && moved !== undefined && !isFinal(moved)) record.expire(step, `continued as incident ${moved.id}`);
+  const { open } = step;
   // Its start was all that was waited for.
   if (open !== undefined && underWay(open)?.action === 'restart') return launch(step);
   if (moved === undefined || isFinal(moved) || open !== undefined) return foundDown(step);
@@ -32,17 +34,20 @@ export function arrive(step: Step, moved: Incident | undefined): void {
   goOnDown(step);
 }
 
-export function leave(step: Step, reason: string, how: 'in order' | 'now'): void {
+/** @param how `fence` is `now` with an incident. The fence of a database is in the incident of its failover. */
+export function leave(step: Step, reason: string, how: 'in order' | 'now' | 'fence'): void {
   const { state } = step;
   if (state.kind === 'living' || state.kind === 'starting') {
     const process = state.kind === 'living' ? state.boot.process : state.process;
-    record.expire(step, reason);
+    if (how === 'fence') recordFence(step, process, reason);
+    else record.expire(step, reason);
     step.enter({ kind: 'stopping', process, next: 'go-on' });
     step.tell(`stopping pid ${process.pid}: ${reason}`);
-    return step.send({ kind: how === 'now' ? 'evict' : 'stop', process, for: 'move' }, ['state']);
+    return step.send({ kind: how === 'in order' ? 'stop' : 'evict', process, for: 'move' }, ['state']);
   }
   // An orderly stop may wait for its dependants for longer than another host waits.
-  if (state.kind === 'stopping' && how === 'now') return step.send({ kind: 'evict', process: state.process, for: 'nothing' }, []);
-  if (state.kind === 'launching' && how === 'now') return launch(step);
+  if (state.kind === 'stopping' && how !== 'in order')
+    return step.send({ kind: 'evict', process: state.process, for: 'nothing' }, []);
+  if (state.kind === 'launching' && how !== 'in order') return launch(step);
   if (IDLE.has(state.kind)) leaveIfMisplaced(step);
 }

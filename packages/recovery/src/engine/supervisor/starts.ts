@@ -88,7 +88,7 @@ function writeIntent(step: Step): string {
   const { subject, open } = step;
   const attempt = open?.attempt ?? 0;
   const token = `${open?.id ?? subject}/${attempt}/${step.view.nonce()}`;
-  if ((open ?? step.handedOver ?? step.memory.halt) !== undefined) spendRestart(step);
+  if (!step.isFenced && (open ?? step.handedOver ?? step.memory.halt) !== undefined) spendRestart(step);
   step.commit({ kind: 'intent', at: step.now, subject, token, attempt, ...(open === undefined ? {} : { incident: open.id }) });
   return token;
 }

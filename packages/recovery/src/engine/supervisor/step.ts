@@ -1,7 +1,7 @@
 // One step of a supervisor while it is being decided: what the decisions read, and the effects that they have had so far. A journal
 // entry counts in `memory` at once, so later decisions of the same step see it.
 import { assert, type Millis } from '@reknit/base';
-import { type Incident, isClosed, isFinal } from '../../incidents/incident.js';
+import { type Incident, isClosed, isFence, isFinal } from '../../incidents/incident.js';
 import { type SubjectEntry, type SubjectMemory, withEntry } from '../../journal/entries.js';
 import type { Foresight, Hook, Policy } from '../../recover/actions.js';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../../recover/why-not.js';
@@ -81,6 +81,12 @@ export class Step {
   /** Until a mark's end the subject is down on purpose. */
   get isPlannedDown(): boolean {
     return (this.memory.mark?.until ?? 0) > this.now;
+  }
+
+  /** It was fenced, and no start has been tried since. */
+  get isFenced(): boolean {
+    const { open } = this;
+    return open?.phase.kind === 'detected' && isFence(open) && open.moments.firstAction === undefined;
   }
 
   /** An order is the operator's until it has failed or was carried out. Whatever follows a verification is a retry. */
