@@ -32,6 +32,7 @@ export type Format =
   | 'reknit/incidents/'
   | 'reknit/placement/'
   | 'reknit/roles/'
+  | 'reknit/rollout'
   | 'reknit/turns/';
 
 /** Each list starts with the oldest format. */
@@ -68,6 +69,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/placement/': [{ level: 1, format: 1 }],
   /** An older controller would misjudge the incident of a failover, so no role is taken below this level. */
   'reknit/roles/': [{ level: 5, format: 1 }],
+  'reknit/rollout': [{ level: 6, format: 1 }],
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 
@@ -77,6 +79,7 @@ export type Feature =
   | 'withdrawals'
   | 'users'
   | 'deferred-voters'
+  | 'fleet-rollouts'
   | 'hash-checks'
   | 'keyspaces'
   | 'hold-promises'
@@ -98,6 +101,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   keyspaces: 5,
   /** An older agent would never remove the record of a lost host, so its instances would not move. */
   'hold-promises': 6,
+  /** An older agent would take the steps of all hosts in its configuration for its own, and would not wait for their turn. */
+  'fleet-rollouts': 6,
   /** An older agent logs in to PostgreSQL as `postgres`, also on other hosts. */
   'postgres-roles': 6,
   /** An older member would not replace its replica after the alarm CORRUPT, and the shard would refuse writes for good. */

@@ -10,7 +10,14 @@ interface Routing {
   readonly byTarget?: boolean;
   /** It takes `--fleet`. */
   readonly fleet?: boolean;
+  /** With `--fleet` it makes one revision for all hosts. */
+  readonly isRollout?: boolean;
 }
+
+const FLEET_HELP = {
+  loop: 'run on every host in turn, and stop at the first failure',
+  rollout: 'change all hosts in one rollout, which a failure undoes on all',
+};
 
 export class ReknitCommand extends Command {
   readonly #onExit: (code: number) => void;
@@ -56,7 +63,7 @@ export class ReknitCommand extends Command {
     this.addOption(
       new Option('--host <name>', `run the command on this host of the fleet (default: ${usual})`).conflicts('endpoints'),
     );
-    return routing.fleet === true ? this.option('--fleet', 'run on every host in turn, and stop at the first failure') : this;
+    return routing.fleet === true ? this.option('--fleet', FLEET_HELP[routing.isRollout ? 'rollout' : 'loop']) : this;
   }
 
   async #runOnHosts(): Promise<number | undefined> {
@@ -72,6 +79,7 @@ export class ReknitCommand extends Command {
     const data = flags.data ?? (flags.file === undefined ? undefined : await directoryOfFile(flags.file));
     return await (await import('./commands/on-hosts.js')).runOnHosts({
       words: (this.parent!.parent ?? this.parent!).args,
+      args: this.args,
       target,
       data,
       isNearest,

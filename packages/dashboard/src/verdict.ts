@@ -18,6 +18,7 @@ const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
   keyspace: 'Keyspace {name}',
   certificates: 'TLS on {name}',
   proxy: 'The proxy on {name}',
+  revision: 'The revision of the fleet',
 };
 
 const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {

@@ -50,6 +50,7 @@ export { childrenOf } from './process/proc-table.js';
 export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
+export { withReleases } from './process/releases.js';
 export { restoreLimits } from './process/restore-limits.js';
 export { findRunningInstances, type RunningInstance } from './process/running-instances.js';
 export { findMissingProgram } from './process/start-obstacle.js';

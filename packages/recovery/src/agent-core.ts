@@ -36,6 +36,11 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
   const { runtime, driver, health, settings } = options;
   const journal = typeof options.journal === 'string' ? Journal.open(runtime, options.journal) : options.journal;
   const linkToRollouts: Partial<EngineOptions> | undefined = rolloutOptions && {
+    supersededDigests: () => {
+      const { fleet, declaration } = rolloutOptions.journal.record;
+      const ofFleet = fleet?.declaration.components.map(({ policy }) => policy.digest) ?? [];
+      return declaration.components.every(({ policy }) => ofFleet.includes(policy.digest)) ? (fleet?.digests ?? []) : [];
+    },
     driver: reportingExits(driver, (subject, exit) => rollouts?.noteExit(subject, exit)),
     ...(health && { health: { ...health, isDrained: (subject) => rollouts?.leftDrained(subject) === true } }),
   };

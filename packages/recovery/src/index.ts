@@ -147,6 +147,7 @@ export {
   type Alarm,
   type BackupEvidence,
   type CertificateEvidence,
+  type DeclarationReport,
   FRESH_MS,
   type HealthEvidence,
   type HostEvidence,
@@ -160,6 +161,7 @@ export {
   type SubjectReport,
 } from './health/evidence.js';
 export { reportOfLayout } from './health/keyspaces.js';
+export { markOf } from './health/revisions.js';
 export { describeRole } from './health/roles.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';

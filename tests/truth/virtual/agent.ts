@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { ReplicationDrivers } from '@reknit/drivers';
 import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig } from '@reknit/host/agent';
-import { askAgent, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
+import { askAgent, planUp, readLayout, readSettingsFile, startDeclaration } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import { runOn } from '@reknit/operations/platform';
 import type { PageChannel } from '@reknit/recovery';
@@ -51,7 +51,7 @@ export class Installation {
     const read = await readSettingsFile(file);
     const plan = planUp(read, { data: dataDir, ...(read.fleet && { host: host.name }) });
     if (readLayout(dataDir) === undefined) writeLayout(dataDir, plan.layout);
-    writeAgentConfig(dataDir, plan.layout, { ...read, ...plan });
+    writeAgentConfig(dataDir, plan.layout, { ...read, ...plan, ...startDeclaration(file, read, plan) });
     // A single host has its secret in its data directory.
     writeFileSync(secretPath(dataDir), SECRET, { mode: 0o600 });
     await this.startAgent();

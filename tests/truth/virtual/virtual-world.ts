@@ -119,6 +119,11 @@ export class VirtualWorld implements World {
     return join(this.#directory, name);
   }
 
+  /** Makes a directory on the simulated disk of each host. */
+  makeDirectory(path: string): void {
+    for (const host of HOSTS) this.#hosts[host].machine.disk.tree.makeDirectory(path);
+  }
+
   now(): number {
     return this.#clock.wall();
   }

@@ -22,7 +22,7 @@ import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js'
 import { terminalFor } from '../output/terminal.js';
 import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
-import { requireCallersFile } from './on-hosts.js';
+import { requireCallersFile } from './callers-file.js';
 
 export interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun'> {
   readonly json?: boolean | undefined;
@@ -62,15 +62,12 @@ function cancelCommandFor(dataDir: string): string {
   return `reknit apply --cancel${dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(dataDir)}`}`;
 }
 
-async function show(
-  flags: ChangeFlags,
-  change: (options: ChangeOptions) => Promise<ChangeResult>,
-  isSuccess = isApplied,
-): Promise<number> {
+/** Returns options that print the plan and the progress. */
+export function printingOptions(flags: ChangeFlags): ChangeOptions {
   const terminal = terminalFor(flags);
   const was = flags.dryRun === true ? 'would be' : 'was';
   let cancelCommand: string | undefined;
-  const { dataDir, revision, changes, rollout, keyspaces, store } = await change({
+  return {
     ...flags,
     by: userName(),
     onPlanned(plan, warnings) {
@@ -86,15 +83,30 @@ async function show(
     },
     onProgress: progressPrinter(terminal, () => cancelCommand),
     onAgentLost: () => note(terminal, 'the agent has exited; waiting for the next agent to continue the change'),
-  });
-  if (rollout !== undefined) showOutcome(terminal, rollout);
+  };
+}
+
+export function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
+  const { dataDir, revision, changes, rollout, keyspaces, store } = result;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
   const phase = rollout?.phase as Output<'apply'>['outcome'] | undefined;
   const outcome = phase ?? (changes.length === 0 && (keyspaces ?? store) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
   if (flags.json === true)
-    jsonDocument<'apply'>({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces, store });
+    jsonDocument<'apply'>({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces, store, host });
+}
+
+async function show(
+  flags: ChangeFlags,
+  change: (options: ChangeOptions) => Promise<ChangeResult>,
+  isSuccess = isApplied,
+): Promise<number> {
+  const terminal = terminalFor(flags);
+  const result = await change(printingOptions(flags));
+  const { dataDir, rollout } = result;
+  if (rollout !== undefined) showOutcome(terminal, rollout);
+  printDocument(flags, result);
   const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
   const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
   if (pauseMs > 0)

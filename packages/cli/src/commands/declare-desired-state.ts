@@ -11,7 +11,7 @@ const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, 
 const CHANGE_EXIT_CODES = `
 Exit codes:
   0  applied and verified, nothing to do, a dry run, or --cancel has succeeded
-  1  an instance has failed, or the change was refused, cancelled or replaced
+  1  an instance has failed, a host was left out, or the change was refused, cancelled or replaced
   2  the command line or the file is wrong, or the change cannot be made in place
   3  no agent answers`;
 
@@ -46,7 +46,7 @@ Examples:
   $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
 ${CHANGE_EXIT_CODES}`,
     )
-    .routes({ fleet: true })
+    .routes({ fleet: true, isRollout: true })
     .runs(async (options) => (await import('./apply.js')).apply(options));
 }
 
@@ -55,7 +55,7 @@ function addScale(program: ReknitCommand): void {
     .command('scale')
     .summary('Change the number of instances of a component')
     .description(
-      'Starts and verifies more instances, or stops those with the highest numbers. The component needs a port for each. The file is not changed, so the next "reknit apply" or "reknit up -f" goes back to the number in it.',
+      'Starts and verifies more instances, or stops those with the highest numbers. The component needs a port for each. The file is not changed, so the next "reknit apply" or "reknit up -f" goes back to the number in it. After --fleet, "reknit up -f" does so only if the file has changed.',
     )
     .argument('<component>', 'for example web')
     .argument('<instances>', `from 0 to ${INSTANCES_MAX}`, whole('the number of instances', 0, INSTANCES_MAX))
@@ -64,7 +64,7 @@ function addScale(program: ReknitCommand): void {
     .locates()
     .json('apply')
     .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
-    .routes({ fleet: true })
+    .routes({ fleet: true, isRollout: true })
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
 
@@ -83,15 +83,18 @@ function addHistory(program: ReknitCommand): void {
     .command('rollback')
     .summary('Roll back to an earlier revision')
     .description(
-      'Applies the components of an earlier revision as a new one, instance by instance. No file is changed, so the next "reknit apply" or "reknit up -f" goes back to what reknit.yaml declares.',
+      'Applies the components of an earlier revision as a new one, instance by instance. No file is changed, so the next "reknit apply" or "reknit up -f" goes back to what reknit.yaml declares. After --fleet, "reknit up -f" does so only if the file has changed.',
     )
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', NEAREST_DATA)
     .locates()
     .json('apply')
-    .addHelpText('after', `\nExamples:\n  $ reknit rollback\n  $ reknit rollback 7 --dry-run\n${CHANGE_EXIT_CODES}`)
-    .routes()
+    .addHelpText(
+      'after',
+      `\nExamples:\n  $ reknit rollback\n  $ reknit rollback 7 --dry-run\n  $ reknit rollback --fleet\n${CHANGE_EXIT_CODES}`,
+    )
+    .routes({ fleet: true, isRollout: true })
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }
 

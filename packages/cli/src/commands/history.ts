@@ -19,7 +19,7 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
     each.revision === found.current ? terminal.paint.bold(`${each.revision} *`) : `${each.revision}`,
     dateTime(each.at).slice(0, -'.000'.length),
     each.by,
-    OUTCOMES[each.outcome] ?? each.outcome,
+    `${OUTCOMES[each.outcome] ?? each.outcome}${each.isOfFleet ? ' (fleet)' : ''}`,
     describeChanges(each),
   ]);
   if (rows.length > 0) printTable(terminal, ['revision', 'started', 'by', 'outcome', ''], rows);

@@ -1,8 +1,7 @@
 // Runs a command on the hosts of the fleet that it is about, one after the other, and stops at the first failure.
 import { resolve } from 'node:path';
-import { originIn } from '@reknit/host/agent';
 import { findCluster, nearestDirectory } from '@reknit/operations/cluster';
-import { invalidError, orElse } from '@reknit/operations/common';
+import { orElse } from '@reknit/operations/common';
 import { digestOfFile, type Route, routeOf } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { createTerminal } from '../output/terminal.js';
@@ -11,6 +10,8 @@ import { userName } from '../user-name.js';
 export interface Typed {
   /** The command line after `reknit`. */
   readonly words: readonly string[];
+  /** Its arguments without the flags. */
+  readonly args: readonly string[];
   readonly target: string | undefined;
   /** The directory that its flags name. */
   readonly data: string | undefined;
@@ -27,10 +28,15 @@ export interface Typed {
 }
 
 /** @returns the exit code, or undefined if the command is for this host alone */
-export async function runOnHosts({ words, target, data, isNearest, flags }: Typed): Promise<number | undefined> {
+export async function runOnHosts(typed: Typed): Promise<number | undefined> {
+  const { target, data, isNearest, flags } = typed;
   const dataDir = data ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
   const route = await routeOf(dataDir, { ...flags, target });
   if (route === undefined) return undefined;
+  return (await asRollout(typed, route, dataDir!)) ?? (await runInTurn(typed, route));
+}
+
+async function runInTurn({ words, flags }: Typed, route: Route): Promise<number> {
   // Each host reads its own copy, which `reknit up` reads again at its next start.
   const file = (words[0] === 'apply' || words[0] === 'pages') && flags.file !== undefined ? resolve(flags.file) : undefined;
   const sent = file === undefined ? words : [...words, `--file=${file}`];
@@ -54,11 +60,13 @@ export async function runOnHosts({ words, target, data, isNearest, flags }: Type
   return EXIT.ok;
 }
 
-/** A command from another host reads this host's copy of the caller's file. @throws OperationError */
-export function requireCallersFile(file: string): void {
-  const digest = originIn(process.env)?.digest;
-  if (digest !== undefined && digest !== digestOfFile(file))
-    throw invalidError(`this host has another ${file}`, 'copy the file to every host, and run the command again');
+/** @returns the exit code, or undefined unless the command is one rollout of several hosts */
+async function asRollout({ words: [name = ''], args, target = '', flags }: Typed, route: Route, data: string) {
+  // The name of an instance ends with a number, and that of a component never does.
+  const isRollout = ['apply', 'scale', 'rollback'].includes(name) || (name === 'restart' && !/-\d+$/.test(target));
+  if (!isRollout || route.hosts.length < 2) return undefined;
+  const { rollOutInFleet } = await import('./fleet-rollout.js');
+  return await rollOutInFleet({ name, args, by: `${userName()}@${route.own}`, flags: { ...flags, data } });
 }
 
 /** A host that cannot be reached does not hide the logs of the others. */

@@ -6,7 +6,7 @@ import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import { requireCallersFile } from './on-hosts.js';
+import { requireCallersFile } from './callers-file.js';
 
 const NO_CHANNEL =
   'no webhook or command is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';

@@ -16,6 +16,7 @@ import {
   planUp,
   readSettingsFile,
   requireLinux,
+  startDeclaration,
   storageFlagsOf,
   withJoining,
 } from '@reknit/operations/cluster';
@@ -47,11 +48,12 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
 async function declaredStart(options: UpOptions): Promise<Start> {
   const { file, json = false, inBackground = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
-  const { pages, tls, metricsPort } = read;
+  const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
   const plan = planUp(read, rest);
-  const { dataDir, layout, components } = plan;
+  const declaration = file === undefined ? undefined : startDeclaration(file, read, plan);
+  const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
   const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && layout.nodes.length > 0;
@@ -62,20 +64,20 @@ async function declaredStart(options: UpOptions): Promise<Start> {
     keyspacePorts: keyspacePortsOf(read.cluster),
     placementFlags: placementFlagsOf(read.cluster),
   };
-  const declared = file === undefined ? {} : { components, backup: read.backup, ...memberFlags };
+  const declared = declaration && { ...declaration, ...memberFlags };
   return [
     {
       dataDir,
       layout,
       declaredKeyspaces,
-      settings: { ...declared, host, tls, metricsPort, dashboardPort, ...(pages === undefined ? {} : { pages }) },
+      settings: { ...declared, host, tls, metricsPort, dashboardPort },
     },
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),
       terminal: terminalFor({ json }),
       json,
-      hint,
+      hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)),
       isDetached: inBackground,
     },
   ];
@@ -104,6 +106,9 @@ function unreadFileHint(named: string | undefined): string | undefined {
   const found = named === undefined ? FILE_NAMES.find((name) => existsSync(name)) : undefined;
   return found === undefined ? undefined : `./${found} is not read; to run what it declares, use  reknit up -f ${found}`;
 }
+
+const outlivedHint = (file: string): string =>
+  `${file} has not changed since before the last revision of the fleet, so that stays in force; see  reknit history`;
 
 /** A plain `reknit up` creates nodes, and a later file does not remove them, because they may hold data. */
 const undeclaredNodesHint = (file: string, dataDir: string): string =>

@@ -96,8 +96,8 @@ const hasBegun = ({ action }: Step, progress: Progress): boolean =>
 const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
   restraint === undefined ? waitingFor && `waiting for ${waitingFor}` : `waiting: ${restraint}`;
 
-function outcomeOf({ action, outcome, detail }: Step): string {
-  const word = outcome === 'done' ? WORDS[action].done : `${outcome}`;
+function outcomeOf({ action, outcome, detail, host }: Step): string {
+  const word = `${outcome === 'done' ? WORDS[action].done : outcome}${host === undefined ? '' : ` on ${host}`}`;
   return detail === undefined ? word : `${word}: ${detail}`;
 }
 

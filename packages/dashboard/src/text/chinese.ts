@@ -100,6 +100,7 @@ export const CHINESE = {
   'Component {name}': '组件 {name}',
   'Keyspace {name}': '键空间 {name}',
   'The proxy on {name}': '{name} 上的代理',
+  'The revision of the fleet': '各主机的部署版本',
   'TLS on {name}': '{name} 的 TLS',
   '{what} is OK': '{what}：正常',
   '{what} is degraded': '{what}：已降级',

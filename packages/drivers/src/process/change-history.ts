@@ -120,6 +120,14 @@ export class ChangeHistory {
     this.#write({ ...this.#kept, sound: wayOf(this.component) });
   }
 
+  /** A rollout has verified the declaration and the files as they are now. Throws DiskError. */
+  verified(): void {
+    const { changedAt: _, ...kept } = this.#kept;
+    if (kept.isRolledBack === true || this.changedAt === undefined) return;
+    const files = Object.fromEntries(filesReadBy(this.#component).map((path) => [path, this.#options.modifiedAt(path)]));
+    this.#write({ ...kept, files, sound: wayOf(this.#component) });
+  }
+
   /** Calling this again has no further effect. */
   rollBack(): void {
     this.#write({ ...this.#kept, isRolledBack: true });

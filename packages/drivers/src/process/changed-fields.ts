@@ -55,6 +55,18 @@ const fieldsOfKind: Compare = (old, next) => {
   ];
 };
 
+/** A link and its target are the same directory. Older versions recorded no target, so it may have been this one. */
+const workingDirectory: Compare = (before, after) => {
+  const isSame = (before.release ?? before.cwd) === (after.release ?? after.cwd);
+  const isFirstRecord = before.release === undefined && before.cwd === after.cwd;
+  return differs(
+    'cwd',
+    isSame || isFirstRecord ? 'refresh' : 'restart',
+    [before.cwd, before.release],
+    [after.cwd, after.release],
+  );
+};
+
 /** One entry for each key, so that a new field of `ProcessComponent` does not compile until its cost is stated here. */
 const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // If a change of these two needs a restart, the command or the environment changes with it.
@@ -68,7 +80,8 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // It is among the settings of the kind too.
   backup: ignored,
   command: whole('command', 'restart'),
-  cwd: whole('cwd', 'restart'),
+  cwd: workingDirectory,
+  release: ignored,
   env: (before, after) =>
     Object.keys({ ...before.env, ...after.env }).flatMap((name) =>
       differs(`env.${name}`, 'restart', before.env[name], after.env[name]),

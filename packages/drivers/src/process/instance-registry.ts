@@ -111,6 +111,11 @@ export class InstanceRegistry {
     else if (managed.started !== undefined) this.noteStarted(managed, managed.started.process);
   }
 
+  noteVerified(components: readonly string[]): void {
+    for (const [subject, { changes }] of this.#registry)
+      if (components.includes(changes.declared.name)) this.#bestEffort(subject, () => changes.verified());
+  }
+
   #driftOf(component: ProcessComponent): readonly InstanceDrift[] {
     const assignments = this.#placesOf(component);
     const files = this.filesOf(component);

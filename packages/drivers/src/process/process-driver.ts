@@ -163,6 +163,10 @@ export class ProcessDriver implements Driver {
     if (!isDeepStrictEqual(detect, managed.instance.detect)) this.#detectAnew(subject, managed);
   }
 
+  noteVerified(components: readonly string[]): void {
+    this.#registry.noteVerified(components);
+  }
+
   leaderOf(subject: string): ProcessIdentity | undefined {
     return this.#incarnations.current(subject)?.process;
   }

@@ -6,6 +6,7 @@ import { messageOf } from '@reknit/base';
 import { isLoopback, isWildcard } from '@reknit/config';
 import { SECTIONS, stored } from '@reknit/config/stored';
 import { type ExistingEtcd, KINDS, type NodeSpec, type ProcessComponent } from '@reknit/drivers';
+import type { FleetRecord } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
@@ -50,6 +51,19 @@ const node: stored.Form<NodeSpec> = object({
 
 const changes = list(object({}));
 const rollout: stored.Form = object({ revision: count, by: text, phase: text, onFailure: text, changes, steps: maybe(changes) });
+
+export const SHARE: stored.Form = object({ ...declaration, host: text });
+const ofFleet = object({ components: list(object({})), shares: list(SHARE) });
+const counter = stored.whole(0);
+export const FLEET_RECORD: stored.Form = object({
+  declaration: ofFleet,
+  previous: v.optional(ofFleet),
+  revision: count,
+  rollout,
+  stamp: object({ revision: counter, madeAt: counter, term: counter, sequence: counter }),
+  missed: list(text),
+  digests: list(text),
+});
 
 const gossip = object({
   /** The `host:port` at which the others reach this agent. */
@@ -110,6 +124,10 @@ const configuration = object({
   previous: maybe(object({ ...declaration, revision: count })),
   /** The latest change, and how far it has come. */
   rollout: maybe(rollout as stored.Form<Rollout>),
+  /** The latest revision of the whole fleet, with the declarations of all hosts. */
+  fleetRecord: maybe(FLEET_RECORD as stored.Form<FleetRecord>),
+  /** The file of the last `reknit up` in a fleet. `outlived` is the digest that it had when a revision of the fleet replaced it. */
+  source: maybe(object({ path: text, outlived: v.optional(text) })),
 });
 
 export interface AgentConfig extends v.InferOutput<typeof configuration> {

@@ -1,7 +1,7 @@
 // The agent of one machine: drivers, gossip, engine, rollouts, backup, pages and the control socket. Its subjects outlive it: when it
 // exits, by a signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/drivers';
-import { createAgentCore, ENGINE_DEFAULTS, type Engine, Journal, NO_STORE } from '@reknit/recovery';
+import { createAgentCore, type DeclarationReport, ENGINE_DEFAULTS, type Engine, Journal, NO_STORE } from '@reknit/recovery';
 import { componentsInEffect } from '@reknit/recovery/rollout';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
@@ -16,6 +16,7 @@ import { createDispatch, deferredDispatch } from './commands/dispatch.js';
 import type { Dispatch } from './commands/entry.js';
 import type { AgentStatus } from './commands/results.js';
 import { startControlServer } from './control-server.js';
+import { FleetRollouts } from './desired/fleet-rollouts.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
@@ -74,6 +75,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     replication,
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
+      declaration: (): DeclarationReport | undefined => fleetRollouts?.report(),
       shards: { store: clients.shards, names: drivers.keyspaces },
     },
     rollouts: {
@@ -92,6 +94,9 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       events.add(event);
     },
   });
+  const giveWayTo = (all: Declaration['components']) => dashboard?.giveWayTo(all);
+  const fleetRollouts: FleetRollouts | undefined =
+    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver, giveWayTo });
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
@@ -134,6 +139,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     runtime,
     rollouts,
     specification,
+    fleetRollouts,
     useStore,
     dashboard,
     pages: { findProblems: (specs) => findPageProblems(specs, process.env), test: testPages },
@@ -155,6 +161,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     runtime.log.log('error', `commands may not find this agent (${String(error)}); free some space and restart it`);
   }
   channels.start();
+  fleetRollouts?.start();
 
   let end: () => void = () => undefined;
   const ended = new Promise<void>((resolve) => {
@@ -167,6 +174,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       if (stopped) return;
       stopped = true;
       routes?.close();
+      fleetRollouts?.end();
       const deregistered = core.stop();
       drivers.end();
       replication.close();

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf, withReleases } from '@reknit/drivers';
 import { type AgentConfig, agentConfigPath, inheritedFrom, writeConfigFile } from '@reknit/host/agent';
 import { orElse } from '../common/files.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
@@ -32,6 +32,7 @@ export interface AgentSettings {
   /** The components that the agent supervises beside the nodes. */
   readonly components?: readonly ProcessComponent[];
   readonly pages?: AgentConfig['pages'];
+  readonly source?: AgentConfig['source'];
   readonly tls?: AgentConfig['tls'] | undefined;
   /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
   readonly backup?: AgentConfig['backup'];
@@ -55,17 +56,20 @@ export interface AgentSettings {
 /** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
   const last = readAgentConfig(dataDir);
+  const { components = [], source } = settings;
   const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
   const placementFlags = settings.placementFlags ?? configuredPlacementFlags(last);
   const keyspacePorts = settings.keyspacePorts ?? configuredKeyspacePorts(last, layout);
   const config = agentConfigOf(dataDir, layout, {
     backup: last?.backup,
     ...settings,
+    components: source?.outlived === undefined ? withReleases(components) : components,
     storageFlags,
     placementFlags,
     keyspacePorts,
   });
-  const next = { ...config, ...revisionAfter(last, config) };
+  const fleetRecord = config.gossip?.remoteCommands === true ? last?.fleetRecord : undefined;
+  const next = { ...config, ...revisionAfter(last, config), ...(fleetRecord && { fleetRecord }), ...(source && { source }) };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
   const directory = join(config.dataDir, 'agent');
@@ -82,8 +86,10 @@ function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<A
   if (last === undefined) return { revision: 1 };
   const { revision = 1, components = [], pages = [], backup, previous, rollout } = last;
   const inherited = inheritedFrom(rollout, next.components ?? [], { subjectsOf });
+  // No controller could finish the rollout of a fleet on a host that takes no commands.
+  const isOrphaned = rollout?.isOfFleet === true && next.gossip?.remoteCommands !== true;
   // A failure is forgotten at a new start, unless the agent still has to undrain an instance.
-  const isKept = rollout !== undefined && (rollout.phase !== 'failed' || inherited.drained !== undefined);
+  const isKept = rollout !== undefined && !isOrphaned && (rollout.phase !== 'failed' || inherited.drained !== undefined);
   if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]))
     return { revision, ...(previous && { previous }), ...(isKept && { rollout }) };
   return {

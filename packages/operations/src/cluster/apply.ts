@@ -1,6 +1,6 @@
 // Changes what an agent runs: checks a declaration, hands it to the agent and follows the rollout.
 import { isDeepStrictEqual } from 'node:util';
-import { databaseUpdate, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf, withReleases } from '@reknit/drivers';
 import {
   type ApplyAnswer,
   type ApplyRequest,
@@ -10,21 +10,22 @@ import {
   type Rollout,
   readHistory,
 } from '@reknit/host/agent';
-import type { ClusterSettings } from '@reknit/host/components';
+import type { ClusterSettings, ReknitFile } from '@reknit/host/components';
+import { pinned } from '@reknit/recovery/rollout';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { instancesNamed } from './agent-request.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
-import { databaseWarnings } from './database-warnings.js';
+import { databaseWarnings, type Running, restartedInPlace } from './database-warnings.js';
 import { DATA_DEFAULT, type Deployment, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
 import { requireExecutables } from './executables.js';
 import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
 import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
-import { componentsOn, isFixed } from './fleet-host.js';
+import { componentsOn, type FleetHost, isFixed } from './fleet-host.js';
 import { withStore } from './layout.js';
 import { addressOf, inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
@@ -57,15 +58,24 @@ export type ChangeResult = ChangePlan & { readonly rollout: Rollout | undefined 
 type DeclaredKeyspace = NonNullable<ClusterSettings['keyspaces']>[number];
 type Request = Omit<ApplyRequest, 'by' | 'dryRun'>;
 
-export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
+/** Reads a file, and refuses it unless the running deployment can take it in place. @throws OperationError */
+export async function readDeployedFile(
+  file: string,
+  data: string | undefined,
+): Promise<{ read: ReknitFile; deployment: Deployment; host: FleetHost | undefined }> {
   const read = await readSettingsFile(file, 'nothing was changed');
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
-  const { dataDir, layout, config } = deploymentIn(namedDirectory(options.data) ?? read.data ?? DATA_DEFAULT);
-  refuseOtherCluster(read, layout);
-  const host = requireSameFleet(read, layout, config);
-  const components = componentsOn(host, read);
+  const deployment = deploymentIn(namedDirectory(data) ?? read.data ?? DATA_DEFAULT);
+  refuseOtherCluster(read, deployment.layout);
+  return { read, deployment, host: requireSameFleet(read, deployment.layout, deployment.config) };
+}
+
+export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
+  const { read, deployment, host } = await readDeployedFile(file, options.data);
+  const { dataDir, layout, config } = deployment;
+  const components = withReleases(componentsOn(host, read));
   if (components.length + config.nodes.length === 0 && host === undefined)
     throw new OperationError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', 'invalid');
   const declaration = { components, pages: read.pages ?? [], backup: read.backup };
@@ -86,7 +96,7 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   return await changeAfter(keyspaces.length === 0 ? {} : { keyspaces }, dataDir, request, options);
 }
 
-async function checkBackupAndPages(
+export async function checkBackupAndPages(
   { dataDir, config }: Deployment,
   declaration: Declaration,
   options: ChangeOptions,
@@ -112,7 +122,7 @@ async function changeAfter(
   return { ...(await change(dataDir, request, { ...options, onPlanned })), ...done };
 }
 
-async function applyKeyspaces(
+export async function applyKeyspaces(
   dataDir: string,
   declared: readonly DeclaredKeyspace[],
   dryRun: boolean,
@@ -159,12 +169,15 @@ export interface History {
   /** The revision that is in force. */
   readonly current: number;
   /** The declarations are left out, because they may hold secrets. */
-  readonly revisions: readonly Omit<Revision, 'components'>[];
+  readonly revisions: readonly (Omit<Revision, 'components' | 'fleet'> & { readonly isOfFleet?: true })[];
 }
 
 export function listRevisions(data: string | undefined): History {
   const { dataDir, config } = deploymentIn(nearestDirectory(data));
-  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components: _, ...rest }) => rest);
+  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components: _, fleet, ...rest }) => ({
+    ...rest,
+    ...(fleet && { isOfFleet: true as const }),
+  }));
   return { dataDir, current: config.revision ?? 1, revisions };
 }
 
@@ -172,26 +185,35 @@ export function listRevisions(data: string | undefined): History {
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
   const { components = [], pages = [], backup, revision = 1 } = config;
-  // An earlier version of a job, a migration for example, would not undo what the later one has done.
-  const withCurrentJobs = (earlier: Revision): readonly ProcessComponent[] =>
-    earlier.components.map((old) => (old.policy.oneShot === true && components.find(({ name }) => name === old.name)) || old);
   const target = readHistory(agentConfigPath(dataDir)).findLast((each) =>
     wanted === undefined
-      ? each.outcome === 'applied' && !areSameComponents(withCurrentJobs(each), components)
+      ? each.outcome === 'applied' && !areSameComponents(componentsToRestore(each.components, components), components)
       : each.revision === wanted,
   );
   if (target === undefined)
     throw wanted === undefined
       ? new OperationError('no earlier revision differs from this one', 'see  reknit history')
       : new OperationError(`revision ${wanted} is not in the history`, 'see  reknit history', 'invalid');
-  const declaration = { components: withCurrentJobs(target), pages, backup };
+  const declaration = { components: componentsToRestore(target.components, components), pages, backup };
   const by = `${options.by} (rollback to ${target.revision})`;
   const onPlanned: ChangeOptions['onPlanned'] = (plan, warnings) =>
     options.onPlanned(plan, [...warnings, ...warningOfUnfinished(target)]);
   return await change(dataDir, { declaration, scope: 'everything', basedOn: revision }, { ...options, by, onPlanned });
 }
 
-function warningOfUnfinished({ revision, outcome, components }: Revision): readonly string[] {
+/** An earlier version of a job, a migration for example, would not undo what the later one has done, so jobs stay as they are. */
+export function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
+  const components = earlier.map((old) => (old.policy.oneShot === true && present.find(({ name }) => name === old.name)) || old);
+  const restored = pinned({ components, pages: [] }, { components: present, pages: [] });
+  // A link may have moved again without an apply.
+  return pinned(restored, { components: withReleases(present), pages: [] }).components;
+}
+
+export function warningOfUnfinished({
+  revision,
+  outcome,
+  components,
+}: Pick<Revision, 'revision' | 'outcome' | 'components'>): readonly string[] {
   if (outcome === 'applied') return [];
   const jobs = components.some(({ policy }) => policy.oneShot === true)
     ? ', and a rollback does not run its version of a job'
@@ -229,7 +251,7 @@ export async function restartComponent(
   return { dataDir, revision, changes, rollout: isFollowed ? await followRollout(dataDir, rollout, options) : rollout };
 }
 
-function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {
+export function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {
   if (observe !== undefined) throw new OperationError(`${name} is only observed`, 'scale it where it is started', 'invalid');
   if (ports.length === 0 || ports.length >= instances) return;
   throw new OperationError(
@@ -245,12 +267,9 @@ async function change(dataDir: string, request: Request, options: ChangeOptions)
   const preview = await sendDeclaration(dataDir, { ...request, by, dryRun: true });
   requireStartable(components, preview);
   const restarted = preview.changes.filter(({ kind }) => kind === 'restarted').flatMap(({ component }) => component ?? []);
-  const inPlace = (readAgentConfig(dataDir)?.components ?? [])
-    .filter((old) => components.some((next) => next.name === old.name && databaseUpdate(old, next) === 'restart-primary-first'))
-    .map(({ name }) => name);
   const risks = [
     ...(await rolloutWarnings(dataDir, components, preview.changes)),
-    ...(await databaseWarnings(dataDir, restarted, 'refuse', inPlace)),
+    ...(await databaseWarnings(dataDir, restarted, 'refuse', restartedInPlace(dataDir, components))),
   ];
   const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
   if (changes.length === 0 && begun === undefined && !dryRun) await requireRunning(dataDir, components);
@@ -264,8 +283,13 @@ async function change(dataDir: string, request: Request, options: ChangeOptions)
 /** The same file again, after a rollout that failed or with a program that was given up, must not look like a success. @throws OperationError */
 async function requireRunning(dataDir: string, components: readonly ProcessComponent[]): Promise<void> {
   const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  refuseHalted(components, status?.subjects ?? []);
+}
+
+/** @throws OperationError */
+export function refuseHalted(components: Running['components'], subjects: Running['subjects']): void {
   const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
-  const down = status?.subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
+  const down = subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
   if (down === undefined) return;
   throw new OperationError(
     `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,

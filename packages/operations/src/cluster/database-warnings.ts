@@ -1,4 +1,6 @@
 // Names what a database would lose by a stop or by a change of primary, before a command causes one.
+import { databaseUpdate, type ProcessComponent } from '@reknit/drivers';
+import type { SubjectStatus } from '@reknit/recovery';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { queryAgent } from './query-agent.js';
@@ -32,20 +34,45 @@ export async function databaseWarnings(
   inPlace: readonly string[] = [],
 ): Promise<readonly string[]> {
   if (dataDir === undefined || stopped.length === 0) return [];
-  const instances = (readAgentConfig(dataDir)?.components ?? [])
-    .flatMap(({ name: component, replication }) => (replication?.peers ?? []).map((peer) => ({ ...peer, component })))
-    .filter(({ component, subject }) => stopped === 'the host' || stopped.includes(component) || stopped.includes(subject));
-  if (instances.length === 0) return [];
+  const components = readAgentConfig(dataDir)?.components ?? [];
+  if (instancesAmong(components, stopped).length === 0) return [];
   // An agent that is just exiting must not fail the command.
   const { answer: status } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
-  return instances.flatMap(({ component, subject, host }) => {
+  return warningsOfDatabases({ components, subjects: status?.subjects ?? [] }, stopped, unsaved, inPlace);
+}
+
+/** What runs on one host, or on all. */
+export interface Running {
+  readonly components: readonly ProcessComponent[];
+  readonly subjects: readonly SubjectStatus[];
+}
+
+const instancesAmong = (components: Running['components'], stopped: readonly string[] | 'the host') =>
+  components
+    .flatMap(({ name: component, replication }) => (replication?.peers ?? []).map((peer) => ({ ...peer, component })))
+    .filter(({ component, subject }) => stopped === 'the host' || stopped.includes(component) || stopped.includes(subject));
+
+/** Names the databases that take these components without a switchover. */
+export const restartedInPlace = (dataDir: string, components: Running['components']): readonly string[] =>
+  (readAgentConfig(dataDir)?.components ?? [])
+    .filter((old) => components.some((next) => next.name === old.name && databaseUpdate(old, next) === 'restart-primary-first'))
+    .map(({ name }) => name);
+
+/** As `databaseWarnings`, for a caller that knows what runs. @throws OperationError */
+export function warningsOfDatabases(
+  { components, subjects }: Running,
+  stopped: readonly string[] | 'the host',
+  unsaved: 'refuse' | 'warn' = 'refuse',
+  inPlace: readonly string[] = [],
+): readonly string[] {
+  return instancesAmong(components, stopped).flatMap(({ component, subject, host }) => {
     const {
       unreplicated = [],
       isPrimary,
       restartsInPlace,
       whyUnsaved,
       process,
-    } = status?.subjects.find((each) => each.subject === subject) ?? {};
+    } = subjects.find((each) => each.subject === subject) ?? {};
     if (whyUnsaved !== undefined && unsaved === 'refuse') throw refuseUnsaved(subject, whyUnsaved, process?.pid);
     const changesPrimary = isPrimary === true && (stopped !== 'the host' || host !== undefined);
     const mayStay = restartsInPlace === true || inPlace.includes(component) || inPlace.includes(subject);

@@ -42,6 +42,7 @@ export { isApplied, isCancelled } from './rollout-client.js';
 export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettingsFile } from './settings.js';
+export { startDeclaration } from './start-declaration.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { announceStopping } from './stop-time.js';
 export { storageFlagsOf } from './storage-flags.js';

@@ -28,10 +28,7 @@ export const sendDeclaration = (dataDir: string, request: ApplyRequest): Promise
   requestRollout(dataDir, (agent) => agent.apply(request));
 
 /** @throws OperationError if no agent runs, or if it refuses */
-export async function requestRollout(
-  dataDir: string,
-  ask: (agent: AgentConnection) => Promise<ApplyAnswer>,
-): Promise<ApplyAnswer> {
+export async function requestRollout<Answer>(dataDir: string, ask: (agent: AgentConnection) => Promise<Answer>): Promise<Answer> {
   const agent = await findAgent(dataDir);
   if (agent === undefined)
     throw new OperationError(
@@ -86,7 +83,13 @@ async function followWith(
 ): Promise<Rollout | undefined> {
   try {
     for (let after = 0; ; ) {
-      const { sequence, rollout, restraint, waitingFor, isPausing }: RolloutReport = await agent.rollout(after);
+      const { sequence, restraint, waitingFor, isPausing, ...report }: RolloutReport = await agent.rollout(after);
+      const rollout = (begun.isOfFleet && report.ofFleet) || report.rollout;
+      if (begun.isOfFleet && (rollout?.revision ?? 0) < begun.revision)
+        throw new OperationError(
+          `revision ${begun.revision} has begun without this host`,
+          'follow it with  reknit status  on another',
+        );
       if (rollout?.revision !== begun.revision)
         throw new OperationError(`revision ${begun.revision} was replaced by another one`, 'see what runs with  reknit status');
       onProgress(rollout, { restraint, waitingFor, isPausing });
@@ -101,7 +104,7 @@ async function followWith(
   }
 }
 
-async function awaitAgent(dataDir: string, { revision }: Rollout): Promise<AgentConnection> {
+async function awaitAgent(dataDir: string, { revision, isOfFleet }: Rollout): Promise<AgentConnection> {
   const deadline = uptimeMs() + AGENT_BACK_WITHIN_MS;
   for (let pauseMs = RECONNECT_PAUSE_MS.first; uptimeMs() < deadline; pauseMs = Math.min(2 * pauseMs, RECONNECT_PAUSE_MS.max)) {
     await sleep(pauseMs);
@@ -111,7 +114,7 @@ async function awaitAgent(dataDir: string, { revision }: Rollout): Promise<Agent
   }
   throw new OperationError(
     `the agent has ended in the middle of revision ${revision}, and no other one has started`,
-    `the next one goes on with it:  reknit up -f FILE --data ${shellWord(dataDir)}`,
+    `${isOfFleet ? 'the other hosts go on, and this one catches up after' : 'the next one goes on with it:'}  reknit up -f FILE --data ${shellWord(dataDir)}`,
     'unreachable',
   );
 }

@@ -1,6 +1,7 @@
 // Tells where a rollout will protect a service less than its operator may expect.
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { Change } from '@reknit/host/agent';
+import type { SubjectStatus } from '@reknit/recovery';
 import { queryAgent } from './query-agent.js';
 
 export async function rolloutWarnings(
@@ -8,14 +9,22 @@ export async function rolloutWarnings(
   components: readonly ProcessComponent[],
   changes: readonly Change[],
 ): Promise<readonly string[]> {
+  if (!changes.some(({ kind }) => kind === 'restarted')) return [];
+  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  return warningsOfRestarts(components, changes, status?.subjects ?? []);
+}
+
+export function warningsOfRestarts(
+  components: readonly ProcessComponent[],
+  changes: readonly Change[],
+  subjects: readonly SubjectStatus[],
+): readonly string[] {
   const restarted = components.filter(({ name }) =>
     changes.some(({ kind, component }) => kind === 'restarted' && component === name),
   );
-  if (restarted.length === 0) return [];
-  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
   return restarted.flatMap((component) => {
     const { name, ports, detect, verify } = component;
-    const own = status?.subjects.filter(({ subject }) => subjectsOf(component).includes(subject)) ?? [];
+    const own = subjects.filter(({ subject }) => subjectsOf(component).includes(subject));
     const stopped = own.filter(({ state }) => state === 'parked').map(({ subject }) => subject);
     const isUnprobed = ports.length > 0 && verify.probes.length === 0 && !detect.some(({ kind }) => kind === 'probe');
     const probe = `detect: [{ tcp: "127.0.0.1:\${port}" }]`;

@@ -7,9 +7,14 @@ const TIMEOUT_MS = { old: 500, current: 5000 };
 
 export function areSameComponents(configured: readonly ProcessComponent[], declared: readonly ProcessComponent[]): boolean {
   const mayBeOld = configured.every(({ detect }) => detect.every((spec) => !('slowMs' in spec)));
+  // The target of a link counts only if both have recorded one.
+  const hasRelease = (name: string): boolean =>
+    [configured, declared].every((all) => all.some((each) => each.name === name && each.release !== undefined));
+  const resolved = ({ release, ...each }: ProcessComponent): ProcessComponent =>
+    release !== undefined && hasRelease(each.name) ? { ...each, cwd: release } : each;
   const comparable = (components: readonly ProcessComponent[]): unknown =>
     JSON.parse(JSON.stringify((mayBeOld ? components.map(withoutChangedDefaults) : components).map(withoutDigest)));
-  return isDeepStrictEqual(comparable(byName(configured)), comparable(byName(declared)));
+  return isDeepStrictEqual(comparable(byName(configured).map(resolved)), comparable(byName(declared).map(resolved)));
 }
 
 const byName = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>

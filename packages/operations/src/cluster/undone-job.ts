@@ -4,21 +4,24 @@ import { subjectsOf } from '@reknit/drivers';
 import { agentConfigPath, type Revision, readHistory } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import type { Running } from './database-warnings.js';
 import { queryAgent } from './query-agent.js';
 import { areSameComponents } from './same-components.js';
 
 /** @param target the name of a component or of an instance @throws OperationError */
-export async function refuseUndoneJob(dataDir: string | undefined, target: string): Promise<void> {
-  const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir)?.components) ?? [];
+export async function refuseUndoneJob(dataDir: string | undefined, target: string, fleet?: Running): Promise<void> {
+  const components = fleet?.components ?? (dataDir === undefined ? undefined : readAgentConfig(dataDir)?.components) ?? [];
   const job = components.find((each) => each.name === target || subjectsOf(each).includes(target));
   if (dataDir === undefined || job?.policy.oneShot !== true) return;
   const history = readHistory(agentConfigPath(dataDir));
   const declaresOtherwise = (revision: Revision): boolean =>
-    revision.components.some((each) => each.name === job.name && !areSameComponents([each], [job]));
+    [revision, ...(revision.fleet?.shares ?? [])]
+      .flatMap((each) => each.components)
+      .some((each) => each.name === job.name && !areSameComponents([each], [job]));
   const other = history.findLast(declaresOtherwise);
   if (other === undefined || !history.some(({ undoes }) => undoes === other.revision)) return;
   const named = target === job.name ? subjectsOf(job) : [target];
-  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  const status = fleet ?? (await queryAgent(dataDir, (agent) => agent.status())).answer;
   const instance = named.find((name) => !status?.subjects.some(({ subject, isPendingJob }) => subject === name && isPendingJob));
   if (instance === undefined) return;
   throw new OperationError(

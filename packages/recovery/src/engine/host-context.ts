@@ -50,6 +50,7 @@ export class HostContext {
   readonly agentId: string;
   readonly settings: EngineSettings;
   readonly stamp: () => number;
+  readonly supersededDigests: EngineOptions['supersededDigests'];
   readonly supervisors: Map<string, Supervisor> = new Map();
   readonly restraints: Restraints;
   readonly killSwitch: KillSwitch | undefined;
@@ -85,6 +86,7 @@ export class HostContext {
     this.agentId = agentId;
     this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
     this.stamp = steadyStamp(clock);
+    this.supersededDigests = options.supersededDigests;
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
     this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());

@@ -38,6 +38,8 @@ export interface EngineOptions {
   readonly fencingWatchdog?: FencingWatchdog;
   /** @deprecated Use `fencingWatchdog`. */
   readonly leash?: FencingWatchdog;
+  /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
+  readonly supersededDigests?: () => readonly string[];
   /** The endpoints of the members that other agents supervise. */
   readonly otherEndpoints?: readonly string[];
   readonly killSwitch?: KillSwitchReader;

@@ -143,6 +143,7 @@ function movablesOf(context: HostContext): readonly Movable[] {
         hosts,
         whenCutOff,
         digest: context.policy(subject).digest,
+        supersedes: context.supersededDigests?.(),
         moves: mode === 'active' ? 'by itself' : 'when asked',
         ...(moveAfterMs === undefined ? {} : { moveAfterMs }),
         ...(context.role(subject).isIdentifiedRemotely ? { endpoint: context.driver.endpoint(subject) } : {}),

@@ -1,7 +1,16 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
 
-export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates' | 'proxy';
+export type ConditionKind =
+  | 'host'
+  | 'component'
+  | 'member'
+  | 'store'
+  | 'keyspace'
+  | 'backup'
+  | 'certificates'
+  | 'revision'
+  | 'proxy';
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -136,6 +145,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   component: (name) => name,
   member: (name) => `member ${name}`,
   store: () => 'the store',
+  revision: () => 'the revision of the fleet',
   keyspace: (name) => `keyspace ${name}`,
   backup: () => 'the backup',
   proxy: (name) => `the proxy on ${name}`,

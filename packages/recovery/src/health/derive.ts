@@ -6,6 +6,7 @@ import type { HealthEvidence } from './evidence.js';
 import { certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
 import { proxyConditions } from './proxies.js';
+import { revisionConditions } from './revisions.js';
 import { storeConditions } from './store.js';
 import { knownSubjects } from './subjects.js';
 
@@ -16,7 +17,13 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const base = [...machines, ...storeConditions(evidence, subjects, machines)];
   const stored = [...base, ...keyspaceConditions(evidence, base)];
   const proxies = evidence.hosts.flatMap((host) => proxyConditions(host, evidence));
-  return [...stored, ...proxies, ...componentConditions(subjects, base, evidence), ...backupConditions(evidence, stored)];
+  return [
+    ...stored,
+    ...proxies,
+    ...componentConditions(subjects, base, evidence),
+    ...backupConditions(evidence, stored),
+    ...revisionConditions(evidence),
+  ];
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -127,7 +127,21 @@ export interface Alarm {
   readonly of?: string | undefined;
 }
 
+export interface DeclarationReport {
+  readonly revision: number;
+  /** That of its copy of the fleet's record. It is absent if the host takes no commands from others. */
+  readonly stamp?: Readonly<Record<'revision' | 'madeAt' | 'term' | 'sequence', number>> | undefined;
+  /** It takes part in a rollout of the fleet that is under way. */
+  readonly isChanging: boolean;
+  /** Hosts that declare a component alike have the same mark for it. */
+  readonly components: readonly { readonly name: string; readonly mark: string; readonly hosts: readonly string[] }[];
+  /** Why it has not caught up with the fleet. */
+  readonly problem?: string | undefined;
+}
+
 export interface HostReport {
+  /** This is absent outside a fleet, and from the report of an older agent. */
+  readonly declaration?: DeclarationReport | undefined;
   readonly subjects: readonly SubjectReport[];
   /** This is absent if the agent uses no store. */
   readonly store?: StoreReport | undefined;

@@ -17,6 +17,7 @@ const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
   store: 300_000,
   keyspace: 300_000,
   backup: 300_000,
+  revision: 300_000,
 };
 
 /** When a cause is over, its effects get this time to end too. */

@@ -9,8 +9,16 @@ import { type Declaration, decodeHost, hostKey, type Movable, type Place, type W
 /** The declarations by host. Hosts that state nothing are absent. */
 export type Declarations = ReadonlyMap<string, Declaration>;
 
+/** No instance has such a name. */
+const supersededKey = (digest: string): string => `supersedes ${digest}`;
+
 export const declarationOf = (movables: Iterable<Movable>): Declaration =>
-  Object.fromEntries([...movables].map(({ subject, digest }) => [subject, digest ?? null]));
+  Object.fromEntries(
+    [...movables].flatMap(({ subject, digest, supersedes = [] }) => [
+      [subject, digest ?? null],
+      ...supersedes.map((old) => [supersededKey(old), null]),
+    ]),
+  );
 
 export function declarationsAmong(records: ReadonlyMap<string, { readonly value: string }>): Declarations {
   const prefix = hostKey('');
@@ -39,6 +47,7 @@ export const withDigest = ({ declared: _, ...place }: Place, digest: string | un
 export function mismatchOf(place: Place, declaration: Declaration | undefined): HostView['mismatch'] {
   if (!mayDeclare(declaration, place.subject)) return { kind: 'undeclared' };
   const [here, there] = [declaration?.[place.subject] ?? undefined, digestOf(place)];
-  if (here === undefined || there === undefined || here === there) return undefined;
+  if (here === undefined || there === undefined || here === there || mayDeclare(declaration, supersededKey(there)))
+    return undefined;
   return { kind: 'differs', from: lastHostOf(place.where) };
 }

@@ -83,9 +83,11 @@ export interface Movable {
   readonly endpoint?: string;
   /** The digest of its declaration on this host. It moves only between hosts that state the same, or none. */
   readonly digest?: string | undefined;
+  /** It also comes here from a host with one of these digests, because a revision of the fleet has replaced them. */
+  readonly supersedes?: readonly string[] | undefined;
 }
 
-/** The movable instances of one host: for each its digest, or null. */
+/** The movable instances of one host: for each its digest, or null. Each superseded digest is one more key. */
 export type Declaration = Readonly<Record<string, string | null>>;
 
 export const sameOrder = (a: MoveOrder | undefined, b: MoveOrder): boolean =>

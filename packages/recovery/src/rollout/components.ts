@@ -11,6 +11,11 @@ import type { Answer } from '../verify/check.js';
 export interface Component {
   readonly name: string;
   readonly instances: number;
+  /** The number of its first instance, if each host has instances of its own. */
+  readonly firstInstance?: number;
+  readonly cwd?: string;
+  /** The directory to which a link in `cwd` led when this was declared. */
+  readonly release?: string;
   readonly policy: Policy;
   /** This is present if it can read changed files without a restart. */
   readonly reload?: unknown;
@@ -38,6 +43,17 @@ export interface Declaration {
   readonly components: readonly Component[];
   readonly pages: readonly unknown[];
   readonly backup?: object | undefined;
+  /** Only the declaration of a whole fleet has these. Its other fields then serve only for planning. */
+  readonly shares?: readonly Share[];
+}
+
+/** What one host of a fleet is to declare. */
+export interface Share extends Declaration {
+  readonly host: string;
+  /** A host takes each share once. */
+  readonly id: string;
+  /** Nobody knew what else the host declares, so these components only replace those of the same names. */
+  readonly isPartial?: true;
 }
 
 export interface ChangedField {
@@ -84,6 +100,11 @@ export interface InstanceDrift {
   readonly nextPort: number | undefined;
   /** The engine has undone the declared command, and an earlier one runs in its place. */
   readonly isRolledBack: boolean;
+  /**
+   * It has to leave its host for another. With `placed` its placement record keeps the new host waiting for the old one. Otherwise
+   * the new host starts it as soon as it declares it.
+   */
+  readonly move?: 'placed' | 'start-first' | 'stop-first';
 }
 
 /** These calls answer at once and change nothing. */
@@ -104,6 +125,8 @@ export interface RolloutDriver extends InstanceFacts {
   /** A running instance keeps its declaration until its next start. One that is declared no more stays until `forget`. */
   declare(components: readonly Component[]): void;
   forget(subjects: readonly string[]): void;
+  /** These components have been verified as they are declared, so their last change explains no later failure. */
+  noteVerified?(components: readonly string[]): void;
   identify(subject: string, timeoutMs: Millis): Promise<Boot | undefined>;
   whyNotReady(subject: string): string | undefined;
   whyUnchecked(subject: string): string | undefined;

@@ -4,7 +4,7 @@ import type { ProcessEnd, StopOutcome } from '../driver.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
 import type { ComponentRules, Declaration, InstanceFacts, RolloutSettings } from './components.js';
-import type { Change, Rollout, RolloutRecord } from './record.js';
+import type { Change, FleetRecord, Rollout, RolloutRecord, Stamp, Step } from './record.js';
 
 export interface ApplyRequest<Declared extends Declaration = Declaration> {
   readonly declaration: Declared;
@@ -32,7 +32,24 @@ export type Exit =
   | { readonly kind: 'ended'; readonly exit: ProcessEnd['exit'] }
   | { readonly kind: 'not-started'; readonly cause: string };
 
+/** What the controller tells the machine of a host. `backAgoMs` says how long ago instances of any host came back. */
+export type FleetInput =
+  | {
+      readonly kind: 'follow';
+      readonly host: string;
+      readonly fleet: FleetRecord;
+      /** This is undefined if the host keeps its declaration. */
+      readonly declaration: Declaration | undefined;
+      readonly catchesUp: boolean;
+      readonly backAgoMs: Readonly<Record<string, Millis>>;
+    }
+  | { readonly kind: 'attempt'; readonly stamp: Stamp; readonly backAgoMs: Readonly<Record<string, Millis>> }
+  | { readonly kind: 'progress'; readonly stamp: Stamp; readonly progress: Progress };
+
 export type Input =
+  | FleetInput
+  /** Tells the controller's machine the outcome of the current step. */
+  | { readonly kind: 'finished'; readonly step: Step }
   /** The agent has started, and its engine has looked for every subject. */
   | { readonly kind: 'resume' }
   | { readonly kind: 'apply'; readonly request: ApplyRequest }
@@ -57,6 +74,12 @@ export interface RolloutView {
   readonly rules: ComponentRules;
   status(): EngineStatus;
   instances(): InstanceFacts;
+  /** Only the controller's view has this. Its status and its instances are those of all hosts. */
+  readonly fleet?: {
+    /** What changes as each host sees it. */
+    readonly changes: readonly Change[];
+    restraintOn(subjects: readonly string[]): string | undefined;
+  };
 }
 
 export type Command =

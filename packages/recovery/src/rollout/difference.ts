@@ -30,6 +30,8 @@ export function difference(
 }
 
 export const isSame = (rules: ComponentRules, one: Declaration, other: Declaration): boolean =>
+  one.shares?.length === other.shares?.length &&
+  (one.shares ?? []).every((share) => other.shares?.some((each) => each.host === share.host && isSame(rules, share, each))) &&
   JSON.stringify([one.pages, one.backup]) === JSON.stringify([other.pages, other.backup]) &&
   one.components.length === other.components.length &&
   one.components.every((component) =>

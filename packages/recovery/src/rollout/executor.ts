@@ -6,9 +6,20 @@ import type { Engine } from '../engine/engine.js';
 import { RequestRefused } from '../engine/requests.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
-import type { ApplyAnswer, ApplyRequest, Command, Effect, Exit, Input, Progress, Response, Results } from './contract.js';
-import { RolloutMachine } from './machine.js';
-import type { RolloutRecord } from './record.js';
+import type {
+  ApplyAnswer,
+  ApplyRequest,
+  Command,
+  Effect,
+  Exit,
+  FleetInput,
+  Input,
+  Progress,
+  Response,
+  Results,
+} from './contract.js';
+import { type MachineStanding, RolloutMachine } from './machine.js';
+import { componentOf, isRemoval, isUnderWay, type RolloutRecord } from './record.js';
 
 export interface RolloutJournal {
   /** Names the file in messages. */
@@ -82,6 +93,21 @@ export class RolloutExecutor {
     return this.#request({ kind: 'cancel', by });
   }
 
+  /** Takes an order of the fleet's controller. */
+  async obey(order: FleetInput): Promise<void> {
+    while (this.#machine.isChanging) await this.settled();
+    this.#send(order);
+  }
+
+  /** Resolves once no command is changing anything. */
+  async settled(): Promise<void> {
+    while (this.#machine.isChanging) await new Promise<void>((resolve) => void this.#waiting.push(resolve));
+  }
+
+  standing(): MachineStanding {
+    return this.#machine.standing(this.#options.runtime.clock.now());
+  }
+
   async #request(input: Input): Promise<ApplyAnswer> {
     while (this.#machine.isChanging) await new Promise<void>((resolve) => void this.#waiting.push(resolve));
     this.#send(input);
@@ -130,6 +156,7 @@ export class RolloutExecutor {
         return;
       }
       case 'publish':
+        this.#noteVerified(journal.record, effect.record);
         return journal.publish(effect.record, effect.progress);
       case 'log':
         return runtime.log.log(effect.level, effect.text, effect.subject === undefined ? undefined : { subject: effect.subject });
@@ -147,6 +174,15 @@ export class RolloutExecutor {
       default:
         return unreachable(effect);
     }
+  }
+
+  #noteVerified(before: RolloutRecord, { revision, rollout }: RolloutRecord): void {
+    const isNews = isUnderWay(before.rollout) || before.revision !== revision;
+    if (!isNews || (rollout?.phase !== 'applied' && rollout?.phase !== 'restored')) return;
+    const verified = (rollout.steps ?? []).filter(
+      (step) => step.outcome === 'done' && step.action !== 'probe' && !isRemoval(step),
+    );
+    if (verified.length > 0) this.#options.driver().noteVerified?.(verified.map(({ subject }) => componentOf(subject)));
   }
 
   #write(record: RolloutRecord): Results['commit'] {

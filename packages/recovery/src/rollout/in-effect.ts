@@ -2,21 +2,26 @@
 // the dependants of a job keep their previous declaration until the job's step has an outcome.
 import type { Component, ComponentRules, Declaration } from './components.js';
 import type { RolloutRecord } from './record.js';
+import { pinnedComponent } from './releases.js';
 
 export function componentsInEffect<Declared extends Declaration>(
   rules: ComponentRules,
-  { declaration: { components }, previous, rollout }: RolloutRecord<Declared>,
+  { declaration: { components }, previous, rollout, fleet }: RolloutRecord<Declared>,
 ): readonly Declared['components'][number][] {
   // `reknit up` runs the file that it is given, so it never runs a part of another.
   if (rollout?.phase !== 'applying' || rollout.onFailure !== 'restore' || previous === undefined) return components;
   const open = (rollout.steps ?? []).filter(({ outcome }) => outcome === undefined).map(({ subject }) => subject);
-  const isOpenJob = (each: Component): boolean =>
-    each.policy.oneShot === true && rules.subjectsOf(each).some((subject) => open.includes(subject));
+  const whole = rollout.isOfFleet === true ? fleet : undefined;
+  const all = whole?.declaration.components ?? components;
+  // The engine waits for a new dependency only if that is on its own host.
+  const isNew = ({ name }: Component): boolean => whole?.previous?.components.every((old) => old.name !== name) === true;
+  const isAwaited = (each: Component): boolean =>
+    (each.policy.oneShot === true || isNew(each)) && rules.subjectsOf(each).some((subject) => open.includes(subject));
   // Iterating over a set also visits what is added meanwhile, which finds the indirect dependants.
-  const awaited = new Set(components.filter(isOpenJob).map(({ name }) => name));
+  const awaited = new Set(all.filter(isAwaited).map(({ name }) => name));
   const held = new Set<string>();
   for (const need of awaited)
-    for (const { name } of components.filter(({ policy }) => policy.dependsOn.includes(need))) {
+    for (const { name } of all.filter(({ policy }) => policy.dependsOn.includes(need))) {
       awaited.add(name);
       held.add(name);
     }
@@ -24,6 +29,6 @@ export function componentsInEffect<Declared extends Declaration>(
     if (!held.has(next.name)) return [next];
     const old = previous.components.find(({ name }) => name === next.name);
     // An instance that was removed to make room must not come back.
-    return old === undefined ? [] : [{ ...old, instances: Math.min(old.instances, next.instances) }];
+    return old === undefined ? [] : [{ ...pinnedComponent(old, next), instances: Math.min(old.instances, next.instances) }];
   });
 }

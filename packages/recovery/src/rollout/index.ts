@@ -10,18 +10,24 @@ export type {
 export type { ApplyAnswer, ApplyRequest, Effect, Input, Progress } from './contract.js';
 export { difference } from './difference.js';
 export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './executor.js';
+export { FleetController, type KnownHost } from './fleet/controller.js';
+export { FleetFollower } from './fleet/follower.js';
+export type { FleetAnswer, FleetRequest, HostAnswers, HostOrder, WantedShare } from './fleet/protocol.js';
 export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
 export {
   type Change,
   currentStep,
   drainedSubjects,
+  type FleetRecord,
   inheritedFrom,
   isUnderWay,
   leavingSubjects,
+  NO_STAMP,
   type Rollout,
   type RolloutPhase,
   type RolloutRecord,
   type Step,
 } from './record.js';
+export { pinned } from './releases.js';
 export { pauseOf } from './traffic.js';

@@ -10,27 +10,47 @@
 //  4. The record holds intents and outcomes, not progress. The next agent can go on from any prefix of the effects: it attempts the
 //     first step without an outcome, and compares that instance with the declaration before it orders anything.
 //  5. A rollout is cancelled or replaced only between commands that change something. Until then `isChanging` is true.
+//
+// In a fleet the work is split. The controller's machine sees all hosts: it plans, records the outcomes and chooses the way back, but
+// attempts nothing. The machine of each host follows that record, and attempts a step when it is told to.
 import { type Millis, unreachable } from '@reknit/base';
 import { Attempt, type Next } from './attempt.js';
-import type { Answered, ApplyRequest, Command, Effect, Input, Progress, Response, RolloutView } from './contract.js';
+import type { Answered, ApplyRequest, Command, Effect, FleetInput, Input, Progress, Response, RolloutView } from './contract.js';
 import { isSame } from './difference.js';
+import { follow, leftBehind } from './fleet/follow.js';
 import { componentsInEffect } from './in-effect.js';
 import { nextLateUndrain, undrainPause } from './late-undrain.js';
 import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
 import {
+  compareStamps,
   currentStep,
   drainedSubjects,
   isRemoval,
   isUnderWay,
+  NO_STAMP,
   type Rollout,
   type RolloutRecord,
   revised,
   type Step,
+  verifiedOf,
   withOutcome,
 } from './record.js';
+import { pinned } from './releases.js';
 
 /** Their answers can be dropped without harm. */
 const QUESTIONS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['wait', 'probe', 'probe-proxy', 'check']);
+
+/** What the controller of a fleet asks of a host's machine. */
+export interface MachineStanding {
+  readonly hasEnded: boolean;
+  readonly isAttempting: boolean;
+  readonly finished: Step | undefined;
+  readonly backAgoMs: Readonly<Record<string, Millis>>;
+}
+
+/** It is the same for two records in which the same step is due. */
+const positionIn = ({ rollout }: RolloutRecord): string =>
+  JSON.stringify([rollout?.revision, rollout?.isOfFleet, rollout?.phase, rollout?.steps?.findIndex(({ outcome }) => !outcome)]);
 
 export class RolloutMachine {
   readonly #backAt: Map<string, Millis> = new Map();
@@ -38,6 +58,8 @@ export class RolloutMachine {
   #record: RolloutRecord;
   #attempt: Attempt | undefined;
   #awaited: { readonly id: number; readonly command: Command } | undefined;
+  /** The outcome of this host's attempt at the fleet's current step, until the controller has recorded it. */
+  #finished: Step | undefined;
   #lastId = 0;
   /** The components that the driver was last told, as JSON, with their revision. */
   #declared: string | undefined;
@@ -53,6 +75,11 @@ export class RolloutMachine {
     return this.#awaited !== undefined && !QUESTIONS.has(this.#awaited.command.kind);
   }
 
+  standing(now: Millis): MachineStanding {
+    const backAgoMs = Object.fromEntries([...this.#backAt].map(([subject, at]) => [subject, now - at]));
+    return { hasEnded: this.#hasEnded, isAttempting: this.#attempt !== undefined, finished: this.#finished, backAgoMs };
+  }
+
   step(input: Input, view: RolloutView): readonly Effect[] {
     const { rollout } = this.#record;
     const active = isUnderWay(rollout) ? rollout : undefined;
@@ -65,6 +92,12 @@ export class RolloutMachine {
         return this.#restart(view, input.component, input.by);
       case 'cancel':
         return this.#cancel(view, active, input.by);
+      case 'follow':
+      case 'attempt':
+      case 'progress':
+        return this.#hasEnded ? [] : this.#obey(view, input);
+      case 'finished':
+        return this.#finishStep(view, input.step);
       case 'exit':
         this.#attempt?.exited(view, input.subject, input.exit);
         return [];
@@ -82,10 +115,38 @@ export class RolloutMachine {
       case 'end':
         this.#hasEnded = true;
         this.#dropAttempt();
-        return input.kind === 'end' || active === undefined ? [] : this.#journal({ ...active, phase: 'interrupted' });
+        // The rollout of a fleet goes on without this host.
+        return input.kind === 'end' || active === undefined || active.isOfFleet
+          ? []
+          : this.#journal({ ...active, phase: 'interrupted' });
       default:
         return unreachable(input);
     }
+  }
+
+  /** An order that is late, repeated, or from an earlier controller has no effect. */
+  #obey(view: RolloutView, order: FleetInput): readonly Effect[] {
+    const before = this.#record;
+    const lead = compareStamps(order.kind === 'follow' ? order.fleet.stamp : order.stamp, before.fleet?.stamp ?? NO_STAMP);
+    const isDue = lead === 0 && this.#isFollowing(view) && isUnderWay(before.rollout) && !(this.#attempt ?? this.#finished);
+    if (order.kind === 'follow' ? lead <= 0 : !isDue) return [];
+    if (order.kind === 'progress') {
+      this.#progress = order.progress;
+      return [this.#publish()];
+    }
+    for (const [subject, agoMs] of Object.entries(order.backAgoMs)) this.#backAt.set(subject, view.now - agoMs);
+    if (order.kind === 'attempt') return this.#attemptStep(view);
+    this.#record = follow(view, before, order);
+    const journal: Effect = { kind: 'journal', record: this.#record };
+    const isSameStep = positionIn(before) === positionIn(this.#record) && before.declaration === this.#record.declaration;
+    if (isSameStep) return [journal, this.#publish()];
+    this.#dropAttempt();
+    if (before.rollout?.revision !== this.#rollout.revision) this.#readyAt.clear();
+    return [journal, this.#publish(), ...this.#startStep(view)];
+  }
+
+  #isFollowing(view: RolloutView): boolean {
+    return view.fleet === undefined && this.#record.rollout?.isOfFleet === true;
   }
 
   /** Goes on with the rollout of an earlier agent, or plans the one that `reknit up` has asked for. */
@@ -102,11 +163,7 @@ export class RolloutMachine {
     if ('refusal' in response || response.rollout === undefined || response.revision <= record.revision)
       return [{ kind: 'respond', response }];
     const next = revised(record, request.declaration, response.rollout);
-    // The declaration of a rollout that is replaced was never verified, so it is nothing to go back to.
-    const isReplacing = record.rollout?.phase === 'applying' && record.rollout.onFailure === 'restore';
-    return [
-      this.#send({ kind: 'commit', record: isReplacing ? { ...next, previous: record.previous } : next, answer: response }),
-    ];
+    return [this.#send({ kind: 'commit', record: { ...next, previous: verifiedOf(record) }, answer: response })];
   }
 
   #restart(view: RolloutView, component: string, by: string): readonly Effect[] {
@@ -125,7 +182,7 @@ export class RolloutMachine {
       respond({ changes: rollout.changes, newPorts: [], revision: rollout.revision, rollout });
     if (active.phase === 'restoring' || active.cancelledBy !== undefined) return [answer(active)];
     const step = currentStep(active);
-    if (step === undefined || this.#standing.isBusy) return [respond(stillUnderWay(active))];
+    if (step === undefined || this.#standing.isBusy || this.#isFollowing(view)) return [respond(stillUnderWay(active))];
     const { steps = [] } = active;
     const cancelled = { ...active, cancelledBy: by, steps: steps.slice(0, steps.indexOf(step) + 1) };
     if (this.#wayBack(view) === undefined) return [...this.#journal(cancelled), answer(cancelled)];
@@ -143,11 +200,11 @@ export class RolloutMachine {
   #wayBack(view: RolloutView): RolloutRecord['previous'] {
     const { previous, declaration, rollout } = this.#record;
     const canRestore = rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous !== undefined;
-    return canRestore && !isSame(view.rules, previous, declaration) ? previous : undefined;
+    return canRestore && !isSame(view.rules, previous, declaration) ? pinned(previous, declaration) : undefined;
   }
 
   #answered(view: RolloutView, answer: Answered): readonly Effect[] {
-    if (answer.kind === 'declare') return this.#attemptStep(view);
+    if (answer.kind === 'declare') return this.#takeTurn(view);
     if (answer.kind !== 'commit')
       return this.#attempt === undefined
         ? this.#answeredLate(view, answer)
@@ -169,15 +226,22 @@ export class RolloutMachine {
   #startStep(view: RolloutView): readonly Effect[] {
     const { declaration, revision } = this.#record;
     const rollout = this.#rollout;
+    if (view.fleet !== undefined) return currentStep(rollout) === undefined ? this.#attemptStep(view) : [];
     const components = componentsInEffect(view.rules, this.#record);
     const declared = JSON.stringify([revision, components]);
     const isNew = this.#declared !== declared;
-    const forget = (rollout.steps ?? [])
+    const removed = (rollout.steps ?? [])
       .filter((step) => isRemoval(step) && step.outcome !== undefined)
       .map(({ subject }) => subject);
-    if (currentStep(rollout)?.action === 'make-room' || (!isNew && forget.length === 0)) return this.#attemptStep(view);
+    const forget = this.#isFollowing(view) ? leftBehind(view, components, removed) : removed;
+    if (currentStep(rollout)?.action === 'make-room' || (!isNew && forget.length === 0)) return this.#takeTurn(view);
     this.#declared = declared;
     return [this.#send({ kind: 'declare', declaration: isNew ? { ...declaration, components } : undefined, forget })];
+  }
+
+  #takeTurn(view: RolloutView): readonly Effect[] {
+    if (!this.#isFollowing(view)) return this.#attemptStep(view);
+    return isUnderWay(this.#rollout) ? [] : this.#undrainLate(view);
   }
 
   #attemptStep(view: RolloutView): readonly Effect[] {
@@ -190,11 +254,27 @@ export class RolloutMachine {
   }
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
-    if ('finished' in next) return this.#finishStep(view, next.finished);
+    if ('finished' in next) return this.#endAttempt(view, next.finished);
     const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor, isPausing: this.#attempt?.isPausing };
     const isNews = progress.restraint !== this.#progress.restraint || progress.waitingFor !== this.#progress.waitingFor;
     this.#progress = progress;
     return [...(isNews ? [this.#publish()] : []), this.#send(next.command)];
+  }
+
+  /** An instance that was stopped because it moves says nothing about its version. The controller then asks its next host. */
+  #endAttempt(view: RolloutView, step: Step): readonly Effect[] {
+    const { action, subject } = step;
+    const hasLeft =
+      !isRemoval(step) && view.status().subjects.some((each) => each.subject === subject && each.state === 'elsewhere');
+    if (this.#isFollowing(view)) return this.#report(hasLeft ? undefined : step);
+    const isExcused = hasLeft && this.#rollout.isCatchUp === true;
+    return this.#finishStep(view, isExcused ? { action, subject, outcome: 'skipped', detail: 'it is not on this host' } : step);
+  }
+
+  #report(finished: Step | undefined): readonly Effect[] {
+    this.#dropAttempt();
+    this.#finished = finished;
+    return [this.#publish()];
   }
 
   #finishStep(view: RolloutView, step: Step): readonly Effect[] {
@@ -221,7 +301,7 @@ export class RolloutMachine {
   }
 
   #undrainLate(view: RolloutView): readonly Effect[] {
-    const command = nextLateUndrain(view, this.#record);
+    const command = view.fleet === undefined ? nextLateUndrain(view, this.#record) : undefined;
     return command === undefined ? [] : [this.#send(command)];
   }
 
@@ -248,6 +328,7 @@ export class RolloutMachine {
 
   #giveUp(rollout: Rollout, message: string): readonly Effect[] {
     const step: Step = currentStep(rollout) ?? { action: 'start', subject: 'the agent' };
+    if (rollout.isOfFleet === true) return this.#report({ ...step, outcome: 'failed', detail: message });
     this.#dropAttempt();
     return [
       { kind: 'log', level: 'error', text: `revision ${rollout.revision} cannot go on: ${message}` },
@@ -278,6 +359,7 @@ export class RolloutMachine {
 
   #dropAttempt(): void {
     this.#attempt = undefined;
+    this.#finished = undefined;
     this.#awaited = undefined;
     this.#progress = {};
   }

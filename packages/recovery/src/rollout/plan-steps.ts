@@ -47,15 +47,22 @@ export function planSteps(rules: ComponentRules, situation: Situation): readonly
     return [
       ...stepsOf('probe', probed),
       ...stepsOf('start', started),
-      ...stepsOf('restart', touched('restarted')),
+      ...touched('restarted').flatMap((subject) => restartOf(subject, drift)),
       ...stepsOf('reload', touched('reloaded')),
     ];
   });
   return [
-    ...removals.filter(({ action }) => action === 'make-room'),
-    ...updates,
+    ...[...removals, ...updates].filter(({ action }) => action === 'make-room'),
+    ...updates.filter(({ action }) => action !== 'make-room'),
     ...removals.filter(({ action }) => action === 'remove'),
   ];
+}
+
+const MOVES = { placed: ['remove', 'start'], 'start-first': ['start', 'remove'], 'stop-first': ['make-room', 'start'] } as const;
+
+function restartOf(subject: string, drift: readonly InstanceDrift[]): readonly Step[] {
+  const move = drift.find((each) => each.subject === subject)?.move;
+  return move === undefined ? [{ action: 'restart', subject }] : MOVES[move].map((action) => ({ action, subject }));
 }
 
 /** A port cannot pass from an instance that stays to another one, because both would need it at the same time. */

@@ -1,6 +1,6 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
 import type { SubjectStatus } from '../engine/status.js';
-import type { Declaration, InstanceDrift } from './components.js';
+import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { difference, isSame } from './difference.js';
 import { findDatabaseConflict, findPortConflict, planSteps } from './plan-steps.js';
@@ -60,11 +60,27 @@ export function plan(
   const primaries = new Set(subjects.filter(({ isPrimary }) => isPrimary).map(({ subject }) => subject));
   const situation = { primaries, before: before.components, after: after.components, changes, drift, interrupted, unverified };
   return {
-    changes,
+    changes: withChangesOfHosts(changes, view.fleet?.changes ?? []),
     drift,
     steps: planSteps(view.rules, { ...situation, unwell: new Set(unwell.map(({ subject }) => subject)) }),
   };
 }
+
+/** A host that differs from the others has to change even if no instance does. */
+function withChangesOfHosts(planned: readonly Change[], ofHosts: readonly Change[]): readonly Change[] {
+  const nameOf = ({ component, causes }: Change): string => component ?? causes.join();
+  const others = ofHosts.filter((change) => planned.every((each) => nameOf(each) !== nameOf(change)));
+  const inPlace = ({ instances: _, causes, ...change }: Change): Change => ({
+    ...change,
+    kind: 'refreshed',
+    subjects: [],
+    causes: causes.length === 0 ? ['instances'] : causes,
+  });
+  return [...planned, ...new Map(others.map((change) => [nameOf(change), inPlace(change)])).values()];
+}
+
+const restraintIn = (view: RolloutView, subjects: readonly string[]): string | undefined =>
+  view.fleet?.restraintOn(subjects) ?? restraintOn(view.status(), subjects);
 
 /**
  * An instance that has taken a changed file already gets no restart, although that file may be why it fails. It must serve again before
@@ -82,14 +98,19 @@ function failingSiblings(
     .filter((subject) => drift.some((each) => each.subject === subject && touched.includes(each.component)));
 }
 
-/** Returns the jobs that the changed components need, and whose last run has failed or is not over. */
-function unfinishedJobs(view: RolloutView, { components }: Declaration, changes: readonly Change[]): readonly string[] {
+/** Returns the jobs that the changed components need. */
+export function neededJobs({ components }: Declaration, changes: readonly Change[]): readonly Component[] {
   const changed = changes.filter(({ kind }) => kind === 'added' || kind === 'restarted' || kind === 'reloaded');
   // Iterating over a set also visits what is added meanwhile, which finds the indirect dependencies.
   const needed = new Set(changed.map(({ component }) => component));
   for (const name of needed)
     for (const need of components.find((each) => each.name === name)?.policy.dependsOn ?? []) needed.add(need);
-  const jobs = components.filter(({ name, policy }) => needed.has(name) && policy.oneShot === true);
+  return components.filter(({ name, policy }) => needed.has(name) && policy.oneShot === true);
+}
+
+/** Returns the needed jobs whose last run has failed or is not over. */
+function unfinishedJobs(view: RolloutView, declaration: Declaration, changes: readonly Change[]): readonly string[] {
+  const jobs = neededJobs(declaration, changes);
   const unfinished = view.status().subjects.filter(({ state }) => state !== 'finished' && state !== 'elsewhere');
   return jobs.flatMap((job) => view.rules.subjectsOf(job)).filter((job) => unfinished.some(({ subject }) => subject === job));
 }
@@ -131,17 +152,16 @@ export function admit(
   const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, { leftOver, ...inherited });
   if (active !== undefined && !dryRun) {
     const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
-    // A caller that asks for the change that is already under way may follow it.
-    if (!isNew && active.phase === 'applying')
-      return { changes: active.changes, newPorts: [], revision: active.revision, rollout: active };
-    if (!isNew || scope === 'instances' || isBusy) return stillUnderWay(active);
+    const response = unlessReplaced(view, active, { isNew, canReplace: scope !== 'instances' && !isBusy });
+    if (response !== undefined) return response;
   }
   const ofDatabase = findDatabaseConflict(view.rules, record.declaration.components, declaration.components);
   if (ofDatabase !== undefined)
     return {
       refusal: `${ofDatabase}, which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up`,
     };
-  const conflict = findPortConflict(drift);
+  // Ports conflict only within a host, and each has checked its own.
+  const conflict = view.fleet === undefined ? findPortConflict(drift) : undefined;
   if (conflict !== undefined)
     return { refusal: `${conflict}, which cannot be done in place; choose unused ports, or use  reknit down  and  reknit up` };
   const answer = { changes, newPorts: newPortsIn(drift), revision };
@@ -149,12 +169,30 @@ export function admit(
   if (hasEnded) return { refusal: BEING_STOPPED };
   if (basedOn !== undefined && basedOn !== revision) return { refusal: 'another change came first; run the command again' };
   const touched = changes.flatMap(({ subjects }) => subjects);
-  const restraint = restraintOn(view.status(), touched);
+  const restraint = restraintIn(view, touched);
   if (restraint !== undefined) return { refusal: restraint };
   const obstacle = steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined;
   if (obstacle !== undefined) return { refusal: obstacle };
   const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', changes, steps, ...inherited };
   return { ...answer, revision: rollout.revision, rollout };
+}
+
+/** Returns undefined if the request may replace the rollout that is under way. */
+function unlessReplaced(
+  view: RolloutView,
+  active: Rollout,
+  { isNew, canReplace }: Record<'isNew' | 'canReplace', boolean>,
+): Response | undefined {
+  // A caller that asks for the change that is already under way may follow it.
+  if (!isNew && active.phase === 'applying')
+    return { changes: active.changes, newPorts: [], revision: active.revision, rollout: active };
+  if (!isNew || !canReplace) return stillUnderWay(active);
+  // Without a controller that rollout stands still, and an operator must be able to mend this host.
+  if (active.isOfFleet === true && view.status().controller !== undefined)
+    return {
+      refusal: `revision ${active.revision} is under way on all hosts; replace it with --fleet, or use  reknit apply --cancel`,
+    };
+  return undefined;
 }
 
 /** Plans a restart of each instance of a component. The declaration stays, so there is nothing to restore. */
@@ -164,7 +202,7 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
   const component = record.declaration.components.find((each) => each.name === name);
   if (component === undefined) return { refusal: `there is no component "${name}"` };
   const subjects = view.rules.subjectsOf(component);
-  const restraint = restraintOn(view.status(), subjects);
+  const restraint = restraintIn(view, subjects);
   if (restraint !== undefined) return { refusal: restraint };
   const inherited = inheritedFrom(record.rollout, record.declaration.components, view.rules);
   const turnOf = ({ subject, state, incident, isPrimary, restartsInPlace }: SubjectStatus): number => {

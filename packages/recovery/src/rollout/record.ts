@@ -10,7 +10,33 @@ export interface RolloutRecord<Declared extends Declaration = Declaration> {
   readonly previous?: (Declared & { readonly revision: number }) | undefined;
   /** The latest rollout. */
   readonly rollout?: Rollout | undefined;
+  /** This host's copy of the record of its fleet. */
+  readonly fleet?: FleetRecord | undefined;
 }
+
+export interface FleetRecord extends Omit<RolloutRecord, 'fleet'> {
+  readonly rollout: Rollout;
+  readonly stamp: Stamp;
+  /** The hosts that were away at some point of the rollout. They catch up after its end. */
+  readonly missed: readonly string[];
+  /** The digests of the components of this revision and of those that it has replaced, the newest first. */
+  readonly digests: readonly string[];
+}
+
+/** Orders the records of a fleet. No part comes from the store, so the order holds when that is restored or emptied. */
+export interface Stamp {
+  readonly revision: number;
+  /** A wall-clock time. It decides only if hosts that knew nothing of each other have used one number twice. */
+  readonly madeAt: number;
+  /** It rises with each controller. */
+  readonly term: number;
+  readonly sequence: number;
+}
+
+export const NO_STAMP: Stamp = { revision: 0, madeAt: 0, term: 0, sequence: 0 };
+
+export const compareStamps = (a: Stamp, b: Stamp): number =>
+  a.revision - b.revision || a.madeAt - b.madeAt || a.term - b.term || a.sequence - b.sequence;
 
 export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
@@ -28,6 +54,8 @@ export interface Step {
   /** `make-room` is a removal before the new declaration takes effect, because the port is needed. `probe` tries changed probes. */
   readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
   readonly subject: string;
+  /** In the rollout of a fleet, this is the host that has finished the step. */
+  readonly host?: string;
   /** In a restart that changes nothing, this names the process that must end. It is empty if there was none. */
   readonly replaces?: string;
   /** It leads back to the previous declaration. */
@@ -62,6 +90,10 @@ export interface Rollout {
   readonly onFailure: 'restore' | 'stop';
   readonly changes: readonly Change[];
   readonly cancelledBy?: string;
+  /** Its steps are those of all hosts, and the controller says when each is attempted. */
+  readonly isOfFleet?: true;
+  /** It takes this host alone to a revision of the fleet that it has missed. */
+  readonly isCatchUp?: true;
   /** The instances that earlier rollouts have left drained. */
   readonly drained?: readonly string[];
   /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
@@ -72,6 +104,12 @@ export const isUnderWay = (rollout: Rollout | undefined): boolean =>
   rollout?.phase === 'applying' || rollout?.phase === 'restoring';
 
 export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const componentOf = (subject: string): string => subject.slice(0, subject.lastIndexOf('-'));
+
+/** The declaration of a rollout that is still being applied was never verified, so it is nothing to go back to. */
+export const verifiedOf = ({ declaration, revision, previous, rollout }: RolloutRecord): NonNullable<RolloutRecord['previous']> =>
+  (rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous) || { revision, ...declaration };
 
 export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
 
@@ -114,10 +152,10 @@ export function inheritedFrom(
 
 /** Returns the record of the next revision. */
 export function revised(
-  { declaration, revision }: RolloutRecord,
-  { components, pages, backup }: Declaration,
+  { declaration, revision, fleet }: RolloutRecord,
+  { components, pages, backup, shares }: Declaration,
   rollout: Rollout,
 ): RolloutRecord {
-  const next = { components, pages, ...(backup && { backup }) };
-  return { declaration: next, revision: revision + 1, previous: { revision, ...declaration }, rollout };
+  const next = { components, pages, ...(backup && { backup }), ...(shares && { shares }) };
+  return { declaration: next, revision: revision + 1, previous: { revision, ...declaration }, rollout, ...(fleet && { fleet }) };
 }

@@ -6,7 +6,7 @@ import type { Millis } from '@reknit/base';
 import { routesRequests } from '../upstreams/formats.js';
 import type { Component, RolloutSettings } from './components.js';
 import type { Command, RolloutView } from './contract.js';
-import { isRemoval, type Rollout, type RolloutRecord, type Step } from './record.js';
+import { componentOf, isRemoval, type Rollout, type RolloutRecord, type Step } from './record.js';
 
 /**
  * By default nginx avoids an upstream for 10 s after a failed request, and it counts in whole seconds. If the next instance
@@ -52,7 +52,11 @@ export class Traffic {
     this.settings = own[0]?.rollout ?? {};
     this.#step = step;
     this.#backAt = backAt;
-    this.#siblings = [...new Set(own.flatMap((each) => view.rules.subjectsOf(each)))].filter((each) => each !== subject);
+    // A host declares only its own instance of a database, but the steps of a fleet name the others.
+    const planned = (rollout.steps ?? []).map((each) => each.subject).filter((each) => componentOf(each) === name);
+    this.#siblings = [...new Set([...own.flatMap((each) => view.rules.subjectsOf(each)), ...planned])].filter(
+      (each) => each !== subject,
+    );
     this.#isFollowed = (rollout.steps ?? []).some(
       (each) =>
         each.outcome === undefined && ['restart', 'remove'].includes(each.action) && this.#siblings.includes(each.subject),

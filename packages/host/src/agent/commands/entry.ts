@@ -2,10 +2,11 @@
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { Engine, Why } from '@reknit/recovery';
-import type { RolloutExecutor } from '@reknit/recovery/rollout';
+import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
 import type { ChannelResult } from '../channels/test-pages.js';
+import type { FleetReply } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import type { Specification } from '../desired/specification.js';
 import type { LongOperations, Work } from './long-operations.js';
@@ -42,12 +43,20 @@ export interface Dashboard {
   readonly prepareAction: PrepareAction;
 }
 
+export interface FleetCommands {
+  request(request: FleetRequest): Promise<FleetReply>;
+  lead(request: FleetRequest): Promise<FleetReply | undefined>;
+  answer(order: HostOrder): Promise<object>;
+}
+
 /** Handlers reach the machine only through these, so they also run in virtual time. */
 export interface AgentParts {
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
+  /** This is absent outside a fleet. */
+  readonly fleetRollouts?: FleetCommands | undefined;
   readonly dashboard?: Dashboard | undefined;
   readonly pages: {
     findProblems(specs: readonly PageSpec[]): Promise<readonly string[]>;

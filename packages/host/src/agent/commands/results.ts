@@ -56,7 +56,7 @@ const ROLE = v.object({
 
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
-  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'proxy']),
+  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'revision', 'proxy']),
   name: text(),
   state: oneOf(['ok', 'degraded', 'down', 'unknown'], '`unknown`: the evidence is missing or old'),
   reason: text(),
@@ -93,6 +93,7 @@ export const CHANGE = v.object({
 export const STEP = v.object({
   action: oneOf(['make-room', 'start', 'restart', 'reload', 'probe', 'remove']),
   subject: text(),
+  host: v.optional(text('In the rollout of a fleet: the host that has finished it.')),
   replaces: v.optional(text('In the restart of a component: the process that is replaced.')),
   isDrained: mark('The step failed while the instance was drained.'),
   isRestoring: mark(),

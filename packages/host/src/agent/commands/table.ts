@@ -3,13 +3,15 @@ import { isDeepStrictEqual } from 'node:util';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type MemberAnswers, type Mode } from '@reknit/recovery';
+import { isUnderWay } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
 import { parseDeclaration, parsePages, parseStore } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
+import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
-import { type Context, command, type Dashboard } from './entry.js';
-import { flag, list, number, oneOf, texts } from './fields.js';
+import { type Context, command, type Dashboard, type FleetCommands } from './entry.js';
+import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
 import { OPERATION } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
@@ -195,7 +197,33 @@ export const COMMANDS = {
     callers: ['socket', 'action'],
     runsOn: 'any-host',
     changes: true,
-    handle: ({ by }, { rollouts }) => rollouts.cancel(by),
+    async handle({ by }, context) {
+      const { rollout } = context.specification.record;
+      if (rollout?.isOfFleet !== true || !isUnderWay(rollout)) return await context.rollouts.cancel(by);
+      const reply = await fleetOf(context).request({ kind: 'cancel', by });
+      if ('loop' in reply) throw new AgentError('refused', reply.loop);
+      return { revision: reply.revision, changes: reply.changes, newPorts: [], rollout: reply.rollout ?? rollout };
+    },
+  }),
+  /** Asks the controller for a rollout of all hosts. A peer gets no reply unless this agent is the controller. */
+  'fleet-change': command({
+    input: v.object({ request: FLEET_REQUEST }),
+    result: v.object({ reply: v.optional(anyObject() as v.GenericSchema<FleetReply>) }),
+    callers: ['socket', 'action', 'peer'],
+    runsOn: 'any-host',
+    changes: true,
+    handle: async ({ request }, context) => ({
+      reply: await (context.caller === 'peer' ? fleetOf(context).lead(request) : fleetOf(context).request(request)),
+    }),
+  }),
+  /** What the controller asks of each host in such a rollout. */
+  'fleet-order': command({
+    input: v.object({ order: HOST_ORDER }),
+    result: anyObject(),
+    callers: ['peer'],
+    runsOn: 'any-host',
+    changes: true,
+    handle: ({ order }, context) => fleetOf(context).answer(order),
   }),
   /** Restarts its instances one by one, as a rollout. */
   'restart-component': command({
@@ -331,6 +359,11 @@ function modeOf(name: v.InferOutput<typeof MODE_NAME>, until: number | undefined
   if (name !== 'maintenance') return name;
   if (until === undefined) throw new AgentError('refused', 'a maintenance needs an end time');
   return { kind: name, until };
+}
+
+function fleetOf({ fleetRollouts }: Context): FleetCommands {
+  if (fleetRollouts === undefined) throw new AgentError('refused', 'this host is in no fleet');
+  return fleetRollouts;
 }
 
 function dashboardOf({ dashboard }: Context): Dashboard {

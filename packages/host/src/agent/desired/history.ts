@@ -2,7 +2,7 @@
 // an agent works without it. It is a file of its own, because `reknit up` and older agents rewrite the configuration.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Change, RolloutPhase, RolloutRecord } from '@reknit/recovery/rollout';
+import type { Change, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import type { Declaration } from './rollout.js';
 
@@ -17,7 +17,11 @@ export interface Revision {
   /** This is the failed revision whose way back it is. */
   readonly undoes?: number;
   readonly components: Declaration['components'];
+  /** For a revision of the fleet, this is what every host declared in it, and before it. */
+  readonly fleet?: Shares & { readonly before?: Shares & { readonly revision: number } };
 }
+
+type Shares = { readonly shares: readonly WantedShare<Declaration>[] };
 
 const REVISIONS_MAX = 20;
 
@@ -55,9 +59,19 @@ function withRecord(known: readonly Revision[], record: RolloutRecord<Declaratio
     });
   const same = known.find((each) => each.revision === revision);
   const origin = rollout === undefined && same !== undefined ? same : originOf(record);
-  return [...earlier, { revision, at: same?.at ?? now, ...origin, components: record.declaration.components }].slice(
-    -REVISIONS_MAX,
-  );
+  return [
+    ...earlier,
+    { revision, at: same?.at ?? now, ...origin, ...sharesOf(record), components: record.declaration.components },
+  ].slice(-REVISIONS_MAX);
+}
+
+function sharesOf({ revision, fleet }: RolloutRecord): Pick<Revision, 'fleet'> {
+  if (fleet?.revision !== revision || !fleet.declaration.shares?.length) return {};
+  const { declaration, previous, rollout } = fleet;
+  // What comes before a way back is the revision that has failed.
+  const before = rollout.revision === revision && previous && { revision: previous.revision, shares: previous.shares };
+  // The agent's configuration has checked each share.
+  return { fleet: { shares: declaration.shares, ...(before && { before }) } as unknown as Shares };
 }
 
 function originOf({ revision, rollout }: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'outcome' | 'changes' | 'undoes'> {

@@ -3,7 +3,7 @@ import type { Progress, Rollout, RolloutJournal, RolloutRecord } from '@reknit/r
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
-import { updateConfigFile } from './config-file.js';
+import { digestOfSource, updateConfigFile } from './config-file.js';
 import { noteInHistory } from './history.js';
 import type { Declaration } from './rollout.js';
 
@@ -14,7 +14,11 @@ export interface RolloutReport extends Progress {
   readonly revision: number;
   /** The latest rollout. */
   readonly rollout?: Rollout;
+  /** The latest rollout of the fleet, if that is another one. */
+  readonly ofFleet?: Rollout;
 }
+
+const sharesIn = ({ fleet }: RolloutRecord): string => (fleet?.declaration.shares ?? []).map(({ id }) => id).join();
 
 export class Specification implements RolloutJournal {
   readonly path: string | undefined;
@@ -23,13 +27,18 @@ export class Specification implements RolloutJournal {
   readonly #followers: Set<() => void> = new Set();
   #progress: Progress = {};
   #sequence = 1;
+  readonly #sourcePath: string | undefined;
+  /** Names the shares of the fleet's record in the file. */
+  #storedShares: string;
 
   /** @param path undefined if the agent may not change its configuration */
   constructor(config: AgentConfig, path: string | undefined, clock: Clock) {
-    const { components = [], pages = [], backup, revision = 1, previous, rollout } = config;
+    const { components = [], pages = [], backup, revision = 1, previous, rollout, fleetRecord: fleet } = config;
     this.#clock = clock;
     this.path = path;
-    this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout };
+    this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout, fleet };
+    this.#sourcePath = config.source?.path;
+    this.#storedShares = sharesIn(this.record);
     if (path !== undefined) noteInHistory(path, this.record, clock.wall());
   }
 
@@ -38,8 +47,9 @@ export class Specification implements RolloutJournal {
   }
 
   get report(): RolloutReport {
-    const { revision, rollout } = this.record;
-    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...this.#progress };
+    const { revision, rollout, fleet } = this.record;
+    const ofFleet = rollout?.isOfFleet === true ? undefined : fleet?.rollout;
+    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...this.#progress };
   }
 
   /** Resolves as soon as the report has another sequence than this one. */
@@ -59,7 +69,9 @@ export class Specification implements RolloutJournal {
 
   write(record: RolloutRecord<Declaration>): void {
     if (this.path === undefined) return;
-    const { declaration, revision, previous, rollout } = record;
+    const { declaration, revision, previous, rollout, fleet } = record;
+    // A rolling restart declares nothing, so an edit of the file before it still counts at the next start.
+    const path = sharesIn(record) === this.#storedShares ? undefined : this.#sourcePath;
     const { components, pages, backup } = declaration;
     updateConfigFile(this.path, {
       components,
@@ -68,7 +80,10 @@ export class Specification implements RolloutJournal {
       revision,
       ...(previous && { previous }),
       ...(rollout && { rollout }),
+      ...(fleet && { fleetRecord: fleet }),
+      ...(path !== undefined && { source: { path, outlived: digestOfSource(path) } }),
     });
+    this.#storedShares = sharesIn(record);
     noteInHistory(this.path, record, this.#clock.wall());
   }
 

@@ -4,6 +4,7 @@ import {
   ACTIVITIES,
   type Alarm,
   type BackupEvidence,
+  type DeclarationReport,
   type HostReport,
   type KeyspaceReport,
   type MemberEvidence,
@@ -86,7 +87,15 @@ const ALARM: Fields<Alarm> = {
   stage: v.picklist(['proposed', 'sending', 'sent']),
   of: v.optional(text),
 };
+const DECLARATION: Fields<DeclarationReport> = {
+  revision: v.number(),
+  stamp: v.optional(v.object({ revision: v.number(), madeAt: time, term: v.number(), sequence: v.number() })),
+  isChanging: v.boolean(),
+  components: list(v.object({ name: text, mark: text, hosts: texts }), ITEMS_MAX),
+  problem: v.optional(v.string()),
+};
 const REPORT: Fields<HostReport> = {
+  declaration: v.optional(v.object(DECLARATION)),
   subjects: list(v.object(SUBJECT), ITEMS_MAX),
   store: v.optional(v.object(STORE)),
   shards: v.optional(v.object(SHARDS)),

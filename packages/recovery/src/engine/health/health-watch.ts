@@ -101,6 +101,7 @@ export class HealthWatch {
         (supervisor) =>
           subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe, isDrained }) ?? [],
       ),
+      declaration: this.#options.declaration?.(),
       store: this.#probe.report(),
       shards: this.#shards?.report(),
       replicas: replicas.length === 0 ? undefined : replicas,

@@ -1,5 +1,5 @@
 // The evidence that the model of health needs from outside the engine.
-import type { BackupEvidence, CertificateEvidence, HostEvidence, StoreReport } from '../../health/evidence.js';
+import type { BackupEvidence, CertificateEvidence, DeclarationReport, HostEvidence, StoreReport } from '../../health/evidence.js';
 import type { ShardedStore } from '../../shards/layout.js';
 
 /** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
@@ -33,5 +33,6 @@ export interface HealthOptions {
   readonly isDrained?: ((subject: string) => boolean) | undefined;
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
+  readonly declaration?: (() => DeclarationReport | undefined) | undefined;
   readonly externalStore?: ExternalStore | undefined;
 }

@@ -1,0 +1,214 @@
+// Ties the rollouts of a fleet to this agent: it finds the controller for an operator's request, and carries the controller's orders
+// to the other hosts.
+import { createHmac } from 'node:crypto';
+import { acceptedSecrets, type Millis, speaks } from '@reknit/base';
+import { type ProcessDriver, withReleases } from '@reknit/drivers';
+import { type DeclarationReport, type Engine, FRESH_MS, markOf, type StoreClient } from '@reknit/recovery';
+import {
+  FleetController,
+  FleetFollower,
+  type FleetRequest,
+  type HostAnswers,
+  type HostOrder,
+  isUnderWay,
+  type KnownHost,
+  NO_STAMP,
+  type RolloutExecutor,
+} from '@reknit/recovery/rollout';
+import { type Network, sleep } from '@reknit/runtime';
+import type { AgentConfig } from '../agent-config.js';
+import { AgentError } from '../agent-error.js';
+import { secureNetwork } from '../agent-tls.js';
+import type { Gossip } from '../gossip/gossip.js';
+import type { AgentPlatform } from '../platform.js';
+import { type Peer, peerOver } from '../remote/run-on-host.js';
+import type { FleetReply } from './fleet-messages.js';
+import { findObstacle } from './obstacles.js';
+import { COMPONENT_RULES, type Declaration } from './rollout.js';
+import type { Specification } from './specification.js';
+
+interface Parts {
+  readonly engine: Engine;
+  readonly rollouts: RolloutExecutor;
+  readonly specification: Specification;
+  readonly store: StoreClient;
+  readonly gossip: Gossip;
+  readonly processDriver: () => ProcessDriver;
+  /** Frees the ports of these components. */
+  readonly giveWayTo: (components: Declaration['components']) => Promise<void> | undefined;
+}
+
+/** This covers the session of a dead controller, an election of the store, and one of the agents. */
+const CONTROLLER_WITHIN_MS: Millis = 20_000;
+const ASK_AGAIN_MS: Millis = 250;
+/** A call to a host that gossip does not hear is given up at the next of these checks. */
+const CHECK_CALL_EVERY_MS: Millis = 2000;
+const STORE_CALL = { timeoutMs: 3000 };
+
+export class FleetRollouts {
+  readonly #platform: AgentPlatform;
+  readonly #parts: Parts;
+  readonly #host: string;
+  /** The addresses of all agents by host, in the order of the file. */
+  readonly #addresses: ReadonlyMap<string, string>;
+  readonly #network: Network;
+  readonly #isOn: boolean;
+  readonly #follower: FleetFollower;
+  readonly #controller: FleetController;
+
+  constructor({ gossip, dataDir }: AgentConfig, platform: AgentPlatform, parts: Parts) {
+    const { runtime, secret, tls, instruments } = platform;
+    const { engine, rollouts, specification, store, processDriver, giveWayTo } = parts;
+    const host = gossip?.host ?? platform.hostName;
+    this.#platform = platform;
+    this.#parts = parts;
+    this.#host = host;
+    this.#addresses = new Map(Object.entries(gossip?.names ?? {}).map(([address, name]) => [name, address]));
+    this.#network = tls === undefined ? runtime.network : secureNetwork(tls, runtime.log);
+    this.#isOn = gossip?.remoteCommands === true && specification.path !== undefined;
+    this.#follower = new FleetFollower({
+      ...{ clock: runtime.clock, host, dataDir, rollouts, journal: specification, driver: processDriver },
+      status: () => engine.status(),
+      withReleases: (given: Declaration) => ({ ...given, components: withReleases(given.components) }),
+      async findObstacle(next: Declaration, preview) {
+        const present = specification.declaration;
+        await giveWayTo([...present.components, ...next.components]);
+        return await findObstacle(next, preview, { driver: processDriver(), instruments, present });
+      },
+    });
+    this.#controller = new FleetController({
+      ...{ runtime, store, host, rules: COMPONENT_RULES },
+      sign: (text) => acceptedSecrets(secret).map((key) => createHmac('sha256', key).update(text).digest('hex')),
+      controllerEpoch: () => this.#ownEpoch(),
+      onStandBy: () => void this.#sayWhyStalled(),
+      hosts: () => this.#hosts(),
+      order: (to, order) => this.#order(to, order),
+    });
+  }
+
+  start(): void {
+    if (this.#isOn) void this.#controller.run();
+  }
+
+  end(): void {
+    this.#controller.end();
+  }
+
+  report(): DeclarationReport {
+    const { declaration, revision, rollout, fleet } = this.#parts.specification.record;
+    const failed = rollout?.isCatchUp === true ? rollout.steps?.find(({ outcome }) => outcome === 'failed') : undefined;
+    return {
+      revision,
+      stamp: this.#isOn ? (fleet?.stamp ?? NO_STAMP) : undefined,
+      isChanging: isUnderWay(fleet?.rollout),
+      components: declaration.components
+        .filter(({ policy }) => policy.digest !== undefined)
+        .map((each) => ({ name: each.name, mark: markOf(each), hosts: each.policy.hosts ?? [] })),
+      problem:
+        this.#follower.refusal ?? (failed && `revision ${rollout!.revision} has failed at ${failed.subject}: ${failed.detail}`),
+    };
+  }
+
+  /** Hands the request to the controller, wherever that is. @throws AgentError or RequestRefused */
+  async request(request: FleetRequest): Promise<FleetReply> {
+    const { clock } = this.#platform.runtime;
+    this.#requireOn();
+    const other = this.#hosts().find(({ isHeard, report }) => isHeard && report?.stamp === undefined);
+    if (other !== undefined && request.kind !== 'cancel')
+      return { loop: `the agent of host ${other.name} is older, or was started without  fleet.remoteCommands` };
+    for (const deadline = clock.now() + CONTROLLER_WITHIN_MS; clock.now() < deadline; await sleep(clock, ASK_AGAIN_MS)) {
+      const reply = (await this.lead(request)) ?? (await this.#forward(request));
+      if (reply !== undefined) return reply;
+    }
+    throw new AgentError(
+      'refused',
+      'no controller answers, and electing one needs a quorum of the store; see  reknit status , or change one host with  --host NAME',
+    );
+  }
+
+  /** Returns undefined unless this agent is the controller. */
+  async lead(request: FleetRequest): Promise<FleetReply | undefined> {
+    const { store, specification } = this.#parts;
+    if (this.#ownEpoch() === undefined) return undefined;
+    // The level only rises, even if an emptied store has forgotten that.
+    if (specification.record.fleet === undefined) {
+      const level = await store.level?.(STORE_CALL).catch(() => undefined);
+      if (level === undefined) return undefined;
+      if (!speaks(level, 'fleet-rollouts')) return { loop: 'the upgrade is not finished; see  reknit upgrade status' };
+    }
+    return await this.#controller.request(request);
+  }
+
+  async answer(order: HostOrder): Promise<object> {
+    this.#requireOn();
+    const wasChanging = isUnderWay(this.#parts.specification.record.fleet?.rollout);
+    const answer = await this.#follower.answer(order);
+    // A `status` right after the command must not compare this host's old report with the new one of another.
+    if (order.kind === 'follow' && !(wasChanging && isUnderWay(order.record.rollout))) this.#parts.gossip.announce();
+    return answer;
+  }
+
+  /** A request whose answer is lost can be sent again: it finds its own rollout under way. */
+  async #forward(request: FleetRequest): Promise<FleetReply | undefined> {
+    const { engine, gossip } = this.#parts;
+    const { controller } = engine.status();
+    const host = gossip.members.find(({ name }) => name === controller?.observer)?.host;
+    if (host === undefined || !this.#addresses.has(host)) return undefined;
+    try {
+      return (await this.#call(host, (peer) => peer.call('fleet-change', { request })))?.reply;
+    } catch (error) {
+      if (error instanceof AgentError && error.code !== 'refused') return undefined;
+      throw error;
+    }
+  }
+
+  async #order<Order extends HostOrder>(host: string, order: Order): Promise<HostAnswers[Order['kind']]> {
+    const answer = await (host === this.#host
+      ? this.answer(order)
+      : this.#call(host, (peer) => peer.call('fleet-order', { order })));
+    if (answer === undefined) throw new AgentError('outdated', 'its agent is older');
+    // The follower gives each kind of order the answer that `HostAnswers` names for it.
+    return answer as HostAnswers[Order['kind']];
+  }
+
+  #call<Answer>(host: string, ask: (peer: Peer) => Promise<Answer>): Promise<Answer> {
+    const { runtime, secret } = this.#platform;
+    const { clock, random } = runtime;
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        if (this.#hosts().some(({ name, isHeard }) => name === host && isHeard)) timer = clock.after(CHECK_CALL_EVERY_MS, check);
+        else reject(new AgentError('not-running', 'its agent does not answer'));
+      };
+      let timer = clock.after(CHECK_CALL_EVERY_MS, check);
+      ask(peerOver({ clock, random, secret, network: this.#network }, this.#addresses.get(host)!))
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+  }
+
+  #hosts(): readonly KnownHost[] {
+    const others = this.#parts.gossip.hosts();
+    return [...this.#addresses.keys()].map((name) => {
+      if (name === this.#host) return { name, isHeard: true, report: this.report() };
+      const { ageMs = Number.POSITIVE_INFINITY, hasLeft, report } = others.find((each) => each.name === name) ?? {};
+      return { name, isHeard: ageMs <= FRESH_MS && hasLeft !== true && report !== undefined, report: report?.declaration };
+    });
+  }
+
+  #ownEpoch(): number | undefined {
+    const { controller } = this.#parts.engine.status();
+    return controller?.mine === true && !this.#parts.rollouts.standing().hasEnded ? controller.epoch : undefined;
+  }
+
+  async #sayWhyStalled(): Promise<void> {
+    const { engine, specification, rollouts } = this.#parts;
+    const waitingFor = 'a controller, which needs a quorum of the store';
+    const stamp = specification.record.fleet?.stamp;
+    if (stamp === undefined || engine.status().controller !== undefined || specification.report.waitingFor === waitingFor) return;
+    await rollouts.obey({ kind: 'progress', stamp, progress: { waitingFor, isPausing: true } });
+  }
+
+  #requireOn(): void {
+    if (!this.#isOn) throw new AgentError('refused', 'this agent was started without  fleet.remoteCommands: true');
+  }
+}

@@ -1,0 +1,18 @@
+// Chooses what `reknit up -f FILE` declares. A revision of the fleet reaches a host without its file, so it must outlive a reboot.
+import { resolve } from 'node:path';
+import { digestOfSource } from '@reknit/host/agent';
+import type { ReknitFile } from '@reknit/host/components';
+import { type AgentSettings, readAgentConfig } from './agent-config.js';
+import type { UpPlan } from './plan-up.js';
+
+type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source'> & Pick<UpPlan, 'components'>;
+
+/** Returns what the host ran last if the file has not changed since before the fleet's revision, and otherwise what the file says. */
+export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): StartDeclaration {
+  const path = resolve(file);
+  const last = readAgentConfig(plan.dataDir);
+  const outlived = last?.source?.outlived;
+  const isKept = last !== undefined && outlived !== undefined && outlived === digestOfSource(path);
+  const { components = [], pages, backup } = isKept ? last : { ...read, ...plan };
+  return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
+}

@@ -1,0 +1,16 @@
+// A program whose `cwd` leads through a link starts in whatever the link points to. So a declaration that must outlast a change of
+// that link, on the way back for example, gets the recorded target as its `cwd`.
+import type { Component, Declaration } from './components.js';
+
+/** Returns `old` as it has to be declared after `later` was. */
+export function pinnedComponent<Own extends Component>(old: Own, later: Component | undefined): Own {
+  const isLinkUnchanged = later !== undefined && later.cwd === old.cwd && later.release === old.release;
+  return old.release === undefined || isLinkUnchanged ? old : { ...old, cwd: old.release };
+}
+
+export function pinned<Declared extends Declaration>(old: Declared, later: Declaration | undefined): Declared {
+  const laterOf = ({ name }: Component): Component | undefined => later?.components.find((each) => each.name === name);
+  const shareOn = (host: string): Declaration | undefined => later?.shares?.find((each) => each.host === host);
+  const shares = old.shares?.map((share) => pinned(share, shareOn(share.host)));
+  return { ...old, components: old.components.map((each) => pinnedComponent(each, laterOf(each))), ...(shares && { shares }) };
+}

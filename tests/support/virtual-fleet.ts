@@ -1,0 +1,143 @@
+// Three production agents in virtual time, for the tests of a fleet's rollouts. Each host starts from the first file, and later
+// versions reach it only as revisions.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { isUnderWay } from '@reknit/host/agent';
+import { askAgent, readAgentConfig } from '@reknit/operations/cluster';
+import { applyToFleet, type FleetOutcome, type FleetResult } from '@reknit/operations/fleet-rollout';
+import { OPERATOR } from '../truth/virtual/commands.js';
+import { VirtualWorld } from '../truth/virtual/virtual-world.js';
+import { HOSTS, type Host, JOB, type Plan } from '../truth/world.js';
+
+type Components = Readonly<Record<string, object>>;
+
+const LOOK_EVERY_MS = 100;
+const PROGRAM = { driver: 'process', command: ['true'], cwd: '/' };
+
+/** `web-1` starts on a, and `web-2` on b. */
+export const web = (version: string, fields: object = {}): Components => ({
+  web: {
+    ...PROGRAM,
+    ...{ instances: 2, ports: [1111, 1112, 1113], env: { VERSION: version }, whenCutOff: 'run', rollout: { pause: '1s' } },
+    detect: [{ http: `http://127.0.0.1:\${port}/` }],
+    ...fields,
+  },
+});
+
+/** The migration runs on c. */
+export const migrated = (version: string): Components => ({
+  [JOB]: { ...PROGRAM, oneShot: true, env: { VERSION: version }, hosts: ['c'] },
+  ...web(version, { recover: { dependsOn: [JOB] } }),
+});
+
+export class VirtualFleet {
+  readonly world: VirtualWorld;
+  readonly log: string[] = [];
+  /** Each version of `web` that has served. */
+  readonly served: Set<string> = new Set();
+  /** The versions that have served before their migration. */
+  readonly early: Set<string> = new Set();
+  /** For how long no instance of `web` has served. */
+  outageMs = 0;
+  /** The components that the truth checker declares for the workload. */
+  readonly usual: Components;
+  readonly #file: { readonly fleet: object; readonly components: Components };
+
+  constructor(plan: Partial<Plan>) {
+    const complete: Plan = { seed: 1, hosts: HOSTS, store: 'external', workload: 'jobs', steps: [], ...plan };
+    this.world = new VirtualWorld(complete, (at, host, text) =>
+      this.log.push(`${Math.round(at % 1e6)} ${host} ${text.split(' {')[0]}`),
+    );
+    this.#file = JSON.parse(readFileSync(this.world.pathOf('reknit.yaml'), 'utf8'));
+    this.usual = this.#file.components;
+  }
+
+  write(name: string, components: Components, fleet: object = {}): string {
+    const file = { ...this.#file, fleet: { ...this.#file.fleet, remoteCommands: true, ...fleet }, components };
+    writeFileSync(this.world.pathOf(name), JSON.stringify(file));
+    return this.world.pathOf(name);
+  }
+
+  async run(operation: () => Promise<FleetOutcome>, on: Host = 'a'): Promise<FleetResult> {
+    const outcome = await this.world.runOn(on, operation);
+    if ('loop' in outcome) throw new Error(`it needs the loop: ${outcome.loop}`);
+    return outcome;
+  }
+
+  apply(components: Components, on?: Host): Promise<FleetResult> {
+    const file = this.write('next.yaml', components);
+    return this.run(() => applyToFleet(file, OPERATOR), on);
+  }
+
+  configOf(host: Host) {
+    return readAgentConfig(this.world.pathOf(host))!;
+  }
+
+  get revisions(): readonly (number | undefined)[] {
+    return HOSTS.map((host) => this.configOf(host).revision);
+  }
+
+  async controller(): Promise<Host> {
+    const { controller } = await this.world.runOn('a', () => askAgent(undefined, undefined, (agent) => agent.status()));
+    return controller!.observer.at(-1) as Host;
+  }
+
+  async versions(): Promise<readonly string[]> {
+    const entries = Object.entries((await this.world.look()).versions).filter(([subject]) => subject.startsWith('web-'));
+    return entries.sort().map(([, version]) => version);
+  }
+
+  async until(holds: () => boolean | Promise<boolean>, everyMs = LOOK_EVERY_MS): Promise<void> {
+    for (const deadline = this.world.now() + 240_000; !(await holds()); await this.world.wait(everyMs))
+      if (this.world.now() > deadline) throw new Error(`this has not come true: ${holds}`);
+  }
+
+  untilStep(subject: string, outcome: 'done' | undefined, on: Host = 'a'): Promise<void> {
+    return this.until(() => {
+      const { rollout } = this.configOf(on);
+      return isUnderWay(rollout) && rollout!.steps!.find((step) => step.outcome === outcome)?.subject === subject;
+    });
+  }
+
+  /** Waits until all hosts have the same record, nothing is under way, and `status` is content. */
+  settled(): Promise<void> {
+    return this.until(async () => {
+      const configs = HOSTS.map((host) => this.configOf(host));
+      const stamps = new Set(configs.map(({ fleetRecord }) => JSON.stringify(fleetRecord?.stamp)));
+      if (stamps.size > 1 || configs.some(({ rollout }) => isUnderWay(rollout))) return false;
+      return (await this.world.status('a')).health === 'healthy';
+    }, 1000);
+  }
+
+  async watch(): Promise<never> {
+    for (; ; await this.world.wait(LOOK_EVERY_MS)) {
+      const [versions, { migrated = [] }] = [await this.versions(), await this.world.look()];
+      if (versions.length === 0) this.outageMs += LOOK_EVERY_MS;
+      for (const version of versions) this.served.add(version);
+      for (const version of versions) if (!migrated.includes(version)) this.early.add(version);
+    }
+  }
+}
+
+/** @param first by default, what the truth checker declares for the workload */
+export async function inFleet(
+  first: Components | undefined,
+  scenario: (fleet: VirtualFleet) => Promise<void>,
+  plan: Partial<Plan> = {},
+): Promise<void> {
+  const fleet = new VirtualFleet(plan);
+  const { world } = fleet;
+  const run = async (): Promise<void> => {
+    fleet.write('reknit.yaml', first ?? fleet.usual);
+    await world.start();
+    await fleet.settled();
+    await Promise.race([fleet.watch(), scenario(fleet)]);
+  };
+  try {
+    await world.time.during(run());
+  } catch (error) {
+    process.stderr.write(`${fleet.log.slice(-40).join('\n')}\n`);
+    throw error;
+  } finally {
+    await world.time.during(world.close());
+  }
+}
