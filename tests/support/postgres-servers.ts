@@ -6,9 +6,10 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
-import type { Call, Inspection, Observation, Peer, ReplicationDriver, ReplicationMode } from '@reknit/recovery';
+import type { Call, Inspection, Observation, Peer, ReplicationMode } from '@reknit/recovery';
 import { afterAll, beforeEach, expect, vi } from 'vitest';
 import { makeDirectory } from '../../packages/drivers/src/files/guarded-fs.js';
+import type { DatabaseDriver } from '../../packages/drivers/src/kinds/replicated-kind.js';
 import type { PostgresSettings } from '../../packages/drivers/src/postgres/fields.js';
 import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
 import { resolveAccount } from '../../packages/drivers/src/process/accounts.js';
@@ -50,7 +51,7 @@ export class Instance {
   env: Record<string, string> = { ...PASSWORDS };
   mode: ReplicationMode = 'sync';
   account = ACCOUNT;
-  driver: ReplicationDriver;
+  driver: DatabaseDriver<PostgresSettings>;
   #child: ChildProcess | undefined;
 
   constructor(directory: string, self: Peer, peers: readonly Peer[]) {
@@ -83,7 +84,7 @@ export class Instance {
   }
 
   /** This is what a new agent, or a new declaration, does. */
-  reopen(settings: Partial<PostgresSettings> = {}): ReplicationDriver {
+  reopen(settings: Partial<PostgresSettings> = {}): DatabaseDriver<PostgresSettings> {
     this.driver.close();
     this.settings = { ...this.settings, ...settings };
     return (this.driver = this.#open());
@@ -186,7 +187,7 @@ export class Instance {
     }
   }
 
-  #open(): ReplicationDriver {
+  #open(): DatabaseDriver<PostgresSettings> {
     const { self, peers, settings, mode, directory: cwd } = this;
     const launch = () => ({ cwd, env: { ...this.account.env, ...this.env }, ...(this.account.ids && { ids: this.account.ids }) });
     return postgresKind.replication.open({ component: 'db', self, peers, settings, mode, launch });

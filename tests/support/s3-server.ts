@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { TestCertificate } from './certificates.js';
 import { freePorts } from './ports.js';
 
 export interface S3Server {
@@ -16,10 +17,11 @@ export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'tester', AWS_SECRET_ACCESS_K
 export const S3_ENV_FILE = Object.entries(S3_CREDENTIALS).reduce((text, pair) => `${text}${pair.join('=')}\n`, '');
 
 /** It has one bucket, `backups`. */
-export async function startS3(directory: string): Promise<S3Server> {
+export async function startS3(directory: string, tls?: TestCertificate): Promise<S3Server> {
   mkdirSync(join(directory, 'backups'), { recursive: true });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const words = ['serve', 's3', directory, '--addr', address, '--auth-key', Object.values(S3_CREDENTIALS).join(), '--config', ''];
+  if (tls !== undefined) words.push('--cert', tls.certFile, '--key', tls.keyFile);
   let kill = async (): Promise<void> => undefined;
   const start = (): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -38,5 +40,9 @@ export async function startS3(directory: string): Promise<S3Server> {
       };
     });
   await start();
-  return { endpoint: `http://${address}`, start, kill: () => kill() };
+  return {
+    endpoint: tls === undefined ? `http://${address}` : `https://${address.replace('127.0.0.1', 'localhost')}`,
+    start,
+    kill: () => kill(),
+  };
 }

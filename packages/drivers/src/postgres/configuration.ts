@@ -1,9 +1,11 @@
 // Writes the files with which a server starts. From weakest to strongest, its settings are Reknit's defaults, postgresql.conf in the
 // data, ALTER SYSTEM, `settings:`, and what failover depends on.
+
 import { basename, join } from 'node:path';
 import { attempt, shellWord } from '@reknit/base';
 import type { Peer } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { archiveSettings } from './backup/archive-command.js';
 import { isOn, readSettings, settingsText, type Values } from './config-file.js';
 import { majorOf } from './data-directory.js';
 import { FIXED, type PostgresSettings, whyRefused } from './fields.js';
@@ -20,7 +22,7 @@ const HEADER = '# Reknit writes this file before each start. Make changes in rek
 export const NOBODY = 'reknit-waits-for-a-replica';
 
 /** The path of a socket has 107 bytes at most, and the longest name of one has 15. */
-const SOCKET_DIRECTORY_BYTES_MAX = 90;
+export const SOCKET_DIRECTORY_BYTES_MAX = 90;
 /** The server reaches a directory with a longer path through this descriptor. */
 const OWN_DESCRIPTOR = 8;
 
@@ -109,7 +111,8 @@ export const hasLowerLimits = (site: Site): boolean =>
 export const runningSettingsText = (site: Site): string =>
   settingsTextOf(site, userSettings(site.layout), startedLimits(site.layout));
 
-function settingsTextOf({ layout, instance }: Site, base: Values, limits: Values): string {
+function settingsTextOf(site: Site, base: Values, limits: Values): string {
+  const { layout, instance } = site;
   const own = valuesOf(instance.settings);
   const values = new Map([...Object.entries(defaults(layout)), ...inheritable(base), ...own]);
   const withOwn = (name: string, first: string): string => [first, own.get(name) ?? ''].filter((each) => each !== '').join(',');
@@ -117,6 +120,7 @@ function settingsTextOf({ layout, instance }: Site, base: Values, limits: Values
   const everywhere = /^(\*|0\.0\.0\.0|::)$/.exec(own.get('listen_addresses') ?? '')?.[0];
   const strongest = {
     ...FIXED,
+    ...archiveSettings(site, chosenSettings(site, base)),
     ...Object.fromEntries(limits),
     cluster_name: instance.self.subject,
     port: `${instance.self.port}`,

@@ -1,8 +1,10 @@
 // What can be read from a data directory without a server, and the marks that Reknit keeps about it.
+
 import { createHash, randomUUID } from 'node:crypto';
 import { endianness } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt, messageOf } from '@reknit/base';
+import { withGeneration } from '@reknit/recovery';
 import { guardedFs as fs, readText } from '../files/guarded-fs.js';
 import { entryOf, listPids, meansOtherFile, readLink, readProcFile, userOf } from '../process/proc-table.js';
 import type { Layout } from './layout.js';
@@ -51,6 +53,15 @@ function entriesOf(data: string): readonly string[] {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw new Error(`cannot read the data directory (${messageOf(cause)}): correct  data:  or its permissions`, { cause });
   }
+}
+
+/** A restore in place writes it. It lies in the data, so that every clone has it. */
+export const GENERATION_FILE = 'reknit-generation';
+
+/** Returns the system identifier with the generation. */
+export function datasetOf(data: string, control: Control | undefined = readControl(data)): string | undefined {
+  const generation = /^\d+/.exec(readText(join(data, GENERATION_FILE)).trim())?.[0];
+  return control && withGeneration(control.dataset, Number(generation ?? 0));
 }
 
 export const majorOf = (data: string): number => Number(readText(join(data, 'PG_VERSION')));

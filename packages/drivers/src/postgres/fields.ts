@@ -1,5 +1,7 @@
 // The fields of `driver: postgres`, and the server settings that Reknit keeps to itself.
+
 import { ownValue } from '@reknit/base';
+import type { DatabaseBackupSettings } from '@reknit/config';
 import * as v from 'valibot';
 import type { ComponentKind } from '../kinds/kind.js';
 
@@ -8,6 +10,7 @@ export interface PostgresSettings {
   readonly bin?: string | undefined;
   readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
   readonly hba?: readonly string[] | undefined;
+  readonly backup?: DatabaseBackupSettings | undefined;
 }
 
 /** The guarantees of a failover rest on these values. */
@@ -67,7 +70,7 @@ const settings = v.pipe(
 
 const HBA_LINE = 'a line of pg_hba.conf, such as  host all all 10.0.0.0/8 scram-sha-256';
 
-export const FIELDS: ComponentKind<PostgresSettings>['fields'] = {
+export const FIELDS: ComponentKind<Omit<PostgresSettings, 'backup'>>['fields'] = {
   data: v.pipe(
     line('the data directory, such as /var/lib/db'),
     v.transform((path) => path.replace(/(?<!\/)\/+$/, '')),

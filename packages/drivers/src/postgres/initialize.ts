@@ -70,7 +70,7 @@ const superuserStatements = (site: Site): readonly string[] => [
   `alter role ${SUPERUSER} login superuser replication password ${sqlText(scramVerifier(site.password(SUPERUSER)))}`,
 ];
 
-const roleStatements = (site: Site, data: string, call: Call): readonly string[] => [
+export const roleStatements = (site: Site, data: string, call: Call): readonly string[] => [
   ensureRole(REPLICATION_USER),
   `alter role ${REPLICATION_USER} login replication password ${sqlText(scramVerifier(site.password(REPLICATION_USER)))}`,
   // A restored backup says what its archive lacked long ago.

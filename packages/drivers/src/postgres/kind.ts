@@ -1,7 +1,11 @@
 // `driver: postgres`. Its process is a script that the driver writes before each start, because only then are the version of the
 // data and the place of the binaries known. The script becomes the postmaster.
+
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
+import { notReplaced, usersArchiveSetting } from './backup/archive-command.js';
+import { requireUsable } from './backup/place.js';
+import { valuesOf } from './configuration.js';
 import { FIELDS, type PostgresSettings } from './fields.js';
 import { knock } from './knock.js';
 import { OWN_SUFFIX, START_SCRIPT } from './layout.js';
@@ -29,7 +33,13 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     hasContinuousBackup: true,
     scheme: 'postgresql',
     directories: ({ data }) => [`${data}/pg_wal`, data],
-    requireRunnable,
+    requireRunnable(settings, options) {
+      requireRunnable(settings, options);
+      if (settings.backup === undefined) return;
+      requireUsable(settings.backup, options);
+      const setting = usersArchiveSetting(valuesOf(settings));
+      if (setting !== undefined) throw new Error(notReplaced(setting));
+    },
     costOf,
     open: (instance) => new PostgresDriver(instance),
   },

@@ -14,6 +14,9 @@ export const START_SCRIPT = 'start';
 
 type Ids = Launch['options']['ids'];
 
+/** A clone leaves `old` data until it streams, and a restore `replaced` data until its result is verified. */
+export type AsideKind = 'old' | 'replaced';
+
 export class Layout {
   /** The data directory, with a symbolic link resolved, because it is replaced by renaming. */
   readonly data: string;
@@ -47,13 +50,13 @@ export class Layout {
     return join(this.own, name);
   }
 
-  /** Returns an unused name for data that a clone replaces. */
-  newAside(): string {
-    return `${this.data}${OWN_SUFFIX}-old-${randomBytes(4).toString('hex')}`;
+  /** Returns an unused name for data that are set aside. */
+  newAside(kind: AsideKind = 'old'): string {
+    return `${this.data}${OWN_SUFFIX}-${kind}-${randomBytes(4).toString('hex')}`;
   }
 
-  asides(): readonly string[] {
-    const [parent, prefix] = [dirname(this.data), `${basename(this.data)}${OWN_SUFFIX}-old-`];
+  asides(kind: AsideKind = 'old'): readonly string[] {
+    const [parent, prefix] = [dirname(this.data), `${basename(this.data)}${OWN_SUFFIX}-${kind}-`];
     return listDirectory(parent).flatMap((name) => (name.startsWith(prefix) ? [join(parent, name)] : []));
   }
 

@@ -5,7 +5,15 @@ import { guardedFs as fs } from '../files/guarded-fs.js';
 import { askTcp } from '../probes/ask-tcp.js';
 import type { ClosedStandby } from './closed-standby.js';
 import { hasLowerLimits, readUpstream, upstreamOf } from './configuration.js';
-import { type Control, incarnationOf, readControl, readOnlyMark, rewindMark, runningPostmaster } from './data-directory.js';
+import {
+  type Control,
+  datasetOf,
+  incarnationOf,
+  readControl,
+  readOnlyMark,
+  rewindMark,
+  runningPostmaster,
+} from './data-directory.js';
 import { MB, sizeText, spaceAt } from './layout.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
 import { slotOf } from './names.js';
@@ -51,7 +59,7 @@ export class Observer {
     const process = isRunning ? await this.#running(call) : await this.#stopped(control);
     const fault = this.#fault();
     if (control === undefined) return { data: isBroken ? 'broken' : 'absent', ...process, fault };
-    return { data: 'present', dataset: control.dataset, incarnation: incarnationOf(layout), ...process, fault };
+    return { data: 'present', dataset: datasetOf(layout.data, control), incarnation: incarnationOf(layout), ...process, fault };
   }
 
   #fault(): string | undefined {

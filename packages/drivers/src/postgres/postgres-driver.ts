@@ -1,9 +1,13 @@
 // The replication driver of PostgreSQL. Each call is handed to the file that does that job.
+import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import type { Call, Inspection, Observation, Peer, ReplicaSet } from '@reknit/recovery';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { accessCheck } from './access-check.js';
 import { Archive } from './archive/archive.js';
+import { dropBacklogOfStopped } from './backup/backlog.js';
+import { installRestored, setAside } from './backup/directories.js';
+import { PostgresBackup } from './backup/postgres-backup.js';
 import { ClosedStandby } from './closed-standby.js';
 import { ConfigurationKeeper } from './configuration-keeper.js';
 import { dropSupersededSlots, holdConsumersBack } from './failover-slots.js';
@@ -45,6 +49,7 @@ interface Parts {
 export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
   readonly #instance: ReplicatedInstance<PostgresSettings>;
   #opened: Parts | undefined;
+  #backup: PostgresBackup | undefined;
 
   constructor(instance: ReplicatedInstance<PostgresSettings>) {
     this.#instance = instance;
@@ -67,7 +72,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       'the roles': accessCheck(),
       'the configuration': (inspected) => keeper.check(inspected),
       'the settings': checkSettings,
-      'the archive': (inspected) => archive.check(inspected),
+      'the archive': (inspected) => archive.check(inspected, this.backup),
       'the slots': (inspected) => slots.check(inspected),
       'the tablespaces': checkTablespaces,
       'the unlogged tables': (inspected) => unlogged.check(inspected),
@@ -85,10 +90,20 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     });
   }
 
+  get backup(): PostgresBackup | undefined {
+    const { backup } = this.#instance.settings;
+    if (!isDeepStrictEqual(backup, this.#backup?.settings))
+      this.#backup = backup && new PostgresBackup(backup, () => this.#parts.site);
+    return this.#backup;
+  }
+
   async observe(isRunning: boolean, call: Call): Promise<Observation> {
     // No other call comes during a stop, whoever has asked for it.
     if (isRunning) this.#parts.shutdown.hasten();
-    return this.#parts.observer.observe(isRunning, call);
+    const observation = await this.#parts.observer.observe(isRunning, call);
+    if (observation.role === 'stopped' && observation.fault !== undefined)
+      await dropBacklogOfStopped(this.#parts.site.layout).catch(() => undefined);
+    return observation;
   }
 
   async initialize(call: Call): Promise<void> {
@@ -145,6 +160,14 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     await discardOldWal(site.layout);
   }
 
+  async setAside(): Promise<void> {
+    await setAside(this.#parts.site);
+  }
+
+  async installRestored(dataset: string): Promise<void> {
+    await installRestored(this.#parts.site, dataset);
+  }
+
   async inspect(call: Call): Promise<Inspection> {
     return this.#parts.inspector.inspect(call);
   }
@@ -154,6 +177,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
   }
 
   async reload(previous: PostgresSettings, call: Call): Promise<'done' | 'needs-restart'> {
+    if (!isDeepStrictEqual(previous.backup, this.backup?.settings)) await this.backup?.adoptPlace(call);
     return this.#parts.keeper.reload(previous, call);
   }
 

@@ -1,8 +1,10 @@
 // Ensures that the next process is a standby without an upstream, or a primary that is closed to clients.
+
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
 import { writeAccess } from './access.js';
 import { prepareAccessState } from './access-state.js';
+import { prepareArchive } from './backup/archive-command.js';
 import {
   cleanAlterSystem,
   NOBODY,
@@ -45,6 +47,7 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
   writeSettings(site, { data: layout.data, control });
   writeStartScript(site, tools.directory);
   writeBackupSettings(site);
+  await prepareArchive(site);
 }
 
 /** A diverged standby may have fetched the history of a timeline that it cannot enter. It would then refuse to start. */

@@ -1,6 +1,6 @@
 // What an instance asks of other servers, over TCP and with a password.
 import { type Millis, messageOf } from '@reknit/base';
-import type { Call, Peer } from '@reknit/recovery';
+import { type Call, originOf, type Peer } from '@reknit/recovery';
 import { usesTls } from './configuration.js';
 import { passwordVariable, REPLICATION_USER, SUPERUSER, type User } from './names.js';
 import { HAS_GRANTS } from './roles.js';
@@ -80,7 +80,7 @@ export function askSource(site: Site, peer: Peer, dataset: string, call: Call, w
   return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call, withinMs }, async (session) => {
     const facts = await session.one<{ isStandby: boolean; major: number; segmentBytes: number; oldest: string }>(FACTS, limit);
     const { systemid, timeline, xlogpos } = await session.one<Identity>('IDENTIFY_SYSTEM', limit);
-    if (systemid !== dataset)
+    if (systemid !== originOf(dataset))
       throw new Error(`${peer.name} runs another cluster (${systemid}, not ${dataset}): check its  data:  and  ports:`);
     if (facts.isStandby) throw new Error(`${peer.name} is not a primary now`);
     const number = Number(timeline);

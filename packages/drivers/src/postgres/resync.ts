@@ -5,7 +5,7 @@ import type { Call, Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
 import { saveUnarchived } from './archive/queue.js';
 import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
-import { majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
+import { datasetOf, majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, type User } from './names.js';
 import { askSource, fileReaderAt, type Source, withRemote } from './remote.js';
@@ -45,7 +45,7 @@ async function begin({ site, from, dataset, call }: Resync): Promise<Source> {
   const { layout } = site;
   refuseMountPoint(layout);
   await site.claim();
-  const own = fs.existsSync(rewindMark(layout)) ? dataset : (readControl(layout.data)?.dataset ?? dataset);
+  const own = fs.existsSync(rewindMark(layout)) ? dataset : (datasetOf(layout.data) ?? dataset);
   if (own !== dataset)
     throw new Error(`${layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
   writePasswords(site);
@@ -95,7 +95,7 @@ export async function clone(resync: Resync): Promise<void> {
   await replaceData(layout, need, async (staging) => {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
     await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));
-    if (readControl(staging)?.dataset !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
+    if (datasetOf(staging) !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
   });
   await settleWalVolume(layout);
 }

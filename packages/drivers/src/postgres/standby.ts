@@ -2,13 +2,16 @@
 //
 // After a clone or a rewind, a standby may answer no query until it has streamed some WAL. So following and detaching also work
 // without a connection to it.
+
 import type { Millis } from '@reknit/base';
 import type { Call, Peer } from '@reknit/recovery';
+import { guardedFs as fs } from '../files/guarded-fs.js';
 import { isAccessClosed, writeAccess } from './access.js';
 import { saveUnarchived } from './archive/queue.js';
+import { reserveNextTimeline } from './backup/timeline-numbers.js';
 import type { ClosedStandby } from './closed-standby.js';
 import { cleanAlterSystem, SLOT_COPIES_SINCE, upstreamOf, writePasswords, writeUpstream } from './configuration.js';
-import { childTitles, majorOf, readControl, readOnlyMark, runningPostmaster, signalChild } from './data-directory.js';
+import { childTitles, datasetOf, majorOf, readOnlyMark, runningPostmaster, signalChild } from './data-directory.js';
 import { dropSupersededSlots } from './failover-slots.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
 import { askSource, type Identity, type Source } from './remote.js';
@@ -43,7 +46,7 @@ export class Standby {
 
   async follow(primary: Peer, dataset: string, call: Call): Promise<'ok' | 'diverged'> {
     const site = this.#site;
-    const own = readControl(site.layout.data)?.dataset;
+    const own = datasetOf(site.layout.data);
     if (own !== dataset)
       throw new Error(`${site.layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
     const status = await this.#server.statusIfUp(call);
@@ -97,7 +100,10 @@ export class Standby {
     const timeline = status
       ? (await this.#identify(call)).timeline
       : (await readControlData(this.#site.tools(call), layout.data)).reached.timeline;
-    markNextTimeline(layout, Number(timeline));
+    const isBackedUp = this.#site.instance.settings.backup !== undefined;
+    markNextTimeline(layout, Number(timeline), isBackedUp ? { beganAt: Date.now() } : {});
+    // A promotion that an earlier call has asked for may have chosen its number.
+    if (isBackedUp && fs.existsSync(readOnlyMark(layout))) reserveNextTimeline(this.#site, layout.wal, Number(timeline));
     layout.remove(readOnlyMark(layout));
     if (status === undefined) this.#promoteBySignal();
     else await this.#promoteByQuery(call);

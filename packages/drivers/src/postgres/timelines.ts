@@ -7,7 +7,14 @@ import type { Position } from '@reknit/recovery';
 import { listDirectory, readText } from '../files/guarded-fs.js';
 import type { Layout } from './layout.js';
 
-export interface Timeline {
+/** A database with a backup also notes this, so that its repository alone tells which timeline held at which time. */
+export interface Beginning {
+  readonly beganAt?: number;
+  /** It ends the recovery of a restore in place. */
+  readonly isRestored?: boolean;
+}
+
+export interface Timeline extends Beginning {
   readonly number: number;
   /** Its number and token, such as `2-9f3c51aa`. A timeline that Reknit has not begun has no token. */
   readonly history: string;
@@ -20,6 +27,7 @@ export interface Timeline {
 export type Lineage = readonly Timeline[];
 
 const TOKEN_LINE = /^# reknit (\w+)$/;
+const BEGINNING_LINE = /^# (promoted|restored) at (\d+)$/;
 
 export function parseLsn(text: string): number {
   const [high = '', low = ''] = text.split('/');
@@ -35,15 +43,19 @@ export const historyFile = (number: number): string => `${number.toString(16).to
 export function parseLineage(number: number, text: string): Lineage {
   const lineage: Timeline[] = [];
   let [begin, suffix, pending] = [0, '', ''];
+  let [beginning, nextBeginning]: [Beginning, Beginning] = [{}, {}];
   for (const line of text.split('\n')) {
     const token = TOKEN_LINE.exec(line)?.[1];
     if (token !== undefined) pending = `-${token}`;
+    const [, how, time] = BEGINNING_LINE.exec(line) ?? [];
+    if (how !== undefined) nextBeginning = { beganAt: Number(time), isRestored: how === 'restored' };
     const [, parent, end] = /^\s*(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/i.exec(line) ?? [];
     if (parent === undefined || end === undefined) continue;
-    lineage.push({ number: Number(parent), history: `${parent}${suffix}`, begin, end: parseLsn(end) });
+    lineage.push({ number: Number(parent), history: `${parent}${suffix}`, begin, end: parseLsn(end), ...beginning });
+    [beginning, nextBeginning] = [nextBeginning, {}];
     [begin, suffix, pending] = [parseLsn(end), pending, ''];
   }
-  return [...lineage, { number, history: `${number}${suffix}`, begin, end: undefined }];
+  return [...lineage, { number, history: `${number}${suffix}`, begin, end: undefined, ...beginning }];
 }
 
 export const readLineage = (layout: Layout, number: number): Lineage =>
@@ -78,7 +90,12 @@ export const timelinesAfter = (layout: Layout, number: number): readonly number[
 
 /** Returns the newer timelines that a standby has heard of, and that do not lead to the primary's. */
 export const deadEnds = (layout: Layout, number: number, primary: Lineage): readonly number[] =>
-  timelinesAfter(layout, number).filter((each) => findTimeline(primary, tipOf(readLineage(layout, each))) === undefined);
+  timelinesAfter(layout, number).filter((each) => {
+    const lineage = readLineage(layout, each);
+    // A number that the primary has skipped has an empty history.
+    const isSkipped = lineage.length === 1 && each < tipOf(primary).number && primary.every((other) => other.number !== each);
+    return !isSkipped && findTimeline(primary, tipOf(lineage)) === undefined;
+  });
 
 /** Removes the history and the segments of a timeline that the data have never entered. */
 export function forgetTimeline(layout: Layout, number: number): void {
@@ -88,12 +105,16 @@ export function forgetTimeline(layout: Layout, number: number): void {
 }
 
 /** Gives a token to the timeline that the next promotion begins. Its parent is the current timeline or a newer one. */
-export function markNextTimeline(layout: Layout, current: number): void {
-  const comment = `# reknit ${randomBytes(4).toString('hex')}\n`;
+export function markNextTimeline(layout: Layout, current: number, beginning: Beginning = {}): void {
   for (const number of [current, ...timelinesAfter(layout, current)]) {
     const file = join(layout.wal, historyFile(number));
-    layout.write(file, readText(file).replace(/# reknit \w+\n$/, '') + comment);
+    layout.write(file, withNextMark(readText(file), beginning));
   }
+}
+
+export function withNextMark(history: string, { beganAt, isRestored }: Beginning): string {
+  const time = beganAt === undefined ? '' : `# ${isRestored ? 'restored' : 'promoted'} at ${beganAt}\n`;
+  return `${history.replace(/(# \w+ at \d+\n)?# reknit \w+\n$/, '')}${time}# reknit ${randomBytes(4).toString('hex')}\n`;
 }
 
 /** Returns the offset at which a segment begins, from the name of its file. */

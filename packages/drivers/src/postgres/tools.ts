@@ -171,8 +171,11 @@ export interface ControlData {
   readonly field: (label: string) => string;
 }
 
-export async function readControlData(tools: Tools, data: string): Promise<ControlData> {
-  const lines = (await tools.run('pg_controldata', ['-D', data])).split('\n');
+export const readControlData = async (tools: Tools, data: string): Promise<ControlData> =>
+  parseControlData(await tools.run('pg_controldata', ['-D', data]));
+
+export function parseControlData(output: string): ControlData {
+  const lines = output.split('\n');
   const field = (label: string): string =>
     lines
       .find((line) => line.startsWith(`${label}:`))

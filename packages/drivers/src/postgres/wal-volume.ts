@@ -1,13 +1,15 @@
 // Keeps pg_wal on its own volume through a clone. That directory may be a mount point, so the new WAL is written below it, and
 // moves up once the new data are in their place. An interrupted move is finished before the data are used again.
+
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
-import { type Layout, removeTree, renameDurably } from './layout.js';
+import { placeFile } from './archive/queue.js';
+import { type AsideKind, type Layout, removeTree, renameDurably } from './layout.js';
 
 const OF_POSTGRES = /^([0-9A-F]{8}|(archive_status|summaries)$)/;
-const REPLACED = 'reknit-old-';
+const prefixOf = (kind: AsideKind): string => `reknit-${kind}-`;
 /** The WAL of data that somebody has moved away is not Reknit's to remove. */
 const KEPT = 'reknit-kept-';
 
@@ -45,19 +47,19 @@ async function moveUp(layout: Layout): Promise<void> {
   };
   if (fs.existsSync(leaving(layout))) {
     await move(volume, leaving(layout));
-    const link = layout
-      .asides()
-      .map((aside) => join(aside, 'pg_wal'))
-      .find((each) => realPathOf(each) === target);
+    const { link, kind = 'old' } =
+      (['old', 'replaced'] as const)
+        .flatMap((each) => layout.asides(each).map((aside) => ({ link: join(aside, 'pg_wal'), kind: each })))
+        .find((each) => realPathOf(each.link) === target) ?? {};
     const isKept = link === undefined && listDirectory(leaving(layout)).length > 0;
-    const name = `${isKept ? KEPT : REPLACED}${randomBytes(4).toString('hex')}`;
+    const name = `${isKept ? KEPT : prefixOf(kind)}${randomBytes(4).toString('hex')}`;
     renameDurably(leaving(layout), join(volume, name));
     if (link !== undefined) setLink({ link, target: join(target, name) });
   }
   await move(arriving(layout), volume);
   // The rename also syncs the volume, before the data depend on it.
   if (fs.existsSync(arriving(layout)))
-    renameDurably(arriving(layout), join(volume, `${REPLACED}${randomBytes(4).toString('hex')}`));
+    renameDurably(arriving(layout), join(volume, `${prefixOf('old')}${randomBytes(4).toString('hex')}`));
   setLink({ link: layout.wal, target });
 }
 
@@ -79,7 +81,25 @@ export async function withWalVolume(layout: Layout, copy: (options: readonly str
   }
 }
 
-export async function discardOldWal(layout: Layout): Promise<void> {
+/** Does for restored data what pg_basebackup does for a clone. It can be repeated after an interruption. */
+export async function moveWalToVolume(layout: Layout, data: string): Promise<void> {
+  const [wal, moving] = [join(data, 'pg_wal'), join(data, 'pg_wal.moving')];
+  if (targetOf(volumeOf(layout)) === undefined) return;
+  if (targetOf(wal) === undefined) {
+    if (fs.existsSync(wal)) renameDurably(wal, moving);
+    await withWalVolume(layout, () => copyTree(layout, { from: moving, to: arriving(layout) }));
+    setLink({ link: wal, target: arriving(layout) });
+  }
+  await removeTree(moving);
+}
+
+async function copyTree(layout: Layout, { from, to }: Record<'from' | 'to', string>): Promise<void> {
+  if (!fs.lstatSync(from).isDirectory()) return placeFile(to, (temporary) => fs.promises.copyFile(from, temporary, layout.ids));
+  layout.makeDirectory(to);
+  for (const name of listDirectory(from)) await copyTree(layout, { from: join(from, name), to: join(to, name) });
+}
+
+export async function discardOldWal(layout: Layout, kind: AsideKind = 'old'): Promise<void> {
   for (const name of listDirectory(volumeOf(layout)))
-    if (name.startsWith(REPLACED)) await removeTree(join(volumeOf(layout), name));
+    if (name.startsWith(prefixOf(kind))) await removeTree(join(volumeOf(layout), name));
 }

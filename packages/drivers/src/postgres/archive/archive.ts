@@ -2,25 +2,31 @@
 //
 // With archive_mode = on, a standby takes all WAL that it receives for archived, and removes its own that is not. So the primary
 // keeps a ledger, each instance keeps the WAL that the ledger names, and the next primary queues that WAL again.
+
 import type { Millis } from '@reknit/base';
+import { archiveCommand } from '../backup/archive-command.js';
+import { dropBacklog, gapProblems } from '../backup/backlog.js';
 import type { Findings, Inspected } from '../check.js';
+import { LocalServer } from '../local-server.js';
 import { ARCHIVE_SLOT } from '../names.js';
 import type { Identity } from '../remote.js';
 import { lsnText, parseLsn, segmentStart } from '../timelines.js';
 import { decodeLedger, type Ledger, settledFiles, writingLedger } from './ledger.js';
 import { dequeue, releaseSaved, savedFiles } from './queue.js';
 import { type ArchiveState, readArchiveState } from './state.js';
-import { type Outcome, Takeover } from './takeover.js';
+import { type Outcome, type OwnArchive, Takeover } from './takeover.js';
 import { isSegment } from './wal-files.js';
 
 /** By this time the archiver has used up its three attempts. */
-const FAILS_AFTER_MS: Millis = 8000;
-const HANGS_AFTER_MS: Millis = 30_000;
+export const FAILS_AFTER_MS: Millis = 8000;
+export const HANGS_AFTER_MS: Millis = 30_000;
+const CHECKPOINT_MS: Millis = 30 * 60_000;
 
 export class Archive {
   #takeover: Takeover | undefined;
+  #checkpoint: Promise<unknown> | undefined;
 
-  async check(inspected: Inspected): Promise<Findings> {
+  async check(inspected: Inspected, backup: OwnArchive | undefined): Promise<Findings> {
     const {
       site: { layout },
       server,
@@ -28,20 +34,39 @@ export class Archive {
       call,
     } = inspected;
     const identity = (await server.query<Identity>('IDENTIFY_SYSTEM', call))[0]!;
-    const state = await readArchiveState(inspected);
+    const found = await readArchiveState(inspected);
+    const own = found.command === archiveCommand(layout) ? backup : undefined;
+    const dropped = new Set(own && !status.isStandby ? await dropBacklog(layout, found) : []);
+    const state = { ...found, queued: found.queued.filter((name) => !dropped.has(name)) };
     const stalls = state.mode === 'always' || !status.isStandby ? stallsOf(state) : [];
     if (state.mode !== 'on') return forget(inspected, state).then(() => ({ problems: stalls }));
     const { ledger, problems } = await (status.isStandby
       ? asReplica(inspected, state)
-      : this.#asPrimary(inspected, state, identity));
+      : this.#asPrimary(inspected, state, identity, own));
     await releaseSaved(layout, ledger === undefined ? [] : settledFiles(ledger, savedFiles(layout), state.segmentBytes));
     await keepWal(inspected, state, ledger);
-    return { problems: [...problems, ...stalls] };
+    if (dropped.size > 0) this.#freeSpace(inspected);
+    // The backup reports the other problems of its archive, with their cause.
+    return { problems: own ? gapProblems(layout) : [...problems, ...stalls] };
   }
 
-  #asPrimary(inspected: Inspected, state: ArchiveState, { timeline, xlogpos }: Identity): Promise<Outcome> {
+  /** Only a checkpoint removes WAL. It may take long, so no inspection waits for it. */
+  #freeSpace({ site, call }: Inspected): void {
+    const server = new LocalServer(site.layout);
+    this.#checkpoint ??= Promise.allSettled([server.query('checkpoint', call, CHECKPOINT_MS)]).then(() => {
+      server.close();
+      this.#checkpoint = undefined;
+    });
+  }
+
+  #asPrimary(
+    inspected: Inspected,
+    state: ArchiveState,
+    { timeline, xlogpos }: Identity,
+    own: OwnArchive | undefined,
+  ): Promise<Outcome> {
     if (this.#takeover?.timeline !== Number(timeline)) this.#takeover = new Takeover(Number(timeline));
-    return this.#takeover.advance(inspected, state, parseLsn(xlogpos));
+    return this.#takeover.advance(inspected, state, parseLsn(xlogpos), own);
   }
 }
 

@@ -13,12 +13,17 @@ import { isSegment } from './wal-files.js';
 /** Other hosts can read only below the data directory. Backups and rewinds leave out what is in pg_stat_tmp. */
 export const SAVED_LINK = 'pg_stat_tmp/reknit-unarchived';
 
-const savedDirectory = (layout: Layout): string => layout.inOwn('unarchived-wal');
+export const savedDirectory = (layout: Layout): string => layout.inOwn('unarchived-wal');
 export const savedFiles = (layout: Layout): readonly string[] => listDirectory(savedDirectory(layout)).filter(isSegment);
 
 const statusDirectory = (layout: Layout): string => join(layout.wal, 'archive_status');
 const statusFile = (layout: Layout, name: string, status: 'ready' | 'done'): string =>
   join(statusDirectory(layout), `${name}.${status}`);
+
+export const queuedSegments = (layout: Layout): readonly string[] =>
+  listDirectory(statusDirectory(layout))
+    .flatMap((name) => /^(\w{24})\.ready$/.exec(name)?.[1] ?? [])
+    .sort();
 
 const ignoring =
   (code: string) =>
@@ -80,7 +85,7 @@ export async function dequeue(layout: Layout, names: readonly string[]): Promise
 
 /** A standby removes WAL that waits for the archive, and so do a rewind and a clone. */
 export async function saveUnarchived(layout: Layout, { oldest, segmentBytes }: Source, { signal }: Call): Promise<void> {
-  const waiting = listDirectory(statusDirectory(layout)).flatMap((name) => /^(\w{24})\.ready$/.exec(name)?.[1] ?? []);
+  const waiting = queuedSegments(layout);
   const recoveryStart = fs.existsSync(layout.inData('backup_label'))
     ? 0
     : (attempt(() => readControl(layout.data)?.checkpoint.redo) ?? 0);

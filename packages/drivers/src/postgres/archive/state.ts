@@ -1,4 +1,5 @@
 // What a server says about its archiver.
+import type { Millis } from '@reknit/base';
 import type { Inspected } from '../check.js';
 import { ARCHIVE_SLOT } from '../names.js';
 import { READ_LEDGER } from './ledger.js';
@@ -34,8 +35,11 @@ const STATE = `select mode, current_setting('archive_command') as command, ${REA
     lateral (select array_agg(left(name, -6) order by name collate "C") as queued, min(modification) as since
       from pg_ls_archive_statusdir() where mode <> 'off' and name like '%.ready') queue`;
 
-export async function readArchiveState({ server, call }: Inspected): Promise<ArchiveState> {
-  const state = (await server.query<ArchiveState>(STATE, call))[0]!;
+export async function readArchiveState(
+  { server, call }: Pick<Inspected, 'server' | 'call'>,
+  withinMs?: Millis,
+): Promise<ArchiveState> {
+  const state = (await server.query<ArchiveState>(STATE, call, withinMs))[0]!;
   // SQL has no unsigned numbers.
   return { ...state, dataset: `${BigInt.asUintN(64, BigInt(state.dataset))}` };
 }

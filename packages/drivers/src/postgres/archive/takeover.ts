@@ -22,6 +22,11 @@ export interface Outcome {
   readonly problems: readonly string[];
 }
 
+/** The archive of `backup:`, whose content Reknit knows. */
+export interface OwnArchive {
+  isSettled(name: string): boolean;
+}
+
 function without(names: readonly string[], ...others: readonly Iterable<string>[]): readonly string[] {
   const excluded = new Set(others.flatMap((each) => [...each]));
   return [...new Set(names)].filter((name) => !excluded.has(name));
@@ -38,7 +43,7 @@ export class Takeover {
   }
 
   /** @param flushed the end of the WAL before the state was read, so that each segment before it has a status */
-  async advance(inspected: Inspected, state: ArchiveState, flushed: number): Promise<Outcome> {
+  async advance(inspected: Inspected, state: ArchiveState, flushed: number, own: OwnArchive | undefined): Promise<Outcome> {
     const {
       site: { layout },
       server,
@@ -53,12 +58,10 @@ export class Takeover {
     const earlier = waiting.filter((name) => timelineOf(name) < timeline);
     const refused = earlier.find((name) => name === failing);
     const owed = without(this.#owed(inspected, state, writer), waiting);
-    const { whole, damaged } = await this.#lookIntoArchive(
-      inspected,
-      state,
-      refused === undefined ? owed : [...owed, ...earlier],
-    );
-    if (guardedPath(state.command) === undefined) this.#refusals.note(refused, state);
+    const { whole, damaged } = own
+      ? { whole: [...owed, ...earlier].filter((name) => own.isSettled(name)), damaged: [] }
+      : await this.#lookIntoArchive(inspected, state, refused === undefined ? owed : [...owed, ...earlier]);
+    if (own === undefined && guardedPath(state.command) === undefined) this.#refusals.note(refused, state);
     const due = without(owed, whole, archived, held.keys());
     const absent = without(due, present).filter(isNeededForRecovery);
     const fetched = waiting.length < QUEUED_MAX ? await this.#fetch(inspected, state, absent.filter(isSegment)) : [];

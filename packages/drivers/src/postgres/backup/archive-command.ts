@@ -1,0 +1,70 @@
+// The archive_command of a database with `backup:`. It is a script beside the data, so a restored copy never has it, and a change of
+// the place needs no change of the server's settings.
+import { shellWord } from '@reknit/base';
+import type { Values } from '../config-file.js';
+import { readControl } from '../data-directory.js';
+import type { Layout } from '../layout.js';
+import type { Site } from '../site.js';
+import { openPlace, type Place, stanzaOf } from './place.js';
+
+const FILES = { script: 'pgbackrest-push', options: 'pgbackrest.conf', error: 'archive-error' } as const;
+const HEADER = '# Reknit writes this file. Make changes under  backup:  in reknit.yaml.\n';
+
+/** PostgreSQL takes the code of a missing script for a crash of its archiver, and pgBackRest looks for its own name. */
+export const archiveCommand = (layout: Layout): string =>
+  `/bin/sh ${shellWord(layout.inOwn(FILES.script)).replaceAll('%', '%%')} %p || exit 1`;
+
+/** Returns the setting with which the user archives WAL. */
+export const usersArchiveSetting = (chosen: Values): string | undefined =>
+  ['archive_command', 'archive_library'].find((name) => (chosen.get(name) ?? '') !== '');
+
+export const notReplaced = (setting: string): string =>
+  `the backup needs its own ${setting}, and Reknit does not replace yours: remove it from  settings:  , postgresql.conf and ALTER SYSTEM, or remove  backup:`;
+
+/** An archive of the user's stays in force. @param chosen the user's settings */
+export function archiveSettings({ instance, layout }: Site, chosen: Values): Readonly<Record<string, string>> {
+  if (instance.settings.backup === undefined || usersArchiveSetting(chosen) !== undefined) return {};
+  const timeout = chosen.get('archive_timeout') ?? '';
+  return {
+    archive_mode: 'on',
+    archive_command: archiveCommand(layout),
+    archive_timeout: /[1-9]/.test(timeout) ? timeout : '60s',
+  };
+}
+
+function optionsText(layout: Layout, { options }: Place): string {
+  const lines = Object.entries(options).map(([name, value]) => `${name}=${value}\n`);
+  return `${HEADER}[global]\n${lines.join('')}\n[${ownStanza(layout)}]\npg1-path=${layout.data}\n`;
+}
+
+const ownStanza = (layout: Layout): string => stanzaOf(readControl(layout.data)?.dataset ?? '');
+
+export const archivesTo = (layout: Layout, place: Place): boolean =>
+  layout.readText(layout.inOwn(FILES.options)) === optionsText(layout, place);
+
+export function pointArchiveAt(layout: Layout, place: Place): void {
+  const push = [place.program, `--config=${layout.inOwn(FILES.options)}`, `--stanza=${ownStanza(layout)}`, 'archive-push'];
+  const script = [
+    '# No recovery reads a partial segment, and two promotions can leave different ones of the same name.',
+    'case $1 in *.partial) exit 0; esac',
+    `said=$(/usr/bin/env -i ${push.map(shellWord).join(' ')} "$1" 2>&1) && exit 0`,
+    `printf '%s\\n' "$said" >&2`,
+    `printf '%s\\n' "$said" >${shellWord(layout.inOwn(FILES.error))}`,
+    'exit 1',
+  ];
+  layout.write(layout.inOwn(FILES.options), optionsText(layout, place));
+  layout.write(layout.inOwn(FILES.script), `${HEADER}${script.join('\n')}\n`);
+}
+
+/** It comes before each start, which no fault of the backup may prevent. The next survey reports that fault. */
+export async function prepareArchive(site: Site): Promise<void> {
+  const { layout, instance } = site;
+  const { backup } = instance.settings;
+  if (backup === undefined) for (const name of Object.values(FILES)) layout.remove(layout.inOwn(name));
+  else
+    await openPlace(site, backup)
+      .then((place) => pointArchiveAt(layout, place))
+      .catch(() => undefined);
+}
+
+export const lastArchiveError = (layout: Layout): string => layout.readText(layout.inOwn(FILES.error));

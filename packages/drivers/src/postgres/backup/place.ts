@@ -1,0 +1,93 @@
+// Turns `backup:` into the options of pgBackRest. They hold secrets, so they never become arguments.
+import { delimiter, resolve } from 'node:path';
+import { BackupError, bucketAccess, fingerprintOf, readKeyFile } from '@reknit/backup/files';
+import { type DatabaseBackupSettings, isInS3 } from '@reknit/config';
+import { guardedFs as fs } from '../../files/guarded-fs.js';
+import type { Launch } from '../../process/launch.js';
+import type { Site } from '../site.js';
+
+export const NO_KEY = 'plain';
+
+type Options = Readonly<Record<string, string>>;
+
+export interface Place {
+  readonly to: string;
+  /** The path of pgBackRest. */
+  readonly program: string;
+  readonly options: Options;
+  /** The fingerprint of the key, or `NO_KEY`. */
+  readonly key: string;
+}
+
+/** The stanza names the database, so that pgBackRest itself refuses an unmounted folder and the repository of another database. */
+export const stanzaOf = (systemIdentifier: string): string => `reknit-${systemIdentifier}`;
+
+/** The key and the credentials are read each time, so that another program can renew them. */
+export async function openPlace({ instance, layout }: Site, settings: DatabaseBackupSettings): Promise<Place> {
+  const { to, keyFile } = settings;
+  const program = findPgBackRest(instance.launch());
+  const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
+  const options = {
+    ...(isInS3(to) ? await bucketOptions(settings) : { 'repo1-path': to }),
+    ...(key && { 'repo1-cipher-type': 'aes-256-cbc', 'repo1-cipher-pass': passphraseOf(key.export()) }),
+    'compress-type': 'zst',
+    'lock-path': layout.inOwn('pgbackrest'),
+    // A restore empties the spool, and the default one may be that of another installation.
+    'spool-path': layout.inOwn('pgbackrest'),
+    'log-level-console': 'off',
+    'log-level-file': 'off',
+    'log-level-stderr': 'error',
+    'log-timestamp': 'n',
+  };
+  return { to, program, options, key: key === undefined ? NO_KEY : fingerprintOf(key) };
+}
+
+/** A key of one word is the passphrase, which makes a restore without Reknit easy. */
+const passphraseOf = (key: Buffer): string => key.toString(/^[!-~]+$/.test(key.toString('latin1')) ? 'latin1' : 'hex');
+
+async function bucketOptions(settings: DatabaseBackupSettings): Promise<Options> {
+  const { url, bucket, region, prefix, credentials } = await bucketAccess(settings);
+  const { accessKeyId, secretAccessKey, sessionToken } = await credentials();
+  const { host, pathname } = new URL(url);
+  requireHttps(url);
+  return {
+    'repo1-type': 's3',
+    'repo1-path': `/${prefix.slice(0, -1)}`,
+    'repo1-s3-bucket': bucket,
+    'repo1-s3-region': region,
+    'repo1-s3-endpoint': pathname === '/' ? host.slice(bucket.length + 1) : host,
+    'repo1-s3-uri-style': pathname === '/' ? 'host' : 'path',
+    // The other types ask a metadata service.
+    'repo1-s3-key-type': 'shared',
+    'repo1-s3-key': accessKeyId,
+    'repo1-s3-key-secret': secretAccessKey,
+    ...(sessionToken && { 'repo1-s3-token': sessionToken }),
+    ...(settings.caFile && { 'repo1-storage-ca-file': settings.caFile }),
+  };
+}
+
+function requireHttps(url: string): void {
+  if (/^http:/i.test(url))
+    throw new BackupError(
+      'bad-setting',
+      'pgBackRest reaches S3 only over TLS: use an https:// endpoint, and name a private authority in  caFile:',
+    );
+}
+
+function findPgBackRest({ env, cwd }: Launch['options']): string {
+  const candidates = (env.PATH ?? process.env.PATH ?? '').split(delimiter).map((each) => resolve(cwd, each, 'pgbackrest'));
+  const program = candidates.find((each) => fs.existsSync(each));
+  if (program !== undefined) return program;
+  throw new BackupError(
+    'bad-setting',
+    'the backup needs pgBackRest, which is not in the PATH: install it on every host, for example with  apt install pgbackrest',
+  );
+}
+
+/** Checks what can be known without touching the place. */
+export function requireUsable({ endpoint = '', keyFile }: DatabaseBackupSettings, options: Launch['options']): void {
+  findPgBackRest(options);
+  requireHttps(endpoint);
+  if (keyFile !== undefined && !fs.existsSync(keyFile))
+    throw new Error(`the backup's key ${keyFile} is missing: put it back, or make a first one with  openssl rand -hex 32`);
+}

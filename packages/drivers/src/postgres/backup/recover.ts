@@ -1,0 +1,121 @@
+// Restores a backup into a directory, and replays a chain on it. Trials, side copies and restores in place all take this path.
+import { join } from 'node:path';
+import { BackupError } from '@reknit/backup/files';
+import { shellWord } from '@reknit/base';
+import { readSettings, settingsText } from '../config-file.js';
+import { inheritable } from '../configuration.js';
+import { GENERATION_FILE, readControl } from '../data-directory.js';
+import { MB, spaceAt } from '../layout.js';
+import { hasLinkedTablespace } from '../tablespaces.js';
+import { historyFile, parseLineage, segmentStart, tipOf, withNextMark } from '../timelines.js';
+import type { BaseBackup, Chain } from './chains.js';
+import { copyFiles, type PlaceJob, variablesOf } from './pgbackrest.js';
+import { stanzaOf } from './place.js';
+import type { Repository } from './repository.js';
+import { requireRoom, reserveOf, whileRoomLasts } from './room.js';
+import { type Scratch, withScratchServer } from './scratch-server.js';
+import { reserveNextTimeline } from './timeline-numbers.js';
+
+const SEGMENT_LIST = 'reknit-segments';
+/** Replay keeps about max_wal_size of WAL. */
+const REPLAYED_BYTES_MAX: number = 1024 * MB;
+
+export interface Plan {
+  readonly repository: Repository;
+  readonly chain: Chain;
+  readonly backup: BaseBackup;
+  /** An empty directory of the server's user. */
+  readonly data: string;
+  readonly purpose: keyof typeof BY_PURPOSE;
+  /** A moment, a restore point, or the end of the chain, which must lie after an offset. */
+  readonly target: { readonly time: number } | { readonly name: string } | { readonly beyond: number };
+}
+
+const BY_PURPOSE = {
+  'a trial restore': { fsync: 'off' },
+  'a side copy': {},
+  // Without a command the new timeline waits in the queue, and is archived only if these data come to serve.
+  'a restore in place': { archive_mode: 'on' },
+} as const;
+
+/** The caller removes the files after a failure. @param work runs on the promoted server */
+export async function recover(job: PlaceJob, plan: Plan, work: (scratch: Scratch) => Promise<void>): Promise<void> {
+  const { repository, chain, backup, data, purpose } = plan;
+  const { segmentBytes } = repository;
+  if (hasLinkedTablespace(job.site.layout))
+    throw new BackupError(
+      'bad-setting',
+      `${purpose} would write into the tablespaces of the database: move their tables to pg_default, and drop them`,
+    );
+  const binaries = job.site.tools(job.call, repository.major).directory;
+  const segments = chain.segments.filter((name) => segmentStart(name, segmentBytes) + segmentBytes > backup.start);
+  const walBytes = Math.min(REPLAYED_BYTES_MAX, (segments.length + 2) * segmentBytes);
+  requireRoom(data, { bytes: backup.restoredBytes + walBytes + reserveOf(spaceAt(data).totalBytes), purpose });
+  await whileRoomLasts(job, { path: data, fault: 'scratch-full', purpose }, async (watched) => {
+    await restoreFiles(watched, plan);
+    await replay({ ...watched, data, binaries }, plan, segments, work);
+  });
+  requireReached(job, plan);
+}
+
+async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): Promise<void> {
+  const { layout } = job.site;
+  const words = ['restore', `--stanza=${stanzaOf(repository.origin)}`, `--pg1-path=${data}`, `--set=${backup.id}`];
+  // Reknit replaces the settings of the recovery, so pgBackRest need not judge the latest timeline.
+  await copyFiles(job, `restoring the backup ${backup.id}`, [...words, '--target-timeline=current']).catch((error: unknown) => {
+    const isFull = error instanceof BackupError && error.fault === 'storage-full';
+    throw isFull ? new BackupError('scratch-full', `the disk of ${data} is full: free some space`) : error;
+  });
+  const alterSystem = join(data, 'postgresql.auto.conf');
+  layout.write(alterSystem, settingsText(inheritable(readSettings(layout, alterSystem))));
+  layout.remove(join(data, GENERATION_FILE));
+}
+
+async function replay(
+  scratch: Scratch & PlaceJob,
+  plan: Plan,
+  segments: readonly string[],
+  work: (scratch: Scratch) => Promise<void>,
+): Promise<void> {
+  const { site, place, call, data } = scratch;
+  const { repository, chain, target, purpose } = plan;
+  const { number } = tipOf(chain.lineage);
+  const wal = join(data, 'pg_wal');
+  const isInPlace = purpose === 'a restore in place';
+  const history = withNextMark(
+    repository.histories.get(number) ?? '',
+    isInPlace ? { beganAt: Date.now(), isRestored: true } : {},
+  );
+  site.layout.write(join(wal, historyFile(number)), history);
+  if (isInPlace) reserveNextTimeline(site, wal, number);
+  site.layout.write(join(data, SEGMENT_LIST), `${segments.join('\n')}\n`);
+  const fetch = [place.program, '--no-config', `--stanza=${stanzaOf(repository.origin)}`, `--pg1-path=${data}`, 'archive-get'];
+  const settings = {
+    ...BY_PURPOSE[purpose],
+    // PostgreSQL would take an abandoned timeline's segment for a missing one, and any code below 126 for the end of the WAL.
+    restore_command: `grep -qxF %f ${SEGMENT_LIST} || exit 1; ${fetch.map(shellWord).join(' ').replaceAll('%', '%%')} %f %p || exit 255`,
+    recovery_target_timeline: `${number}`,
+    ...('name' in target && { recovery_target_name: target.name }),
+    ...('time' in target && {
+      recovery_target_time: new Date(target.time).toISOString().replace('Z', '+00'),
+      recovery_target_inclusive: 'off',
+    }),
+  };
+  const onOutput = (text: string): void => {
+    const name = /restored log file "(\w{24})"/.exec(text)?.[1];
+    if (name !== undefined) call.onProgress(`replaying WAL: segment ${segments.indexOf(name) + 1} of at most ${segments.length}`);
+  };
+  await withScratchServer(scratch, { settings, env: variablesOf(place), onOutput }, () => work(scratch));
+  site.layout.remove(join(data, SEGMENT_LIST));
+}
+
+/** Without a target, PostgreSQL takes a damaged record for the end of the WAL. */
+function requireReached({ site, place }: PlaceJob, { data, target }: Plan): void {
+  const { timeline } = readControl(data)!.checkpoint;
+  const { begin } = tipOf(parseLineage(timeline, site.layout.readText(join(data, 'pg_wal', historyFile(timeline)))));
+  if ('beyond' in target && begin <= target.beyond)
+    throw new BackupError(
+      'damaged',
+      `the WAL in ${place.to} is damaged before its last commit: choose an earlier moment with  --to`,
+    );
+}

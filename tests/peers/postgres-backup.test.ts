@@ -1,0 +1,78 @@
+// The backup of a real server through pgBackRest. Each test continues where the last one has ended. tests/release has the faults.
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
+import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-backup.js';
+import { ACCOUNT, call, PASSWORDS } from '../support/postgres-servers.js';
+
+const db = await BackedUp.use();
+
+beforeAll(async () => {
+  db.declare();
+  await db.found();
+});
+
+test('a backup is encrypted, shows its progress, and passes a trial that stores nothing', async () => {
+  expect(await db.survey()).toEqual({ backups: [], ranges: [] });
+  const progress: string[] = [];
+  await db.backup.prepare(call);
+  await db.backup.backUp({ isFull: false, replicas: [] }, { ...call, onProgress: (text) => progress.push(text) });
+  expect(progress).toContain('copying the database: 100 %');
+  const { backups } = await db.expectStored();
+  const token = await db.backup.mark(call);
+  const stored = filesIn(db.settings.to);
+  expect(await backupOf(db.other).trial(token, call)).toBe(backups[0]!.id);
+  expect(filesIn(db.settings.to)).toEqual(stored);
+  for (const file of stored.filter((each) => statSync(each).isFile()))
+    expect(readFileSync(file, 'latin1').slice(0, 8)).toBe('Salted__');
+  expect(statSync(`${db.primary.data}.reknit/pgbackrest.conf`).mode & 0o077).toBe(0);
+  expect(db.primary.log).not.toContain(KEY);
+});
+
+test('a restore in place brings back a dropped table, and the backup goes on', async () => {
+  await db.restart();
+  const { at, rows } = await db.write();
+  await db.write();
+  await db.primary.sql('drop table t');
+  await db.expectStored();
+  expect(await db.restoreInPlace(at)).toBe(rows);
+  expect((await db.expectStored()).ranges).toHaveLength(2);
+  await db.primary.driver.discardOldData(call);
+  const replaced = (): string[] => filesIn(db.directory, /reknit-replaced-\w+$/);
+  expect(replaced()).toHaveLength(1);
+  await db.backup.discard('replaced', call);
+  expect(replaced()).toEqual([]);
+});
+
+test('a moment that is not stored, and a directory that is in use, are refused', async () => {
+  const [first, second] = (await db.survey()).ranges;
+  for (const to of [first!.from - 1, first!.to + 1, second!.to + 1])
+    await expect(db.rowsAt(to)).rejects.toMatchObject(failure('out-of-range', /choose 20.* or (earlier|later)/));
+  for (const into of [db.directory, db.settings.keyFile!, join(db.primary.data, 'copy'), join(db.settings.to, 'copy')])
+    await expect(db.backup.restore({ target: { into } }, call)).rejects.toThrow(/name another new or empty directory/);
+});
+
+test('a wrong or missing key is refused, and the archive keeps the one that works', async () => {
+  const { keyFile } = db.settings;
+  writeFileSync(keyFile!, KEY.toUpperCase());
+  for (const act of [() => db.survey(), () => db.backUp(), () => db.rowsAt(undefined)])
+    await expect(act()).rejects.toMatchObject(failure('wrong-key', 'put that key back'));
+  await db.backup.mark(call);
+  const previous = db.primary.settings;
+  db.declare({ keyFile: undefined });
+  await expect(db.primary.driver.reload!(previous, call)).rejects.toMatchObject(failure('key-missing', 'keyFile:'));
+  writeFileSync(keyFile!, KEY);
+  db.declare({ keyFile });
+  await db.expectStored();
+});
+
+test.each([
+  ['no pgBackRest', {}, { PATH: '/nowhere' }, /apt install pgbackrest/],
+  ['an archive_command', { settings: { Archive_Command: 'true' } }, {}, /does not replace yours/],
+  ['no key file', { backup: { ...db.settings, keyFile: join(db.directory, 'absent') } }, {}, /openssl rand/],
+  ['S3 without TLS', { backup: { ...db.settings, to: 's3://backups', endpoint: 'http://localhost' } }, {}, /https:/],
+])('a declaration with %s is refused before anything starts', (_, change, env, message) => {
+  const options = { ...ACCOUNT, cwd: db.directory, env: { ...PASSWORDS, ...env } };
+  expect(() => postgresKind.replication.requireRunnable!({ ...db.primary.settings, ...change }, options)).toThrow(message);
+});
