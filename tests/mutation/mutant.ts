@@ -38,6 +38,8 @@ export type Search =
   | { readonly kind: 'stalls' }
   /** The truth checker makes one round on a single host, and looks for harm. */
   | { readonly kind: 'truth'; readonly workload: Deployment['workload']; readonly round: Round }
+  /** Three agents drain or stop a host through a random fault. */
+  | { readonly kind: 'moves' }
   /** The log alone, against a model, through crashes and rot. */
   | { readonly kind: 'log' }
   /** The key space alone, against a model, through flushes, compactions and crashes. */

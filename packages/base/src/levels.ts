@@ -83,6 +83,7 @@ export type Feature =
   | 'hash-checks'
   | 'keyspaces'
   | 'hold-promises'
+  | 'host-drains'
   | 'postgres-roles'
   | 'shard-hash-checks'
   | 'shard-recovery';
@@ -103,6 +104,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'hold-promises': 6,
   /** An older agent would take the steps of all hosts in its configuration for its own, and would not wait for their turn. */
   'fleet-rollouts': 6,
+  /** An older controller would order instances to a drained host. */
+  'host-drains': 6,
   /** An older agent logs in to PostgreSQL as `postgres`, also on other hosts. */
   'postgres-roles': 6,
   /** An older member would not replace its replica after the alarm CORRUPT, and the shard would refuse writes for good. */

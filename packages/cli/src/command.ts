@@ -74,7 +74,9 @@ export class ReknitCommand extends Command {
       if (dir !== undefined) return await (await import('./commands/install.js')).runFromFolder(dir, args, flags);
     }
     const target = this.#routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
-    if (this.#routing === undefined || (flags.host ?? flags.fleet ?? target) === undefined) return undefined;
+    // A command that has declared `--fleet` by itself also carries it out.
+    const fleet = this.#routing?.fleet === true ? flags.fleet : undefined;
+    if (this.#routing === undefined || (flags.host ?? fleet ?? target) === undefined) return undefined;
     const isNearest = !this.#locators.has('data');
     const data = flags.data ?? (flags.file === undefined ? undefined : await directoryOfFile(flags.file));
     return await (await import('./commands/on-hosts.js')).runOnHosts({

@@ -14,6 +14,7 @@ import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDashboard } from './commands/declare-dashboard.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
+import { addHosts } from './commands/declare-hosts.js';
 import { addInstances } from './commands/declare-instances.js';
 import { addKeyspace } from './commands/declare-keyspace.js';
 import { addLab } from './commands/declare-lab.js';
@@ -84,6 +85,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
   addDesiredState(program);
   addQueries(program);
   addInstances(program);
+  addHosts(program);
   addRestart(program);
   addOperations(program);
   addMember(program);

@@ -180,6 +180,10 @@ export type {
   SubjectMemory,
 } from './journal/entries.js';
 export { Journal } from './journal/journal.js';
+export { HANDOVER_WITHIN_MS } from './moves/handover.js';
+export type { MoveOptions } from './moves/options.js';
+export type { MoveRequests, MovesReport } from './moves/requests.js';
+export type { MoveStep } from './moves/steps.js';
 export { NO_STORE } from './no-store.js';
 export type { FencingWatchdog } from './placement/fencing-watchdog.js';
 export { HOLD_MS, HostHold, type HostHoldOptions } from './placement/host-hold.js';

@@ -64,7 +64,7 @@ export class Lease {
  */
 export function repeatRounds(
   clock: Clock,
-  pauseMs: Millis,
+  pauseMs: Millis | (() => Millis),
   round: () => Promise<void>,
   afterRound?: (hasSucceeded: boolean) => void,
 ): Timer {
@@ -76,7 +76,7 @@ export function repeatRounds(
       () => false,
     );
     if (!isCancelled) afterRound?.(hasSucceeded);
-    if (!isCancelled) timer = clock.after(pauseMs, () => void run());
+    if (!isCancelled) timer = clock.after(typeof pauseMs === 'number' ? pauseMs : pauseMs(), () => void run());
   };
   void run();
   return {

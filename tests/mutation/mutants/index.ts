@@ -3,6 +3,7 @@ import { FAILOVER_MUTANTS } from './failover.js';
 import { HARM_MUTANTS } from './harm.js';
 import { KEY_SPACE_MUTANTS } from './key-space.js';
 import { LOG_MUTANTS } from './log.js';
+import { MOVE_MUTANTS } from './moves.js';
 import { PAXOS_MUTANTS } from './paxos.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RECONFIGURATION_MUTANTS } from './reconfiguration.js';
@@ -20,5 +21,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...SHARD_MUTANTS,
   ...FAILOVER_MUTANTS,
+  ...MOVE_MUTANTS,
   ...HARM_MUTANTS,
 ];

@@ -40,6 +40,8 @@ export class HostMachine {
   readonly machine: Machine;
   /** The versions whose migration has finished here. */
   readonly migrated: string[] = [];
+  /** The time that a program takes to exit after SIGTERM. */
+  stopMs: Millis = 0;
   readonly #world: World;
   readonly #guests: Guests;
   readonly #running: Map<number, Running> = new Map();
@@ -78,6 +80,10 @@ export class HostMachine {
     return [...this.#running.values()].filter(
       (each) => each.listens && each.subject !== MEMBER && this.#breakageOf(each) === undefined,
     );
+  }
+
+  runs(instance: string): boolean {
+    return [...this.#running.values()].some(({ subject }) => subject === instance);
   }
 
   setProgram(instance: string, how: Breakage | 'sound'): void {
@@ -145,7 +151,11 @@ export class HostMachine {
         isAlive: ({ leader }) => this.#running.has(leader.pid),
         signal: ({ leader }, signal) => {
           const running = this.#running.get(leader.pid);
-          running?.process.end({ code: undefined, signal }, 'ended');
+          const end = (): void => this.#running.get(leader.pid)?.process.end({ code: undefined, signal }, 'ended');
+          if (running !== undefined && signal === 'SIGTERM' && this.stopMs > 0) {
+            running.listens = false;
+            this.#world.after(this.stopMs, end);
+          } else end();
           return running !== undefined;
         },
         marked: (name) => this.#marked(name),

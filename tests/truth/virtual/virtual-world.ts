@@ -210,6 +210,10 @@ export class VirtualWorld implements World {
     return this.#attempt(host, () => runCommand(command, this.#file));
   }
 
+  machineOn(host: Host): HostMachine {
+    return this.#hosts[host];
+  }
+
   /** Runs an operation as if it were typed on that host. */
   runOn<Result>(host: Host, operation: () => Promise<Result>): Promise<Result> {
     return this.#installations[host].run(operation);

@@ -118,12 +118,16 @@ function addDown(program: ReknitCommand): void {
     .command('down')
     .summary('Stop everything on this host')
     .description(
-      'Stops all components, members and the agent gracefully, even if "reknit up" or the agent was killed. Data is kept. Exit code 0: everything has stopped; 1: a process did not exit; 3: nothing was ever started in this directory.',
+      'Stops all components, members and the agent gracefully, even if "reknit up" or the agent was killed. Data is kept. In a fleet, running instances first move to the other hosts, which page for those that cannot. Exit code 0: everything has stopped; 1: a process did not exit, or a host of --fleet cannot be reached; 3: nothing was ever started in this directory.',
     )
     .option('--data <dir>', NEAREST_DATA)
+    .option('--no-handover', 'keep the instances on this host, down until it starts again')
+    .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())
+    .addOption(new Option('--fleet', 'stop every host, and move nothing').conflicts('host'))
+    .option('--dry-run', 'only show what would happen')
     .locates()
     .json('down')
-    .examples('down', 'down --data /srv/shop --json', 'down --host b')
+    .examples('down', 'down --data /srv/shop --json', 'down --host b', 'down --fleet')
     .routes()
     .runs(async (options) => (await import('./down.js')).down(options));
 }

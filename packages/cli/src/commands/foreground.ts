@@ -28,6 +28,7 @@ import { findWrappers } from '../invocation.js';
 import { instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
+import { printMove } from '../output/moves.js';
 import type { Terminal } from '../output/terminal.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
 import { reportReady } from './detach.js';
@@ -244,7 +245,12 @@ async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, j
     if (!cluster.onlyWatches) terminal.line(hasNodes ? '  Stopping the nodes gracefully…' : '  Stopping gracefully…');
     cluster.announceStop(command);
     if (end.cause === 'SIGTERM') await sleep(GROUP_SIGNAL_MS);
-    await cluster.stop(command);
+    await cluster.stop(command, {
+      onProgress: (text) => note(terminal, text),
+      onMoves: (steps) => {
+        for (const step of steps) printMove(terminal, step);
+      },
+    });
     terminal.line(
       cluster.onlyWatches
         ? '  Monitoring has stopped; the process is still running.'

@@ -91,6 +91,7 @@ function reportJson({ health, conditions, cluster, members, agent, silentPid, pl
     backup: agent?.backup ?? null,
     pauses: agent?.pauses ?? [],
     modes: agent?.modes ?? [],
+    drainedHosts: agent?.drainedHosts,
     killSwitch: agent?.killSwitch ?? null,
     openIncidents: (agent?.open ?? []).map(({ id, subject, phase }) => ({ id, subject, phase: phase.kind })),
   };
@@ -171,6 +172,8 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);
   for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
+  for (const host of agent?.drainedHosts ?? [])
+    terminal.line(`  ${paint.yellow('drained')}  host ${host} takes no instances; undo with  reknit host undrain ${host}`);
   const thrown = killSwitchSentence(agent?.killSwitch);
   if (thrown !== undefined) terminal.line(`  ${paint.red('kill switch')}  ${thrown}`);
   for (const other of agent?.otherAgents ?? []) terminal.line(otherAgentLine(paint, other));

@@ -7,6 +7,7 @@ import {
   INCIDENT,
   integer,
   list,
+  MOVE_STEP,
   mark,
   number,
   oneOf,
@@ -49,7 +50,27 @@ export const AGENT_OUTPUTS = {
     link: text('The address that logs a browser in.'),
     readOnly: flag(),
   }),
-  down: document('reknit down --json', 'Printed once nothing runs any more.', { dataDir: text(), wasRunning: flag() }),
+  down: document('reknit down --json', 'Printed once nothing runs any more.', {
+    dataDir: text(),
+    wasRunning: flag(),
+    dryRun: v.optional(flag()),
+    components: v.optional(rows({ name: text(), dependsOn: list(text()) }, 'with --dry-run: those that may run on this host')),
+    moves: v.optional(list(MOVE_STEP, 'the instances that were handed over to other hosts, or could not be')),
+    hosts: v.optional(
+      rows(
+        { host: text(), outcome: oneOf(['planned', 'stopped', 'not-running', 'failed']), detail: v.optional(text()) },
+        'with --fleet',
+      ),
+    ),
+  }),
+  hosts: document('reknit host drain|undrain --json, reknit rebalance --json', 'Printed once the moves are over.', {
+    command: oneOf(['drain', 'undrain', 'rebalance']),
+    dryRun: flag(),
+    ok: flag(),
+    host: v.optional(text()),
+    wasDrained: v.optional(flag('with undrain')),
+    moves: list(MOVE_STEP),
+  }),
   history: document('reknit history --json', 'The last revisions of the declaration, the newest last.', {
     dataDir: text(),
     current: integer(),

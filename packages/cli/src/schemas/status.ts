@@ -98,6 +98,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   ),
   pauses: COMMANDS.status.result.entries.pauses,
   modes: COMMANDS.status.result.entries.modes,
+  drainedHosts: v.optional(texts('absent if there are none')),
   killSwitch: v.nullable(object(KILL_SWITCH, 'while the file is present the agent only observes; null: no agent answers')),
   openIncidents: rows({ id: text(), subject: text(), phase: PHASE }),
   plan: v.optional(PLAN),

@@ -23,10 +23,12 @@ import { EventLog } from './event-log.js';
 import { withVotes } from './gossip/describe-votes.js';
 import type { Gossip } from './gossip/gossip.js';
 import { healthOptionsOf } from './health-evidence.js';
+import { moveOptionsOf } from './moves.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
 import type { AgentPlatform } from './platform.js';
 import { openReplication } from './replication.js';
+import { stopHost } from './stop-host.js';
 import { pendingStop } from './stop-mark.js';
 import { upstreamsOptionsOf } from './upstreams.js';
 
@@ -72,6 +74,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     hostName,
     pages: channels.list,
     upstreams: upstreamsOptionsOf(config, platform, () => components),
+    moves: moveOptionsOf(config, specification, processDriver),
     replication,
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
@@ -189,7 +192,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   // The command that waits will ask for the stop. If it ends first, the stop is finished without it.
   if (stopRequest !== undefined)
     runtime.processes.watch(stopRequest.process, () => {
-      if (!stopped) void engine.stopAll(stopRequest.by).finally(agent.stop);
+      if (!stopped) void stopHost(engine, stopRequest).finally(agent.stop);
     });
   return agent;
 }

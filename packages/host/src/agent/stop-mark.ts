@@ -9,6 +9,7 @@ import { agentDirectory } from './agent-files.js';
 
 export interface StopRequest {
   readonly by: string;
+  readonly handsOver?: boolean | undefined;
   readonly process: ProcessIdentity;
 }
 

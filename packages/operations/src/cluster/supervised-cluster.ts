@@ -14,7 +14,7 @@ import {
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
-import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { EngineEvent, Incident, MoveStep } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { lastLineOf } from '../common/files.js';
@@ -81,6 +81,13 @@ const IDENTIFY_MS = 500;
 const IDENTIFY_TRIES = 10;
 const GONE_POLL_MS = 20;
 const GONE_WITHIN_MS = 30_000;
+
+interface StopOptions {
+  /** Whether the other hosts of a fleet take this one's instances. The default is true. */
+  readonly handsOver?: boolean | undefined;
+  readonly onProgress?: (text: string) => void;
+  readonly onMoves?: (steps: readonly MoveStep[]) => void;
+}
 
 export interface Opened {
   readonly cluster: SupervisedCluster;
@@ -171,7 +178,12 @@ export class SupervisedCluster {
   }
 
   /** Stops all that runs in a directory. If the agent is dead, one is started for the stop. @returns whether anything ran */
-  static async shutDown({ dataDir, layout, config }: Deployment, by: string, tell: (text: string) => void): Promise<boolean> {
+  static async shutDown(
+    { dataDir, layout, config }: Deployment,
+    by: string,
+    tell: (text: string) => void,
+    options?: StopOptions,
+  ): Promise<boolean> {
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
     const hasAgent = await isAgentRunning(dataDir);
     // In a copy of the directory, the journal's processes are somebody else's.
@@ -181,7 +193,7 @@ export class SupervisedCluster {
     const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
     if (needsAgent) {
       tell(`stopping everything in ${dataDir} gracefully`);
-      await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
+      await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by, options);
     } else markStopping(dataDir);
     const left = leftInstances(dataDir, runtime);
     const remaining = await stopSurplus(left, { dataDir, tell });
@@ -309,18 +321,18 @@ export class SupervisedCluster {
   }
 
   /** From now on the agent is not kept alive, and one that starts meanwhile starts nothing. `stop` must follow. */
-  announceStop(by: string): void {
+  announceStop(by: string, { handsOver }: StopOptions = {}): void {
     this.#stopping = true;
     this.#launcher.release();
-    markStopping(this.dataDir, { by, process: this.runtime.processes.self });
+    markStopping(this.dataDir, { by, handsOver, process: this.runtime.processes.self });
   }
 
   /** Stops everything in order, dependants first, and then the agent; resolves when their processes are gone. */
-  async stop(by: string): Promise<void> {
-    if (!this.#stopping) this.announceStop(by);
+  async stop(by: string, options: StopOptions = {}): Promise<void> {
+    if (!this.#stopping) this.announceStop(by, options);
     for (let tries = 1; ; tries++) {
       try {
-        await this.#gone(await this.#stopAll(by));
+        await this.#gone(await this.#stopAll(by, options));
         break;
       } catch (error) {
         if (!(error instanceof AgentError)) throw error;
@@ -331,11 +343,15 @@ export class SupervisedCluster {
   }
 
   /** @returns the processes that are to end */
-  async #stopAll(by: string): Promise<readonly ProcessIdentity[]> {
+  async #stopAll(by: string, { handsOver, onProgress, onMoves }: StopOptions): Promise<readonly ProcessIdentity[]> {
     const connection = await this.#launcher.lastConnection();
     try {
-      const { process: agent, subjects } = await connection.status();
-      await connection.stopAll(by);
+      const { process: agent, subjects, otherAgents } = await connection.status();
+      // An agent in a fleet may need a minute, so its events are shown from here on.
+      const follow = ({ text }: EngineEvent): void => onProgress?.(text);
+      if (otherAgents !== undefined && onProgress !== undefined) await connection.subscribe(follow, Number.MAX_SAFE_INTEGER);
+      const { moves = [] } = await connection.call('stop-all', { by, handsOver });
+      onMoves?.(moves);
       markStopping(this.dataDir);
       const own = subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])));
       // An agent that runs this command for another host exits only after it.

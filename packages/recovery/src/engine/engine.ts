@@ -12,6 +12,7 @@ import type { HealthEvidence, HostReport, MemberAnswers } from '../health/eviden
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, isFinal, SHARDS_SUBJECT } from '../incidents/incident.js';
 import { onWallClock } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
+import type { MoveRequests } from '../moves/requests.js';
 import { NO_STORE } from '../no-store.js';
 import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
@@ -39,6 +40,8 @@ import { type Why, whyOf } from './why.js';
 const LAST_PAGES_MS = 3000;
 
 export class Engine {
+  /** This is undefined outside a fleet. */
+  readonly moves: MoveRequests | undefined;
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #executor: Executor;
@@ -86,6 +89,7 @@ export class Engine {
       options.replication && new Replication({ ...options.replication, host, executor, reporter, fleet: options.health?.fleet });
     host.roles = this.#replication ?? host.roles;
     host.upstreams = createUpstreams(host, executor, name, options);
+    this.moves = options.moves && this.#placement?.planMoves(options.moves, this);
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);
     this.#since = host.stamp();
@@ -95,6 +99,7 @@ export class Engine {
   /** Resolves once every subject was looked for; starts and repairs go on after that. */
   async start(conditions: StartConditions = {}): Promise<void> {
     this.#reporter.noteStart();
+    if (conditions.stoppingFor !== undefined) this.moves?.handover.noteInterruptedStop();
     this.#shutdown.prepare(conditions);
     this.#reporter.sendBacklog();
     this.#checkAgain();
@@ -140,6 +145,7 @@ export class Engine {
       pauses: this.#host.restraints.pauses(),
       modes: this.#host.restraints.modes(),
       ...(unsharedRestraints === undefined ? {} : { unsharedRestraints }),
+      ...this.moves?.status(),
       ...(undeliveredPage === undefined ? {} : { undeliveredPage }),
       ...(controller === undefined ? {} : { controller }),
       ...(killSwitch === undefined ? {} : { killSwitch: { path: killSwitch.path, state: killSwitch.state } }),

@@ -1,6 +1,7 @@
 import type { Runtime } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
 import type { Journal } from '../journal/journal.js';
+import type { MoveOptions } from '../moves/options.js';
 import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import type { KillSwitchReader } from '../recover/kill-switch.js';
 import type { PageChannel } from '../recover/pager.js';
@@ -40,6 +41,8 @@ export interface EngineOptions {
   readonly leash?: FencingWatchdog;
   /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
   readonly supersededDigests?: () => readonly string[];
+  /** With this, `host` and `health`, instances also move for a drain, a rebalance and a stop of the host. */
+  readonly moves?: MoveOptions;
   /** The endpoints of the members that other agents supervise. */
   readonly otherEndpoints?: readonly string[];
   readonly killSwitch?: KillSwitchReader;

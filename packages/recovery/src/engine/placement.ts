@@ -8,6 +8,9 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident } from '../incidents/merge.js';
 import { inStamp } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
+import { Mover } from '../moves/mover.js';
+import type { MoveOptions } from '../moves/options.js';
+import { MoveRequests } from '../moves/requests.js';
 import { Dispatcher } from '../placement/dispatcher.js';
 import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import { HostPlacement } from '../placement/host-placement.js';
@@ -82,6 +85,16 @@ export class Placement {
       onWritten: (incident, text) => reporter.tellForeign(incident, text),
       tell: (subject, text) => reporter.tell(subject, text),
     });
+  }
+
+  /** Call it before `begin`. */
+  planMoves(options: MoveOptions, engine: Mover['parts']['engine']): MoveRequests {
+    const { context, host, executor, reporter } = this.#options;
+    const { book, hold } = this.places;
+    const hosts: Mover['parts']['hosts'] = () => engine.evidence()?.hosts ?? [];
+    const mover = new Mover({ ...options, context, host, executor, reporter, book, hold, engine, hosts });
+    this.places.planned = mover;
+    return new MoveRequests(mover);
   }
 
   begin(): void {

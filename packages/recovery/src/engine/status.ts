@@ -65,6 +65,8 @@ export interface EngineStatus {
   readonly modes: readonly (ModeMark & { readonly subject?: string })[];
   /** Says why the controller does not know this host's pauses and modes as they are now. It is absent if it does, or need not. */
   readonly unsharedRestraints?: string;
+  /** The hosts of the fleet that take no instances. It is absent if there are none. */
+  readonly drainedHosts?: readonly string[];
   /** Says why a channel has not taken a page, while that is tried again. */
   readonly undeliveredPage?: string;
   /** This is absent while no controller is known. Only reflexes act then. */

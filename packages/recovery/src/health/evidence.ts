@@ -46,6 +46,8 @@ export interface SubjectReport {
   readonly needs?: readonly string[] | undefined;
   /** The host that has it, if it is `elsewhere`. */
   readonly placedOn?: string | undefined;
+  /** It has stopped with its host, although nobody wanted it stopped. */
+  readonly isStranded?: boolean | undefined;
   /** The time that is left of its maintenance. */
   readonly maintenanceMs?: Millis | undefined;
 }

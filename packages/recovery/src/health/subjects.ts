@@ -79,6 +79,7 @@ function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonl
   const host = hosts.find((each) => each.name === name && each.state !== 'ok');
   const { subject, component, isJob, problem } = (seen ?? last ?? all[0]!).report;
   const isSettled = last?.report.activity === 'stopped' || last?.report.activity === 'finished';
+  const isWanted = last?.report.isStranded !== true && (isSettled || host?.expected === true);
   const isHeld = seen?.report.problem?.next !== undefined;
   const lost = `its host is ${host?.state === 'unknown' ? 'not reporting' : 'down'}`;
   const reason = host === undefined || isHeld ? (problem?.text ?? 'no host reports it') : lost;
@@ -94,7 +95,7 @@ function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonl
     nextOn: isHeld && seen !== undefined ? nameIfRemote(seen.host) : host?.nextOn,
     // Only the store lets another host take it.
     needs: seen === undefined ? [] : ['store'],
-    isExpected: isSettled || host?.expected === true || all.some((claim) => isInMaintenance(claim.report, claim.host)),
+    isExpected: isWanted || all.some((claim) => isInMaintenance(claim.report, claim.host)),
     causedBy: host === undefined ? undefined : conditionId('host', host.name),
   };
 }

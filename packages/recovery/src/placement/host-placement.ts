@@ -16,12 +16,14 @@ import { repeatRounds } from '../lease.js';
 import type { ActOutcome } from '../recover/actions.js';
 import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
+import { drainKey } from './closed-hosts.js';
 import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
 import { HoldPromises, type HoldPromisesOptions, isOrphaned } from './hold-promises.js';
 import { HostHold } from './host-hold.js';
 import { askerOf, whyNotLeave, whyNotTake } from './host-restraint.js';
 import { Leftovers } from './leftovers.js';
 import {
+  activeMove,
   encodePlace,
   hostKey,
   type Movable,
@@ -31,13 +33,15 @@ import {
   sameOrder,
   type Whereabouts,
 } from './place.js';
-import type { PlacementControl } from './placement-control.js';
+import type { HostPlacementCallbacks, PlacementControl, PlannedMoves } from './placement-control.js';
 import { type KnownPlace, PlacementStore } from './placement-store.js';
 import { RestraintPublisher, type RestraintPublisherOptions } from './restraint-publisher.js';
 import { WatchdogCover } from './watchdog-cover.js';
 
 /** A change is noticed within this time. */
 const ROUND_EVERY_MS: Millis = 1000;
+/** While an instance moves, each round may add to the time for which it does not serve. */
+const BUSY_EVERY_MS: Millis = 100;
 /** A leader that is being elected is worth waiting for. */
 const KNOWN_WITHIN_MS: Millis = 15_000;
 
@@ -50,32 +54,13 @@ export interface HostPlacementOptions extends HoldPromisesOptions, RestraintPubl
   readonly journal: Pick<Journal, 'memory' | 'note'>;
 }
 
-export interface HostPlacementCallbacks {
-  /** The subject is to run here. `incident` is the one that it was moved for, if any. */
-  readonly onHere: (subject: string, incident: string | undefined) => void;
-  /** The subject must not run here any more. `now` means by force, because another host may start it soon. */
-  readonly onAway: (subject: string, reason: string, how: 'in order' | 'now') => void;
-  /** Returns why it cannot run here, or undefined if there is room. */
-  readonly roomFor: (subject: string) => Promise<string | undefined>;
-  readonly tell: (subject: string | undefined, text: string) => void;
-  /**
-   * These subjects must end by that monotonic time unless it is renewed, even if the agent is dead. It is called before
-   * any start, and throws if it cannot ensure that.
-   */
-  readonly onHold: (subjects: readonly string[], until: Millis) => void;
-  /**
-   * Whether the engine looks after it, movable or not. The place of what is not movable here is passed on unless it does. Without this
-   * callback the journal is asked, which misses an instance that was stopped while no agent ran, and one between two restarts.
-   */
-  readonly supervises?: (subject: string) => boolean;
-}
-
 export class HostPlacement implements PlacementControl {
   readonly hold: HostHold;
   readonly promises: HoldPromises;
   readonly publisher: RestraintPublisher;
   readonly #options: HostPlacementOptions;
   readonly #callbacks: HostPlacementCallbacks;
+  planned: PlannedMoves | undefined;
   #movables: ReadonlyMap<string, Movable> = new Map();
   readonly #book: PlacementStore;
   readonly #leftovers: Leftovers;
@@ -136,11 +121,11 @@ export class HostPlacement implements PlacementControl {
   /** A host that has run an instance before may still have its place to pass on. */
   #beginLooking(): void {
     const hasRunAny = (): boolean => [...this.#options.journal.memory.subjects.values()].some(({ isHere }) => isHere === true);
-    if (this.#state !== 'idle' || (this.#movables.size === 0 && !hasRunAny())) return;
+    if (this.#state !== 'idle' || (this.#movables.size === 0 && !hasRunAny() && this.planned?.hasDatabase !== true)) return;
     this.#state = 'looking';
     this.#rounds = repeatRounds(
       this.#options.clock,
-      ROUND_EVERY_MS,
+      () => (this.planned?.isBusy === true ? BUSY_EVERY_MS : ROUND_EVERY_MS),
       () => this.#look(),
       () => this.#afterRound(),
     );
@@ -175,13 +160,19 @@ export class HostPlacement implements PlacementControl {
     return await this.hold.leave(living.filter((subject) => this.isMovable(subject))).catch(() => false);
   }
 
+  get book(): PlacementStore {
+    return this.#book;
+  }
+
   isMovable(subject: string): boolean {
     return this.#movables.has(subject);
   }
 
   elsewhere(subject: string): string | undefined {
-    const { where } = this.#placeOf(subject) ?? {};
-    if (where === undefined || this.#isOwn(where)) return undefined;
+    const place = this.#placeOf(subject);
+    if (place === undefined) return undefined;
+    const { where } = place;
+    if (this.#isOwn(where) || this.planned?.isGuest(place)) return this.planned?.whyAway(place);
     const text = this.#spokenPlace(subject, where);
     return this.hold.reachesStore ? text : `${text} (when a quorum last answered)`;
   }
@@ -279,7 +270,7 @@ export class HostPlacement implements PlacementControl {
   canMove(subject: string, incident: string | undefined, asker: Asker): boolean {
     const { hosts = [], digest } = this.#movables.get(subject) ?? {};
     const stored = this.#placeOf(subject);
-    if (stored === undefined) return false;
+    if (stored === undefined || activeMove(stored) !== undefined) return false;
     const place = this.#isOwn(stored.where) ? withDigest(stored, digest) : stored;
     const refused = incident !== undefined && place.order?.incident === incident ? (place.refused ?? []) : [];
     return hosts
@@ -312,7 +303,8 @@ export class HostPlacement implements PlacementControl {
     if (!this.canMove(subject, order.incident, order.isRequested === true ? 'operator' : 'controller'))
       return { kind: 'not-here', detail: `no other host that may run it is available: ${tried.join(', ')} tried` };
     const where: Whereabouts = { kind: 'given-up', from: host, since: stamp() };
-    const next = withDigest({ ...place, order, refused: tried, where }, this.#movables.get(subject)?.digest);
+    const decisions = this.planned?.decisionsOn(subject) ?? place.decisions;
+    const next = withDigest({ ...place, order, refused: tried, where, decisions }, this.#movables.get(subject)?.digest);
     const record: Write = { kind: 'put', key: incidentKey(incident.id), value: encodeIncident(incident) };
     if (!(await this.#book.write(next, modRevision, { writes: [record] }).catch(() => false))) return undefined;
     this.#here.delete(subject);
@@ -324,6 +316,7 @@ export class HostPlacement implements PlacementControl {
   #mayRun({ subject, whenCutOff, hosts }: Movable): boolean {
     const { host, journal } = this.#options;
     const known = this.#book.get(subject);
+    if (known !== undefined && this.planned?.isGuest(known.place)) return true;
     if (known === undefined) return whenCutOff === 'run' && (recall(journal.memory, subject).isHere ?? hosts[0] === host);
     return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.#book.isConfirmed(known));
   }
@@ -359,6 +352,12 @@ export class HostPlacement implements PlacementControl {
     if (this.hold.session === undefined) return;
     await this.#book.look();
     await this.promises.expire(this.#book.records);
+    await this.#followAll();
+    await this.planned?.round();
+    if (this.planned?.isBusy === true) await this.#followAll();
+  }
+
+  async #followAll(): Promise<void> {
     for (const subject of new Set([...this.#movables.keys(), ...this.#book.subjects])) {
       const known = await this.#book.refresh(subject);
       const movable = this.#movables.get(subject);
@@ -375,11 +374,12 @@ export class HostPlacement implements PlacementControl {
     if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
   }
 
-  /** Places a new subject on its first host, unless it runs here already because it was not movable before. */
+  /** Places a new subject on its first undrained host, unless it runs here already because it was not movable before. */
   async #settle(movable: Movable): Promise<void> {
     const { host, stamp, journal } = this.#options;
     const { subject, hosts } = movable;
-    const home = recall(journal.memory, subject).process === undefined ? (hosts[0] ?? host) : host;
+    const first = hosts.find((each) => !this.#book.records.has(drainKey(each))) ?? hosts[0] ?? host;
+    const home = recall(journal.memory, subject).process === undefined ? first : host;
     const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
     const place = this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable);
     if ((await this.#book.write(place, 0)) && home === host) this.#arrive(subject);
@@ -393,6 +393,7 @@ export class HostPlacement implements PlacementControl {
     if (this.#accepted.has(subject)) return this.#writeRelease(known, movable);
     if (where.kind === 'ordered' && where.to === host) return this.#take(known, movable);
     if (!this.#isOwn(where)) {
+      if (this.planned?.isGuest(place)) return this.#arrive(subject);
       this.#leave(subject);
       const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
       if (isOutdated) return void (await this.#book.write(withDigest(place, movable.digest), modRevision));

@@ -9,10 +9,11 @@ import { DEFAULT_POLICY } from '../recover/brakes.js';
 import type { SwitchReading } from '../recover/kill-switch.js';
 import type { Restraint } from '../recover/restraint.js';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../recover/why-not.js';
+import { type Closure, closuresAmong } from './closed-hosts.js';
 import { type Declarations, mismatchOf } from './declarations.js';
 import { PLACEMENT_PREFIX, type Place } from './place.js';
 
-/** Exactly one of `restraint`, `killSwitch` and `plannedStop` is there. */
+/** Exactly one of `restraint`, `killSwitch`, `plannedStop` and `closure` is there. */
 export interface HostRestraint {
   readonly host: string;
   readonly scope: string;
@@ -21,6 +22,8 @@ export interface HostRestraint {
   readonly restraint?: Omit<Restraint, 'scope' | 'until'>;
   readonly killSwitch?: SwitchReading;
   readonly plannedStop?: { readonly by: string };
+  /** The host takes no instances. This comes from a record of another kind. */
+  readonly closure?: Closure;
 }
 
 /** Agents of version 0.1 list these keys too, find no place in them, and pass over them. */
@@ -32,7 +35,10 @@ export function restraintKey({ host, scope, restraint, killSwitch }: HostRestrai
 }
 
 export function restraintsAmong(records: ReadonlyMap<string, { readonly value: string }>): readonly HostRestraint[] {
-  return [...records].flatMap(([key, { value }]) => (key.startsWith(RESTRAINTS_PREFIX) ? (decode(value) ?? []) : []));
+  return [
+    ...[...records].flatMap(([key, { value }]) => (key.startsWith(RESTRAINTS_PREFIX) ? (decode(value) ?? []) : [])),
+    ...closuresAmong(records).map((closure) => ({ host: closure.host, scope: EVERYTHING, closure })),
+  ];
 }
 
 function decode(text: string): HostRestraint | undefined {
@@ -75,7 +81,10 @@ function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all
  */
 export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' | 'asker'>, hosts: Hosts): readonly Reason[] {
   const facts = { mismatch: mismatchOf(place, hosts.declarations.get(host)) };
-  return whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints);
+  const closures = hosts.restraints.flatMap(({ closure }): readonly Reason[] =>
+    closure?.host === host ? [{ kind: 'place', text: closure.text, next: closure.next }] : [],
+  );
+  return [...closures, ...whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints)];
 }
 
 /**

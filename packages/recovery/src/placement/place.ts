@@ -8,6 +8,7 @@
 // A host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent or its fencing
 // watchdog has ended the instance.
 import { type Millis, parseJson } from '@reknit/base';
+import type { Decisions, Move } from './move-record.js';
 
 export const PLACE_FORMAT = 1;
 /** Placement records and hosts share this prefix, so that one listing shows what has changed. */
@@ -66,9 +67,22 @@ export interface Place {
   /** The incident that reports that every host that could take it declares it otherwise. */
   readonly stranded?: string;
   /** The order that it was last moved for. */
-  readonly order?: MoveOrder;
+  readonly order?: MoveOrder | undefined;
   /** Hosts that could not take it for this order. */
   readonly refused?: readonly string[];
+  /** Its latest planned move. Read it with `activeMove`. */
+  readonly move?: Move;
+  /** They are on their way with the instance, until its new host has adopted them. */
+  readonly decisions?: Decisions | undefined;
+}
+
+export const ownerOf = ({ where }: Place): string | undefined => (where.kind === 'at' ? where.host : undefined);
+
+/** Returns undefined once the move is over, or void. */
+export function activeMove({ move, where }: Place): Move | undefined {
+  if (move === undefined || move.phase === 'done' || move.phase === 'failed' || where.kind !== 'at') return undefined;
+  const owner = move.phase === 'starting' || move.phase === 'ready' ? move.to : move.from;
+  return where.host === owner && where.since === move.since ? move : undefined;
 }
 
 /** The declaration of an instance that may run on several hosts. */

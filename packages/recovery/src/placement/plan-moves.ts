@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { Asker } from '../recover/why-not.js';
 import type { Declarations } from './declarations.js';
 import { askerOf, type HostRestraint, whyNotLeave, whyNotTake } from './host-restraint.js';
-import type { Place } from './place.js';
+import { activeMove, type Place } from './place.js';
 
 /** A host that was never there is given the time in which a person starts the next machine. */
 export const FIRST_SEEN_WITHIN_MS: Millis = 60_000;
@@ -108,7 +108,10 @@ function hostToLeave(
       return where.epoch !== epoch || age > ORDER_MS || !held.has(where.to) ? where.from : undefined;
     case 'at': {
       const isComing = where.expected === true && age < FIRST_SEEN_WITHIN_MS;
-      const isWaitedFor = isComing || missingMs(where.host) < moveAfterMs;
+      // The target of a planned move may have started it already, and takes the place by itself.
+      const move = activeMove(place);
+      const isStarted = move?.phase === 'accepted' && move.order === 'start-first' && open.has(move.to);
+      const isWaitedFor = isComing || isStarted || missingMs(where.host) < moveAfterMs;
       return held.has(where.host) || isWaitedFor ? undefined : where.host;
     }
   }

@@ -1,4 +1,5 @@
 export * from './fields.js';
 export { INCIDENT, PHASE } from './incident-schema.js';
+export { MOVE_STEP } from './move-commands.js';
 export { CHANGE, CONDITION, PAUSE, STEP } from './results.js';
 export { COMMANDS, type Command, type CommandKind } from './table.js';

@@ -10,11 +10,13 @@ import { AgentError } from '../agent-error.js';
 import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
+import { stopHost } from '../stop-host.js';
 import { type Context, command, type Dashboard, type FleetCommands } from './entry.js';
 import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
 import { OPERATION } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
+import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
 import { APPLY_ANSWER, DASHBOARD_LOGIN, MODE, PAGES_TEST, PAUSE, ROLLOUT_REPORT, STATUS, SWITCHOVER, WHY } from './results.js';
 
 /** The handler's refusal can say what is wrong with such a field, while that of `dispatch` is fixed. */
@@ -316,20 +318,20 @@ export const COMMANDS = {
     changes: false,
     handle: ({ id, after }, { operations }) => operations.read(id, after),
   }),
-  /** Stops everything in order. Then the agent exits. */
+  ...MOVE_COMMANDS,
+  /** Hands instances over to other hosts, unless `handsOver` is false, and stops the rest in order. Then the agent exits. */
   'stop-all': command({
-    input: v.object({ by: TEXT }),
-    result: v.object({ outcomes: v.record(v.string(), STOP_OUTCOME) }),
+    input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),
+    result: v.object({ outcomes: v.record(v.string(), STOP_OUTCOME), moves: v.optional(list(MOVE_STEP)) }),
     callers: ['socket'],
     runsOn: 'any-host',
     changes: true,
-    async handle({ by }, { rollouts, engine, runtime, stop }) {
+    async handle(request, { rollouts, engine, runtime, stop }) {
       rollouts.interrupt();
-      await engine.handOverPrimaries(by);
-      const outcomes = await engine.stopAll(by);
+      const result = await stopHost(engine, request);
       // The answer must be sent before the agent stops.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);
-      return { outcomes: Object.fromEntries(outcomes) };
+      return result;
     },
   }),
   /** After this answer the transport sends the remembered events after this sequence, and then each new one. */

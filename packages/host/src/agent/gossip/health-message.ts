@@ -41,6 +41,7 @@ const SUBJECT: Fields<SubjectReport> = {
   fullKeyspaces: v.optional(v.array(v.string())),
   needs: v.optional(texts),
   placedOn: v.optional(text),
+  isStranded: v.optional(v.boolean()),
   maintenanceMs: v.optional(time),
 };
 const STORE: Fields<StoreReport> = {

@@ -26,7 +26,10 @@ export interface SubjectSources {
   readonly isDrained: HealthOptions['isDrained'];
 }
 
-type Finding = Pick<SubjectReport, 'activity' | 'problem' | 'needs' | 'placedOn' | 'refusesWrites' | 'fullKeyspaces'>;
+type Finding = Pick<
+  SubjectReport,
+  'activity' | 'problem' | 'needs' | 'placedOn' | 'isStranded' | 'refusesWrites' | 'fullKeyspaces'
+>;
 
 /** Returns undefined for a subject that no longer counts, such as a removed member. */
 export function subjectReport(sources: SubjectSources): SubjectReport | undefined {
@@ -126,16 +129,14 @@ function whileNotLiving(sources: SubjectSources): Finding {
   const where = state.kind === 'parked' && view.memory.mark?.endsWithAgent === true ? view.elsewhere() : undefined;
   if (where !== undefined)
     return { activity: 'elsewhere', problem: { text: `it ${where}` }, placedOn: host.places.hostOf?.(subject) };
-  if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) {
-    const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
-    return { activity: 'stopped', problem: { text, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
-  }
+  if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) return whileStopped(sources);
   const { reason, heldBy, next } = subjectStatus(host, supervisor, view);
   if (state.kind === 'elsewhere') {
     const text = [`it ${reason}`, ...(heldBy ?? [])].join('; ');
     const problem = { text, next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`) };
     return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
   }
+  if (host.places.planned?.isEndingInOrder(subject)) return { activity: 'starting', problem: { text: 'it is moving' } };
   const hold = state.kind === 'held' ? host.roles.describeHold(subject) : undefined;
   if (hold !== undefined) return hold;
   if (isOrderlyStart(sources)) {
@@ -143,6 +144,18 @@ function whileNotLiving(sources: SubjectSources): Finding {
     return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };
   }
   return afterFailure(sources, { reason, next });
+}
+
+function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSources): Finding {
+  const stranded = host.places.planned?.handover.whyStranded(subject);
+  if (stranded !== undefined)
+    return {
+      activity: 'stopped',
+      isStranded: true,
+      problem: { text: `its host was stopped, and it could not move: ${stranded}` },
+    };
+  const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
+  return { activity: 'stopped', problem: { text, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
 }
 
 function afterFailure(sources: SubjectSources, { reason, next }: Record<'reason' | 'next', string | undefined>): Finding {

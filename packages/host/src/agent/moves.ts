@@ -1,0 +1,30 @@
+// Gives the engine's planned moves what only the agent knows: the declaration's `rollout:`, and the addresses of the hosts.
+import { isLoopback } from '@reknit/config';
+import { type ProcessDriver, subjectsOf } from '@reknit/drivers';
+import type { MoveOptions } from '@reknit/recovery';
+import { isUnderWay, pauseOf } from '@reknit/recovery/rollout';
+import type { AgentConfig } from './agent-config.js';
+import type { Specification } from './desired/specification.js';
+
+const machineOf = (address: string): string => (isLoopback(address) ? 'loopback' : address.slice(0, address.lastIndexOf(':')));
+
+export function moveOptionsOf({ gossip }: AgentConfig, specification: Specification, driver: () => ProcessDriver): MoveOptions {
+  const hosts = Object.entries(gossip?.names ?? {}).map(([address, name]) => ({ name, machine: machineOf(address) }));
+  const own = hosts.find(({ name }) => name === gossip?.host);
+  const componentOf = (subject: string) =>
+    specification.declaration.components.find((each) => subjectsOf(each).includes(subject));
+  return {
+    neighbours: hosts.filter(({ machine }) => machine === own?.machine).map(({ name }) => name),
+    isChanging: () => isUnderWay(specification.record.rollout),
+    pauseMsOf: (subject) => {
+      const component = componentOf(subject);
+      return component === undefined ? 0 : pauseOf(component, component.ports[0]);
+    },
+    steerTraffic: async (subject, command) => {
+      const rollout = componentOf(subject)?.rollout;
+      if (rollout?.[command] === undefined) return undefined;
+      const { ok, detail } = await driver().runForRollout(subject, command, rollout);
+      return ok ? undefined : `its ${command} command failed: ${detail}`;
+    },
+  };
+}

@@ -1,0 +1,20 @@
+// Stops everything on this host. What the other hosts can take is handed over first.
+import type { Engine, MoveStep, StopOutcome } from '@reknit/recovery';
+
+interface HostStop {
+  readonly outcomes: Record<string, StopOutcome>;
+  readonly moves: readonly MoveStep[];
+}
+
+export async function stopHost(
+  engine: Engine,
+  { by, handsOver = true }: { readonly by: string; readonly handsOver?: boolean | undefined },
+): Promise<HostStop> {
+  const handover = engine.moves?.handover;
+  await engine.handOverPrimaries(by);
+  if (handsOver) await handover?.beforeStop(by);
+  else handover?.close();
+  const outcomes = await engine.stopAll(by);
+  await handover?.afterStop();
+  return { outcomes: Object.fromEntries(outcomes), moves: handover?.outcomes() ?? [] };
+}

@@ -1,0 +1,116 @@
+// Drains, undrains and rebalances the hosts of a fleet. The agents do the work, and these functions only ask for it and watch.
+import { messageOf } from '@reknit/base';
+import type { MoveStep, MovesReport } from '@reknit/recovery';
+import { invalidError, OperationError } from '../common/operation-error.js';
+import { sleep, uptimeMs } from '../common/sleep.js';
+import { readAgentConfig } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
+import { askAgent } from './agent-request.js';
+import { findCluster } from './find-cluster.js';
+import { isAnythingRunning } from './supervised-cluster.js';
+
+export interface MovesOptions {
+  readonly by: string;
+  readonly dryRun?: boolean | undefined;
+  /** Called whenever an instance has come further. */
+  readonly onStep?: (step: MoveStep) => void;
+}
+
+export interface MovesOutcome {
+  /** Everything that had to move serves on its new host. In a dry run, nothing is known that would prevent that. */
+  readonly ok: boolean;
+  readonly host?: string | undefined;
+  readonly steps: readonly MoveStep[];
+}
+
+const LOOK_EVERY_MS = 500;
+/** Reports lag behind the store, so a failure must last this long before it is believed. */
+const FAILURE_SETTLES_MS = 3000;
+/** This covers the replacement of the agent, and an election of the store. */
+const SILENCE_MS_MAX = 30_000;
+const NO_PROGRESS_MS_MAX = 10 * 60_000;
+
+/** @param host is this host by default @throws OperationError */
+export async function drainHost(host: string | undefined, options: MovesOptions): Promise<MovesOutcome> {
+  const { by, dryRun = false } = options;
+  requireFleet(host);
+  return await follow(await askAgent(undefined, undefined, (agent) => agent.call('drain-host', { host, by, dryRun })), options);
+}
+
+/** @throws OperationError */
+export async function undrainHost(
+  host: string | undefined,
+  { by, dryRun = false }: MovesOptions,
+): Promise<{ readonly ok: true; readonly host: string; readonly wasDrained: boolean }> {
+  // The host may have been removed from the file since its drain.
+  requireFleet(undefined);
+  return { ok: true, ...(await askAgent(undefined, undefined, (agent) => agent.call('undrain-host', { host, by, dryRun }))) };
+}
+
+/** @throws OperationError */
+export async function rebalance(options: MovesOptions): Promise<MovesOutcome> {
+  const { by, dryRun = false } = options;
+  requireFleet(undefined);
+  return await follow(await askAgent(undefined, undefined, (agent) => agent.call('rebalance', { by, dryRun })), options);
+}
+
+/** Says what a stop of this host would hand over. @throws OperationError */
+export async function planStop(
+  dataDir: string,
+  { handsOver }: { readonly handsOver: boolean },
+): Promise<{ readonly wasRunning: boolean; readonly moves: readonly MoveStep[] }> {
+  const agent = handsOver ? await findAgent(dataDir) : undefined;
+  try {
+    return { wasRunning: await isAnythingRunning(dataDir), moves: (await agent?.call('plan-stop', {})) ?? [] };
+  } catch (error) {
+    throw new OperationError(`a stop would hand nothing over: ${messageOf(error)}`, 'see  reknit status');
+  } finally {
+    agent?.close();
+  }
+}
+
+function requireFleet(host: string | undefined): void {
+  const { dataDir } = findCluster(undefined);
+  const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
+  if (config === undefined) return;
+  if (config.gossip === undefined) throw invalidError('this host is in no fleet', 'declare  fleet:  in reknit.yaml');
+  const names = Object.values(config.gossip.names ?? {});
+  if (host !== undefined && names.length > 0 && !names.includes(host))
+    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${names.join(', ')}`);
+}
+
+const isOver = ({ state }: MoveStep): boolean => state === 'moved' || state === 'stays' || state === 'failed';
+const hasFailed = ({ state }: MoveStep): boolean => state === 'failed';
+
+async function follow(first: MovesReport, { dryRun, onStep }: MovesOptions): Promise<MovesOutcome> {
+  if (dryRun === true) return { ok: !first.steps.some(hasFailed), host: first.host, steps: first.steps };
+  const seen = new Map<string, string>();
+  let changedAt = uptimeMs();
+  for (let report = await update(first); ; report = await update(report)) {
+    const { host, steps } = report;
+    for (const step of steps.filter((each) => seen.get(each.subject) !== progressOf(each))) {
+      seen.set(step.subject, progressOf(step));
+      changedAt = uptimeMs();
+      if (!hasFailed(step)) onStep?.(step);
+    }
+    const ok = steps.every(isOver) && !steps.some(hasFailed);
+    if (ok || uptimeMs() - changedAt > (steps.every(isOver) ? FAILURE_SETTLES_MS : NO_PROGRESS_MS_MAX))
+      return { ok, host, steps };
+    await sleep(LOOK_EVERY_MS);
+  }
+}
+
+/** The text of a failure may contain a time that keeps changing. */
+const progressOf = ({ state, to, detail }: MoveStep): string => (state === 'failed' ? state : `${state} ${to} ${detail}`);
+
+async function update(report: MovesReport): Promise<MovesReport> {
+  for (const deadline = uptimeMs() + SILENCE_MS_MAX; ; await sleep(LOOK_EVERY_MS)) {
+    try {
+      return await askAgent(undefined, undefined, (agent) => agent.call('moves', report));
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      if (uptimeMs() > deadline)
+        throw new OperationError(`the outcome is unknown: ${error.message}`, 'the hosts go on by themselves', error.code);
+    }
+  }
+}
