@@ -5,7 +5,7 @@ import { createNodeDriver } from '@reknit/drivers';
 import { ACTIONS, CATALOGUE } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
-import { PROBLEM_KINDS } from '../packages/host/src/agent/backup/problems.js';
+import { PROBLEM_KINDS } from '../packages/recovery/src/database-backup/problem-kinds.js';
 import { renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');

@@ -1,6 +1,7 @@
 import { COMMANDS } from '@reknit/host/commands';
 import { describe, expect, test } from 'vitest';
 import { describeCoverage } from './truth/coverage.js';
+import { SENT_FOR_DATABASE_BACKUPS } from './truth/database-backup.js';
 import { type Faults, faultsAfter, mendsOf, NO_FAULTS } from './truth/faults.js';
 import { judge } from './truth/judge.js';
 import { drawPlan, planOf } from './truth/plan.js';
@@ -295,7 +296,7 @@ describe('rounds', () => {
     const drawn = plans.flatMap(({ rounds }) => rounds.flatMap(({ operation }) => OPERATIONS[operation].sends));
     // A command that the socket does not take only wraps others.
     const changing = Object.entries(COMMANDS).filter(([, { changes, callers }]) => changes && callers.includes('socket'));
-    expect(new Set(drawn)).toEqual(new Set(changing.map(([kind]) => kind)));
+    expect(new Set([...drawn, ...SENT_FOR_DATABASE_BACKUPS])).toEqual(new Set(changing.map(([kind]) => kind)));
   });
 
   test('a seed always gives the same rounds, and they mend what they break', () => {

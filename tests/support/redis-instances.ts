@@ -21,6 +21,7 @@ export class RedisInstance {
   readonly peer: Peer;
   readonly data: string;
   settings: RedisSettings['settings'];
+  backup: RedisSettings['backup'];
   password: string = PASSWORD;
   ids: { readonly uid: number; readonly gid: number } | undefined;
   driver!: DatabaseDriver<RedisSettings>;
@@ -39,7 +40,12 @@ export class RedisInstance {
   }
 
   get #declared(): RedisSettings {
-    return { data: this.data.slice(this.#root.length + 1), bin: process.env.REDIS_BIN, settings: this.settings };
+    return {
+      data: this.data.slice(this.#root.length + 1),
+      bin: process.env.REDIS_BIN,
+      settings: this.settings,
+      ...(this.backup && { backup: this.backup }),
+    };
   }
 
   get command(): readonly string[] {

@@ -1,12 +1,12 @@
 // A thread is a program of its own, which plain Node must be able to read: tests that run sources get it as one file, made from them.
-// Understands what the sources say: `new URL('NAME-thread.js', import.meta.url)`, and the same for module-main.js.
+// Understands what the sources say: `new URL('NAME-thread.js', import.meta.url)`, and the same for module-main.js and place-program.js.
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import type { Plugin } from 'vitest/config';
 
-const PROGRAM = /new URL\('([\w-]+-thread|module-main)\.js', import\.meta\.url\)/;
+const PROGRAM = /new URL\('([\w-]+-thread|module-main|place-program)\.js', import\.meta\.url\)/;
 
 export const threadsFromSources: Plugin = {
   name: 'threads from sources',

@@ -1,4 +1,19 @@
 // Storage, keys and errors, for the backups of databases. It loads nothing of the etcd API.
-export { BackupError, type BackupFault } from './errors.js';
+
+export {
+  claimForDumps,
+  type Dump,
+  type DumpLabel,
+  type DumpListing,
+  expiredDumps,
+  listDumps,
+  readDump,
+  writeDump,
+} from './dumps.js';
+export { BackupError, type BackupFault, isFileFault } from './errors.js';
+export { ChunkReader } from './format/chunk-reader.js';
 export { fingerprintOf, readKeyFile, readKeyFiles } from './format/encryption.js';
+export type { Repository } from './format/framing.js';
+export { demandRoom, explainLocal } from './scratch-file.js';
 export { bucketAccess, openStorage } from './storage/open-storage.js';
+export type { Chunks } from './storage/storage.js';

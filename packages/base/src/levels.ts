@@ -68,7 +68,11 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/incidents/': [{ level: 1, format: 1 }],
   'reknit/placement/': [{ level: 1, format: 1 }],
   /** An older controller would misjudge the incident of a failover, so no role is taken below this level. */
-  'reknit/roles/': [{ level: 5, format: 1 }],
+  'reknit/roles/': [
+    { level: 5, format: 1 },
+    // Only a database that is or was restored has it. An older agent would hold an election during the restore.
+    { level: 6, format: 2 },
+  ],
   'reknit/rollout': [{ level: 6, format: 1 }],
   'reknit/turns/': [{ level: 1, format: 1 }],
 };

@@ -24,6 +24,7 @@ export class ReknitCommand extends Command {
   /** The options that `locates` has added. */
   readonly #locators: Set<'data' | 'file'> = new Set();
   #routing: Routing | undefined;
+  #takesDatabase = false;
 
   constructor(name: string | undefined, onExit: (code: number) => void) {
     super(name);
@@ -66,8 +67,31 @@ export class ReknitCommand extends Command {
     return routing.fleet === true ? this.option('--fleet', FLEET_HELP[routing.isRollout ? 'rollout' : 'loop']) : this;
   }
 
+  /**
+   * Adds `--component`, with which the command is about a database, and goes to one of its hosts. Call it after the other options.
+   * @param flags those of the command that need `--component`, and those that work either way
+   */
+  takesDatabase(schema: OutputName, { own, shared }: Readonly<Record<'own' | 'shared', readonly string[]>>): this {
+    const allowed = [...own, ...shared, 'data', 'file', 'json'];
+    const others = this.options.map((option) => option.attributeName()).filter((name) => !allowed.includes(name));
+    const help = `a database of the running fleet instead of the store (JSON: schemas/${schema}.schema.json)`;
+    this.#takesDatabase = true;
+    return this.addOption(new Option('--component <name>', help).conflicts(others)).hook('preAction', () => {
+      const stray = own.find((name) => this.getOptionValue(name) !== undefined);
+      if (stray !== undefined && this.#database === undefined) this.error(`--${stray} is for a database: add --component`);
+    });
+  }
+
+  get #database(): string | undefined {
+    return this.#takesDatabase ? this.getOptionValue('component') : undefined;
+  }
+
   async #runOnHosts(): Promise<number | undefined> {
     const flags = this.opts();
+    if (this.#database !== undefined) {
+      const words = (this.parent!.parent ?? this.parent!).args;
+      return await (await import('./commands/on-hosts.js')).runOnDatabaseHost(words, this.#database, flags);
+    }
     if (flags.fleet === true) {
       const dir = await (await import('@reknit/operations/fleet-folder')).findFleetFolder(this.name(), flags);
       const { args } = this.parent!.parent ?? this.parent!;
@@ -91,7 +115,7 @@ export class ReknitCommand extends Command {
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {
     const given = (name: 'data' | 'file'): string | undefined =>
-      this.#locators.has(name) ? this.getOptionValue(name) : undefined;
+      this.#locators.has(name) || this.#database !== undefined ? this.getOptionValue(name) : undefined;
     const file = given('file');
     const named = given('data') ?? (file === undefined ? undefined : await directoryOfFile(file));
     if (named === undefined) return await action();

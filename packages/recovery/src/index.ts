@@ -9,6 +9,10 @@ export {
 } from './controller/election.js';
 export { agentKey, BACKUP_KEY, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
 export type * from './database-backup/driver.js';
+export type { BackupListing } from './database-backup/instance-backup.js';
+export { type ProblemKind, problemKindOf } from './database-backup/problem-kinds.js';
+export { BACKUP_JOBS, type BackupMemory, type InstanceBackupReport } from './database-backup/report.js';
+export type { DatabaseRestore } from './database-backup/restore.js';
 export * from './deprecated.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';

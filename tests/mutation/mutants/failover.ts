@@ -199,6 +199,21 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     edit('last-copy.ts', 'return !step.view.reports.some(', 'return step.others.length === 0 && !step.view.reports.some('),
   ),
   mutant(
+    'generation-ignored',
+    'a replica that was away during a restore is never promoted',
+    'A copy from before a restore counts as one of the database, because its system identifier is the same.',
+    MODES,
+    edit('eligibility.ts', 'observation.dataset === dataset', "observation.dataset?.split('+')[0] === dataset.split('+')[0]"),
+    edit('eligibility.ts', 'if (isSuperseded(record, observation))', 'if (isSuperseded(undefined, observation))'),
+  ),
+  mutant(
+    'own-generation-trusted',
+    'a replica that was away during a restore is not promoted after the loss of the record',
+    'Without a record, an instance does not look for a later generation than its own.',
+    MODES,
+    edit('generation.ts', '[own, ...others]', '[own]'),
+  ),
+  mutant(
     'resumed-without-a-lease',
     'unlogged rows survive an orderly stop of everything, and wait for the store',
     'The last primary starts as a primary before it has its lease.',

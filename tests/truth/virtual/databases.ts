@@ -8,6 +8,7 @@ import { SimulatedDriver } from '../../../packages/simulator/src/failover/driver
 import type { Caller } from '../../../packages/simulator/src/failover/store.js';
 import { FailoverWorld } from '../../../packages/simulator/src/failover/world.js';
 import { type Data, type Host, instancesOf, isFleet, type Plan } from '../world.js';
+import { DatabasePlace } from './database-place.js';
 import { type Running, START_MS } from './machine.js';
 
 const INSTANCES = instancesOf('db');
@@ -24,6 +25,7 @@ interface Instance {
 }
 
 export class Databases {
+  readonly place: DatabasePlace = new DatabasePlace();
   readonly #world: FailoverWorld;
   readonly #instances: readonly Instance[];
   readonly #all: readonly Database[];
@@ -46,7 +48,9 @@ export class Databases {
   open(clock: Clock): ReturnType<AgentPlatform['openDatabases']> {
     const caller: Caller = { name: 'agent', deliver: (action) => clock.soon(action), onEffect: () => undefined };
     const site = { world: this.#world, clients: this.#clients, hosts: this.#instances };
-    const drivers = this.#instances.map((instance) => new SimulatedDriver(site, instance, caller));
+    const drivers = this.#instances.map((instance) =>
+      Object.assign(new SimulatedDriver(site, instance, caller), { backup: this.place.driverFor(instance.database, clock) }),
+    );
     const driverOf = (subject: string): SimulatedDriver => {
       this.#instances[INSTANCES.indexOf(subject)]!.agent = caller;
       return drivers[INSTANCES.indexOf(subject)]!;
@@ -98,6 +102,19 @@ export class Databases {
   /** An approval accepts whatever the plan loses. */
   noteApproval(): void {
     for (const instance of this.#instances) instance.allowedLoss = 'anything';
+  }
+
+  get all(): readonly Database[] {
+    return this.#all;
+  }
+
+  /** The age of the oldest acknowledged write that the newest snapshot lacks. */
+  lostByRestoreMs(): number {
+    const { now } = this.#world;
+    const { log = [], isDamaged = true } = this.place.folder.snapshots.at(-1) ?? {};
+    return isDamaged
+      ? Number.POSITIVE_INFINITY
+      : now - (this.#clients.acknowledged.find(({ id, place }) => log[place] !== id)?.at ?? now);
   }
 
   look(): Data {

@@ -124,6 +124,10 @@ export class VirtualWorld implements World {
     for (const host of HOSTS) this.#hosts[host].machine.disk.tree.makeDirectory(path);
   }
 
+  get databases(): Databases | undefined {
+    return this.#databases;
+  }
+
   now(): number {
     return this.#clock.wall();
   }

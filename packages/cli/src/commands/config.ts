@@ -51,6 +51,7 @@ function describe(heading: string, { cluster, components, fleet, backup }: Rekni
   if (hosts.length > 0) terminal.line(`  on ${plural(hosts.length, 'host')}: ${hosts.join(', ')}`);
   if (backup !== undefined) terminal.line(`  ${describeBackup(backup)}`);
   for (const line of describeComponents(components)) terminal.line(`  ${line}`);
+  for (const each of components) if (each.backup !== undefined) terminal.line(`  ${each.name}: ${describeBackup(each.backup)}`);
 }
 
 function describeBackup({ to, keyFile, everyMs, keepMs, verifyEveryMs }: NonNullable<ReknitFile['backup']>): string {

@@ -12,6 +12,7 @@ S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from --
 Examples:
   $ reknit backup now --output snapshot.db
   $ reknit backup list --storage s3://backups/prod --s3-endpoint https://s3.example.com
+  $ reknit backup verify --component db
   $ reknit restore --from /var/backups/reknit --to 10m`;
 
 const addAccess = (command: ReknitCommand): ReknitCommand =>
@@ -119,7 +120,7 @@ export function addBackup(program: ReknitCommand): void {
       .examples(...examples.map((words) => `backup ${name} ${words}`.trimEnd()));
   const load = (): Promise<typeof import('./backup.js')> => import('./backup.js');
 
-  addScratch(
+  const now = addScratch(
     addKey(
       add(
         'now',
@@ -139,17 +140,16 @@ export function addBackup(program: ReknitCommand): void {
       ]),
     )
     .option('--new-branch', 'start a new branch, because this cluster replaces the one that is backed up there')
-    .option('--new-place', 'start a new backup in a location that was emptied or replaced; check first that it is mounted')
-    .runs(async (options) => (await load()).now(options));
-  addKeys(
+    .option('--new-place', 'start a new backup in a location that was emptied or replaced; check first that it is mounted');
+  const list = addKeys(
     add(
       'list',
       'List what can be restored',
       'Lists the snapshots with the fingerprints of their keys, and how far the log after each of them reaches. It reads only names and headers, so it needs no key. Exit code 1: there is no snapshot, the newest one lacks part of its log or has another key, or branches compete.',
       ['', '--storage /var/backups/reknit --json'],
     ),
-  ).runs(async (options) => (await load()).list(options));
-  addScratch(
+  );
+  const verify = addScratch(
     addKeys(
       add(
         'verify',
@@ -158,12 +158,23 @@ export function addBackup(program: ReknitCommand): void {
         ['', '--storage /var/backups/reknit --key-file backup.key'],
       ),
     ),
-  )
-    .option(
-      '--accept-loss',
-      'succeed even if older files are damaged or missing; the times that they cover can no longer be restored',
-    )
-    .runs(async (options) => (await load()).verify(options));
+  ).option(
+    '--accept-loss',
+    'succeed even if older files are damaged or missing; the times that they cover can no longer be restored',
+  );
+  for (const [name, command] of [
+    ['now', now],
+    ['list', list],
+    ['verify', verify],
+  ] as const)
+    command
+      .option('--host <name>', 'with --component, run the command on this host of the fleet')
+      .takesDatabase('database-backup', { own: ['host'], shared: ['newPlace'] })
+      .runs(async (options) =>
+        options.component === undefined
+          ? (await load())[name](options)
+          : (await import('./database-backup.js')).backup(name, options),
+      );
   add(
     'prune',
     'Delete old backup files',

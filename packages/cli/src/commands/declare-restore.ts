@@ -1,5 +1,6 @@
 // Declares `reknit restore`. What it does is loaded when it runs.
 
+import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { whole } from '../flag-values.js';
 import { addBackupSource } from './declare-backup.js';
@@ -7,12 +8,15 @@ import { addBackupSource } from './declare-backup.js';
 export function addRestore(program: ReknitCommand): void {
   const restore = program
     .command('restore')
-    .summary('Create a cluster from a snapshot or a backup')
+    .summary('Restore a cluster or a database')
     .description(
       'Prepares a new cluster from a file written by "etcdctl snapshot save" (of Reknit, or etcd 3.4 to 3.7), or from a backup. Start it afterwards with "reknit up". With --data-dir it prepares one member for "reknit node": restore the same file for each member. The new cluster starts above every revision that was ever issued, and older revisions count as compacted, so clients reload their data. Nothing may be running in the directory.',
     )
     .argument('[file]', 'the snapshot file; for a backup, use --from')
-    .option('--force', 'move existing data into a folder before-restore-TIME, instead of refusing')
+    .option(
+      '--force',
+      'move existing data into a folder before-restore-TIME, instead of refusing; with --component, accept the backup of another database',
+    )
     .option('--skip-hash-check', "accept a missing or wrong hash, as in a copy of etcd's member/snap/db")
     .option(
       '--issued-revision <n>',
@@ -40,12 +44,26 @@ Examples:
   $ reknit restore backup.db && reknit up
   $ reknit restore backup.db --data /srv/five --force
   $ reknit restore --from /var/backups/reknit --to 10m --prefix orders/ --data /srv/orders
+  $ reknit restore --component db --to 10m --into /srv/db-before
   $ reknit restore backup.db --data-dir /var/lib/reknit --name a --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380
 
 Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is in use`,
     );
   const backupOptions = addBackupSource(restore);
+  restore
+    .optionsGroup('A database, from the backup that it declares; it also takes --to, --force and --host:')
+    .addOption(
+      new Option('--into <dir>', 'make a side copy in this new directory, and leave the database alone').conflicts([
+        'confirm',
+        'force',
+      ]),
+    )
+    .option('--confirm <name>', 'approve the restore in place; without it only the plan is shown, and the exit code is 2')
+    .takesDatabase('database-restore', { own: ['into', 'confirm'], shared: ['to', 'force', 'host'] });
   restore.runs(async (snapshot, options) => {
+    if (options.component !== undefined && snapshot !== undefined)
+      restore.error(`--component takes no file, but ${snapshot} is given`);
+    if (options.component !== undefined) return (await import('./database-backup.js')).restore(options);
     if (snapshot === undefined) return (await import('./restore.js')).restoreBackup(options);
     const misplaced = backupOptions.find((option) => options[option.attributeName()] !== undefined);
     if (misplaced !== undefined) restore.error(`${misplaced.long} is for a backup, but ${snapshot} is given as a snapshot file`);

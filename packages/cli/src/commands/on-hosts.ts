@@ -1,6 +1,6 @@
 // Runs a command on the hosts of the fleet that it is about, one after the other, and stops at the first failure.
 import { resolve } from 'node:path';
-import { findCluster, nearestDirectory } from '@reknit/operations/cluster';
+import { findCluster, nearestDirectory, otherHostOfDatabase } from '@reknit/operations/cluster';
 import { orElse } from '@reknit/operations/common';
 import { digestOfFile, type Route, routeOf } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
@@ -58,6 +58,25 @@ async function runInTurn({ words, flags }: Typed, route: Route): Promise<number>
     if (code !== EXIT.ok) return code;
   }
   return EXIT.ok;
+}
+
+/** One host of a database speaks for all: this one if it can, or else the first that reports. */
+export async function runOnDatabaseHost(
+  words: readonly string[],
+  name: string,
+  flags: Typed['flags'],
+): Promise<number | undefined> {
+  const host = flags.host ?? (await otherHostOfDatabase(name));
+  if (host === undefined) return undefined;
+  const named = words.toSpliced(words[0] === 'backup' ? 2 : 1, 0, `--component=${name}`);
+  return await runOnHosts({
+    words: named,
+    args: [],
+    target: undefined,
+    data: undefined,
+    isNearest: false,
+    flags: { ...flags, host },
+  });
 }
 
 /** @returns the exit code, or undefined unless the command is one rollout of several hosts */

@@ -17,7 +17,7 @@ import { planSentence } from '@reknit/operations/reconfigure';
 import { isPlannedChange } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { backupLines } from '../output/backup-status.js';
+import { backupLines, databaseBackupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, roleTable, subjectLines, withUsage } from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
@@ -147,7 +147,8 @@ function show(terminal: Terminal, report: ClusterStatus): void {
   if (upgrade?.waitsFor.length === 0) terminal.line(`  ${paint.yellow('upgrade')}  ${UPGRADED}`);
   const asked = { cluster, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
-  if (agent?.backup !== undefined) for (const line of backupLines(paint, agent.backup, Date.now())) terminal.line(line);
+  const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
+  for (const line of [...ofStore, ...databaseBackupLines(paint, conditions)]) terminal.line(line);
   showAgent(terminal, agent);
   const note = noteOnOtherDirectory(cluster);
   if (note !== undefined) terminal.line(`  ${paint.yellow('note')}  ${note}`);

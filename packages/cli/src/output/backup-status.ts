@@ -1,6 +1,7 @@
 // The lines of `reknit status` about the continuous backup.
 import type { BackupReport } from '@reknit/host/agent';
 import { formatCount, formatElapsed } from '@reknit/operations/common';
+import type { HealthCondition } from '@reknit/recovery';
 import type { Paint } from './terminal.js';
 
 export function backupLines(paint: Paint, report: BackupReport, now: number): readonly string[] {
@@ -24,3 +25,15 @@ function lossOf({ runner, lostSeconds, snapshot }: BackupReport): string {
     return snapshot === null ? 'nothing is known to be stored yet' : 'a restore may not include the newest data';
   return `if all disks were lost now, at most ${formatElapsed(lostSeconds * 1000)} of writes would be lost`;
 }
+
+/** The reason of a condition that is not ok stands at the top already. */
+export const databaseBackupLines = (paint: Paint, conditions: readonly HealthCondition[]): readonly string[] =>
+  conditions.flatMap(({ name, state, reason, backup }) => {
+    if (backup === undefined) return [];
+    const { to, encrypted, lostSeconds, activity } = backup;
+    const risk = lostSeconds === null ? 'no restore is known to work' : `at most ${lostSeconds} s of writes are at risk`;
+    const [label, text] = state === 'ok' ? [paint.dim('backup'), reason] : [paint.yellow('backup'), risk];
+    return [
+      `  ${label}  ${name} to ${to}${encrypted ? ', encrypted' : ''}: ${text}${activity === null ? '' : `; under way: ${activity}`}`,
+    ];
+  });

@@ -193,7 +193,7 @@ interface GuardedFs extends Pick<typeof fs, Unguarded> {
   readonly openSync: typeof openSync;
   readonly rmSync: typeof rmSync;
   readonly readFileSync: (path: string) => Buffer;
-  readonly writeFileSync: (descriptor: number, content: string | Buffer) => void;
+  readonly writeFileSync: (descriptor: number, content: string | Uint8Array) => void;
   readonly readdirSync: (path: string) => string[];
   readonly renameSync: (from: string, to: string) => void;
   readonly symlinkSync: (target: string, path: string) => void;

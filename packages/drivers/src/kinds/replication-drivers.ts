@@ -1,6 +1,6 @@
 // Keeps one driver open for each database instance, and opens a new one when its declaration changes.
 import { assert, type Millis, ownValue } from '@reknit/base';
-import type { Call, ReplicationDriver } from '@reknit/recovery';
+import type { BackedUpDriver, Call } from '@reknit/recovery';
 import { prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
 import { KINDS } from './built-in.js';
@@ -24,7 +24,7 @@ export class ReplicationDrivers {
   }
 
   /** A running process keeps its own declaration, but learns of new peers at once. */
-  driverOf(subject: string, isRunning: boolean): ReplicationDriver {
+  driverOf(subject: string, isRunning: boolean): BackedUpDriver {
     return this.#opened(subject, isRunning ? 'present' : 'next').driver;
   }
 

@@ -12,12 +12,15 @@ const { link, lstat, open, readdir, readFile, realpath, rename, rm, stat, statfs
 
 export const CONFIGURATION_FILE = 'reknit.conf';
 const LABEL_FILE = 'reknit-dataset.json';
-const SNAPSHOT = 'dump.rdb';
+export const SNAPSHOT = 'dump.rdb';
 const LOG_DIRECTORY = 'appendonlydir';
 /** The append-only file of Redis 6. Later versions move it into their directory when they start. */
 const SINGLE_LOG = 'appendonly.aof';
 const MANIFEST = `${SINGLE_LOG}.manifest`;
 const SET_ASIDE = '.unused-';
+/** The prefixes of directories. They lie inside the data directory, because that may be a mount point. */
+const SCRATCH = 'reknit-scratch-';
+const REPLACED = 'reknit-replaced-';
 /** With less than this, the next writes to the append-only file fail. */
 const FREE_BYTES_MIN = 64 * 1024;
 
@@ -88,6 +91,46 @@ export class DataDirectory {
     // The server is about to create empty files, which must not pass for a copy of the dataset.
     if (!(await this.hasFiles())) await this.#removeLabel();
     if ((await this.configuration()) !== configuration) await this.#write(CONFIGURATION_FILE, configuration, owner);
+  }
+
+  /** @param purpose `trial`, or the dataset of staged data */
+  scratchFor(purpose: string): string {
+    return join(this.path, SCRATCH + purpose);
+  }
+
+  scratches(): Promise<readonly string[]> {
+    return this.#named((name) => name.startsWith(SCRATCH));
+  }
+
+  /** The snapshot may be older than the append-only file, so it goes first. An interruption then leaves all data or none. */
+  async setAllAside(owner: Owner): Promise<void> {
+    const usual = [SNAPSHOT, SINGLE_LOG, LOG_DIRECTORY, LABEL_FILE];
+    const aside = join(this.path, `${REPLACED}${Date.now()}`);
+    // Other files are a person's own, and are never removed.
+    await this.#setAside((await readdir(this.path)).filter((name) => isDataFile(name) && !usual.includes(name)));
+    makeDirectory(aside, owner);
+    for (const name of usual) {
+      await ifPresent(rename(join(this.path, name), join(aside, name)));
+      await this.#sync();
+    }
+  }
+
+  /** A label without data counts for nothing, so the last rename is the one step that installs them. */
+  async installRestored(dataset: string, owner: Owner): Promise<void> {
+    const staged = join(this.scratchFor(dataset), SNAPSHOT);
+    if ((await this.label())?.dataset === dataset && (await this.hasFiles())) return;
+    if ((await ifPresent(stat(staged))) === undefined) throw new Error(`${staged} is gone: run the restore again`);
+    await this.setAllAside(owner);
+    await this.writeLabel({ dataset }, owner);
+    await rename(staged, join(this.path, SNAPSHOT));
+    await this.#sync();
+  }
+
+  /** A server without persistence must not load the restored snapshot again at a later start. */
+  async discardReplaced(persistence: Persistence): Promise<void> {
+    const replaced = await this.#named((name) => name.startsWith(REPLACED));
+    if (replaced.length > 0 && persistence === 'none') await rm(join(this.path, SNAPSHOT), { force: true });
+    for (const path of replaced) await rm(path, { recursive: true, force: true });
   }
 
   /** Somebody else has run the last server, or has turned its append-only file off and saved that with CONFIG REWRITE. */

@@ -41,16 +41,27 @@ export async function examine(path: string): Promise<DataFile> {
 
 const isSnapshot = (bytes: Buffer): boolean => /^(REDIS|VALKEY)/.test(bytes.toString('latin1', 0, HEADER_BYTES));
 
+/** Returns the memory that the server used when it wrote this snapshot, or 0 if it does not say. */
+export async function memoryNeededBy(path: string): Promise<number> {
+  const file = await fs.promises.open(path);
+  const { buffer } = await file.read(Buffer.alloc(EMPTY_BYTES_MAX), 0, EMPTY_BYTES_MAX, 0).finally(() => file.close());
+  return auxiliaryNumber(buffer, 'used-mem') || 0;
+}
+
 function timeIn(bytes: Buffer): number | undefined {
+  const seconds = auxiliaryNumber(bytes, 'ctime');
+  return seconds === undefined ? undefined : 1000 * seconds;
+}
+
+function auxiliaryNumber(bytes: Buffer, name: string): number | undefined {
   if (!isSnapshot(bytes)) return undefined;
   for (let at = HEADER_BYTES; bytes[at] === AUXILIARY_FIELD; ) {
     const value = afterString(bytes, at + 1);
     const end = afterString(bytes, value);
-    if (bytes.toString('latin1', at + 2, value) === 'ctime' && end < bytes.length)
-      return (
-        1000 *
-        (bytes[value] === INTEGER_OF_4_BYTES ? bytes.readInt32LE(value + 1) : Number(bytes.toString('latin1', value + 1, end)))
-      );
+    if (bytes.toString('latin1', at + 2, value) === name && end < bytes.length)
+      return bytes[value] === INTEGER_OF_4_BYTES
+        ? bytes.readInt32LE(value + 1)
+        : Number(bytes.toString('latin1', value + 1, end));
     at = end;
   }
   return undefined;

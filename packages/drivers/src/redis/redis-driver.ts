@@ -9,10 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import type { Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type { BackupDriver, Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { RedisBackup } from './backup/redis-backup.js';
 import { type Command, Connection, type Endpoint, failedWith, type Login, textOfEndpoint } from './connection.js';
 import { DataDirectory } from './data-directory.js';
 import { INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
@@ -113,10 +114,21 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   prepareStart(call: Call): Promise<void> {
-    return this.#within(FILES_MS_MAX, call, async (changes) => {
-      await this.#refuseOtherServer();
-      await changes.write(() => this.#prepareFiles());
-    });
+    return this.#whileStopped(call, () => this.#prepareFiles());
+  }
+
+  setAside(call: Call): Promise<void> {
+    return this.#whileStopped(call, () => this.#directory.setAllAside(this.#instance.launch().ids));
+  }
+
+  installRestored(dataset: string, call: Call): Promise<void> {
+    return this.#whileStopped(call, () => this.#directory.installRestored(dataset, this.#instance.launch().ids));
+  }
+
+  get backup(): BackupDriver | undefined {
+    const instance = this.#instance;
+    const { backup } = instance.settings;
+    return backup && new RedisBackup(backup, { instance, directory: () => this.#directory, logins: () => this.#logins() });
   }
 
   /** Redis itself takes a full copy when the histories have diverged. */
@@ -272,6 +284,13 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     const { settings, launch } = this.#instance;
     this.#knownDirectory ??= new DataDirectory(resolve(settings.data.startsWith('/') ? '/' : launch().cwd, settings.data));
     return this.#knownDirectory;
+  }
+
+  #whileStopped(call: Call, change: () => Promise<void>): Promise<void> {
+    return this.#within(FILES_MS_MAX, call, async (changes) => {
+      await this.#refuseOtherServer();
+      await changes.write(change);
+    });
   }
 
   async #dataOnDisk(): Promise<Pick<Observation, 'data' | 'dataset'>> {

@@ -1,5 +1,6 @@
 // The fields of `driver: redis`, and the configuration file that they become.
 import { ownValue } from '@reknit/base';
+import type { DatabaseBackupSettings } from '@reknit/config';
 import type { Peer } from '@reknit/recovery';
 import * as v from 'valibot';
 import type { ComponentKind } from '../kinds/kind.js';
@@ -12,6 +13,8 @@ export interface RedisSettings {
   readonly bin: string | undefined;
   /** A list repeats its directive. */
   readonly settings: Readonly<Record<string, Value | readonly Value[]>>;
+  /** It is a field of every database, and not one of this kind. */
+  readonly backup?: DatabaseBackupSettings;
 }
 
 export const PASSWORD_VARIABLE = 'REDIS_PASSWORD';

@@ -5,6 +5,7 @@ import { attempt, messageOf } from '@reknit/base';
 import { ownerMark, type ProcessDriver } from '@reknit/drivers';
 import type { FencingWatchdog, ReplicationOptions, RoleMemory } from '@reknit/recovery';
 import * as v from 'valibot';
+import { BACKUP_MEMORY } from './gossip/backup-message.js';
 import type { AgentPlatform, DatabaseDrivers } from './platform.js';
 import { replaceSmallFile } from './small-file.js';
 
@@ -18,7 +19,16 @@ export function openReplication(
 ): ReplicationOptions & DatabaseDrivers {
   const drivers = openDatabases(processes);
   const watchdogs = new Map<string, FencingWatchdog>();
-  const fileOf = (key: string): string => join(directory, `${key}.role.json`);
+  const read = <Value>(name: string, schema: v.GenericSchema<Value>): Value | undefined =>
+    attempt(() => v.parse(schema, JSON.parse(readFileSync(join(directory, name), 'utf8'))));
+  const write = (name: string, value: object, what: string): void => {
+    try {
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      replaceSmallFile(join(directory, name), JSON.stringify(value), ' ');
+    } catch (error) {
+      runtime.log.log('warn', `${what} cannot be saved: ${messageOf(error)}`);
+    }
+  };
   return {
     driverOf: (subject, isRunning) => drivers.driverOf(subject, isRunning),
     checkDisk: (subject) => drivers.checkDisk(subject),
@@ -39,15 +49,10 @@ export function openReplication(
       attempt(() => watchdog.reserve?.());
       return watchdog;
     },
-    recall: (key): RoleMemory | undefined => attempt(() => v.parse(MEMORY, JSON.parse(readFileSync(fileOf(key), 'utf8')))),
-    remember: (key, memory) => {
-      try {
-        mkdirSync(directory, { recursive: true, mode: 0o700 });
-        replaceSmallFile(fileOf(key), JSON.stringify(memory), ' ');
-      } catch (error) {
-        runtime.log.log('warn', `the epoch of ${key} cannot be saved: ${messageOf(error)}`);
-      }
-    },
+    recall: (key): RoleMemory | undefined => read(`${key}.role.json`, MEMORY),
+    remember: (key, memory) => write(`${key}.role.json`, memory, `the epoch of ${key}`),
+    recallBackup: (key) => read(`${key}.backup.json`, BACKUP_MEMORY),
+    rememberBackup: (key, memory) => write(`${key}.backup.json`, memory, `the state of the backup of ${key}`),
     reload: (subject) => drivers.reload(subject),
     close: () => drivers.close(),
   };

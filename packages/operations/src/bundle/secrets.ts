@@ -1,7 +1,7 @@
 // Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
 import { readFileSync } from 'node:fs';
 import { readPassword } from '@reknit/drivers';
-import { backupCredentials, pageSecrets, readAgentFile } from '@reknit/host/agent';
+import { type BackupSettings, backupCredentials, pageSecrets, readAgentFile } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
 import { readLayout, secretPath } from '../cluster/layout.js';
 import { orElse } from '../common/files.js';
@@ -20,7 +20,7 @@ export async function secretsOf(dataDir: string): Promise<readonly string[]> {
     ...secretValues(config),
     ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
     ...envFileValues(configuredComponents(dataDir)),
-    ...backupSecrets(dataDir, environments),
+    ...[config, ...(config?.components ?? [])].flatMap((each) => backupSecrets(each?.backup, environments)),
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
     ...(token === undefined ? [] : [token]),
   ];
@@ -35,8 +35,7 @@ function environmentOfAgent(dataDir: string): NodeJS.ProcessEnv {
   return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s)));
 }
 
-function backupSecrets(dataDir: string, environments: readonly NodeJS.ProcessEnv[]): readonly string[] {
-  const backup = readAgentConfig(dataDir)?.backup;
+function backupSecrets(backup: BackupSettings | undefined, environments: readonly NodeJS.ProcessEnv[]): readonly string[] {
   if (backup === undefined) return [];
   const keys = [backup.keyFile ?? [], backup.oldKeyFiles ?? []].flat().flatMap((file) => bytesOf(file) ?? []);
   return [...environments.flatMap((each) => backupCredentials(backup, each)), ...keys.flatMap((key) => spellingsOf(key))];

@@ -5,6 +5,7 @@ export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
 export { logInToDashboard } from './dashboard-login.js';
+export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './database-warnings.js';
 export { DATA_DEFAULT, deploymentIn, directoryOfFile, namedDirectory, nearestDirectory } from './deployment.js';
 export { warningsOfEtcd } from './existing-etcd.js';

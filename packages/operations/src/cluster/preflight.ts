@@ -76,7 +76,11 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
     () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
     () => checkCertificate(tls, host),
     () => requireEtcdFiles(layout),
-    () => file.backup && checkBackupFiles(file.backup),
+    ...[file, ...components].map(
+      ({ backup }) =>
+        () =>
+          backup && checkBackupFiles(backup),
+    ),
     ...components.flatMap(programChecks),
     ...components.flatMap((each) => reloadChecks(each, host?.seat.host)),
     ...(file.pages ?? []).map(

@@ -25,7 +25,7 @@ export async function unreplicatedBy(name: string, cluster?: ClusterChoice): Pro
   return subjects.find(({ subject, unreplicated }) => instances.includes(subject) && unreplicated)?.unreplicated ?? [];
 }
 
-function requireDatabase(name: string, cluster: ClusterChoice): void {
+export function requireDatabase(name: string, cluster: ClusterChoice): void {
   const { dataDir } = findCluster(cluster);
   const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir))?.components;
   const databases = components?.filter(({ replication }) => replication !== undefined).map((each) => each.name);

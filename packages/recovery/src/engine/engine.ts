@@ -5,6 +5,7 @@ import { assert } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
 import { ControllerDuties } from '../controller/duties.js';
 import { ControllerElection } from '../controller/election.js';
+import type { InstanceBackup } from '../database-backup/instance-backup.js';
 import type { StopOutcome } from '../driver.js';
 import type { HealthCondition } from '../health/condition.js';
 import { deriveConditions } from '../health/derive.js';
@@ -271,6 +272,13 @@ export class Engine {
     const outcome = (await this.#replication?.switchover(order)) ?? { refusal: 'this agent runs no database' };
     if ('refusal' in outcome) throw new RequestRefused(outcome.refusal);
     return outcome;
+  }
+
+  /** @throws RequestRefused */
+  backupOf(component: string): Pick<InstanceBackup, 'order' | 'restore'> {
+    const backup = this.#replication?.backupOf(component);
+    if (backup === undefined) throw new RequestRefused(`this host runs no instance of a database "${component}"`);
+    return backup;
   }
 
   /** Moves this host's primaries away before a planned stop, as far as that is possible. Never rejects. */

@@ -76,13 +76,13 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   const restraints = restraintsOn(known, concerns);
   const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
   const problems = problemsAmong(conditions)
-    .filter(({ kind }) => kind !== 'backup' || ofBackup.length === 0)
+    .filter(({ id }) => id !== BACKUP_SUBJECT || ofBackup.length === 0)
     .map(describeCondition);
   if (unquiet.length + ofBackup.length + problems.length > 0)
     return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup, ...problems];
   if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
-  const databases = conditions.filter(({ roles }) => roles !== undefined).map(describeCondition);
+  const databases = conditions.filter(({ roles, backup }) => (roles ?? backup) !== undefined).map(describeCondition);
   return [...restraints, ...databases, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
 }
 

@@ -5,7 +5,7 @@ import { type BackupEvidence, type HealthEvidence, isInMaintenance, isReporting,
 import { describeAge } from './hosts.js';
 
 /** The storage is checked several times within this time. */
-const CONFIRMED_WITHIN_MS: Millis = 60_000;
+export const CONFIRMED_WITHIN_MS: Millis = 60_000;
 /** The log is stored every second, so a minute is far beyond any load. */
 const AT_RISK_MS_MAX: Millis = 60_000;
 

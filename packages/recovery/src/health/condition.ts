@@ -44,6 +44,23 @@ export interface HealthCondition {
   readonly unreplicated?: readonly string[];
   /** One text for each setting whose value in force differs between the instances. */
   readonly differences?: readonly string[];
+  /** Only the backup of a database has it. */
+  readonly backup?: BackupFigures;
+}
+
+/** A null stands for what is not known. Times are those of the wall clock. */
+export interface BackupFigures {
+  readonly to: string;
+  readonly encrypted: boolean;
+  /** The seconds of writes that would be lost with all hosts. */
+  readonly lostSeconds: number | null;
+  readonly backedUpAt: number | null;
+  /** When the last trial restore passed, and how long it took. */
+  readonly verifiedAt: number | null;
+  readonly restoreSeconds: number | null;
+  /** The kind of its problem, and the work that is under way. */
+  readonly problem: string | null;
+  readonly activity: string | null;
 }
 
 export interface InstanceRole {
@@ -63,6 +80,8 @@ export type Health = 'healthy' | 'degraded' | 'unavailable' | 'unreachable';
 
 export const STORE_ID = 'store';
 export const BACKUP_ID = 'backup';
+
+export const databaseBackupId = (component: string): string => `${BACKUP_ID}/${component}`;
 
 export const conditionId = (kind: ConditionKind, name: string): string =>
   kind === 'store' || kind === 'backup' ? kind : `${kind}/${name}`;
@@ -147,7 +166,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   store: () => 'the store',
   revision: () => 'the revision of the fleet',
   keyspace: (name) => `keyspace ${name}`,
-  backup: () => 'the backup',
+  backup: (name) => (name === BACKUP_ID ? 'the backup' : `the backup of ${name}`),
   proxy: (name) => `the proxy on ${name}`,
   certificates: (name) => `TLS on ${name}`,
 };

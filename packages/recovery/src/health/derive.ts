@@ -2,6 +2,7 @@
 import { backupConditions } from './backup.js';
 import { componentConditions } from './components.js';
 import type { HealthCondition } from './condition.js';
+import { databaseBackupConditions } from './database-backups.js';
 import type { HealthEvidence } from './evidence.js';
 import { certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
@@ -17,13 +18,9 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const base = [...machines, ...storeConditions(evidence, subjects, machines)];
   const stored = [...base, ...keyspaceConditions(evidence, base)];
   const proxies = evidence.hosts.flatMap((host) => proxyConditions(host, evidence));
-  return [
-    ...stored,
-    ...proxies,
-    ...componentConditions(subjects, base, evidence),
-    ...backupConditions(evidence, stored),
-    ...revisionConditions(evidence),
-  ];
+  const components = componentConditions(subjects, base, evidence);
+  const backups = [...backupConditions(evidence, stored), ...databaseBackupConditions(evidence, components)];
+  return [...stored, ...proxies, ...components, ...backups, ...revisionConditions(evidence)];
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -20,6 +20,9 @@ const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
   revision: 300_000,
 };
 
+/** The backup of a database has tried several times by then. That of the store opens incidents of its own. */
+const BACKUP_PROBLEM_GRACE_MS: Millis = 45_000;
+
 /** When a cause is over, its effects get this time to end too. */
 export const AFTER_CAUSE_MS: Millis = 10_000;
 /** A condition is over once it has stayed away this long, so that one that flaps is paged once. */
@@ -82,7 +85,7 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
     .filter(isPageable)
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
-    hasLasted(episodes.get(condition.id), GRACE_MS[condition.kind], now) ||
+    hasLasted(episodes.get(condition.id), condition.backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[condition.kind], now) ||
     (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
   const causes = new Set(open.filter(isDue).map((condition) => causeOf(condition, conditions)));
   return [...causes].map((cause) => {

@@ -1,9 +1,11 @@
 // The inputs, the view and the effects of the role machine, and the report that instances exchange. Its rules stand in machine.ts.
+
 import type { Millis } from '@reknit/base';
+import type { InstanceBackupReport } from '../database-backup/report.js';
 import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
 import type { Inspection, Observation, Peer, Position, ReplicaSet, ReplicationMode, ReplicationSettings } from './driver.js';
-import type { Election, RoleRecord } from './record.js';
+import type { Election, Restoring, RoleRecord } from './record.js';
 
 /** `off` is the kill switch, `held` a pause or the mode observe, and `passive` needs an approval. */
 export interface RoleRestraint {
@@ -70,6 +72,8 @@ export interface RoleReport {
   readonly promised?: Ask | undefined;
   readonly request?: SwitchoverRequest | undefined;
   readonly refusal?: { readonly id: string; readonly text: string } | undefined;
+  /** The role machine neither writes nor reads it. */
+  readonly backup?: InstanceBackupReport | undefined;
 }
 
 export interface HeardReport {
@@ -113,7 +117,8 @@ export interface RoleMemory {
 
 export type DriverCommand =
   | { readonly kind: 'observe'; readonly process: string | undefined }
-  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' }
+  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' | 'set-aside' }
+  | { readonly kind: 'install-restored'; readonly dataset: string }
   | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
   | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
   | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
@@ -179,6 +184,7 @@ export type Input =
   | { readonly kind: 'answer'; readonly lane: Lane; readonly outcome: Outcome }
   | { readonly kind: 'progress'; readonly text: string }
   /** Without a request, the last one is withdrawn. */
+  | { readonly kind: 'restore'; readonly request: Restoring | undefined }
   | { readonly kind: 'switchover'; readonly request: SwitchoverRequest | undefined };
 
 export type Effect =

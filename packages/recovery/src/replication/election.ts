@@ -2,12 +2,14 @@
 //
 // There are two proofs of fencing. The primary's own agent knows that its process is gone. Another agent knows that the leased key is
 // gone and that its own last promise has run out: the primary's deadline has then passed, and its term can never serve again.
+
 import type { Millis } from '@reknit/base';
 import { sameAsk } from '../promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
 import type { Observation } from './driver.js';
 import { rankCandidates, type Verdict } from './eligibility.js';
-import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers } from './record.js';
+import { newestGeneration } from './generation.js';
+import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers, superseding } from './record.js';
 import { NEVER } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
 import { spentBudget } from './switchover.js';
@@ -26,6 +28,8 @@ const FAILED_TERM_PAUSE_MS_MAX: Millis = 60_000;
 
 export function promise(step: Step): void {
   const { self, record } = step;
+  // A primary without the store would never learn of the restore.
+  if (record?.restoring !== undefined) return;
   for (const { report } of step.view.reports) {
     const ask = report.term?.ask;
     if (ask === undefined || sameAsk(ask, self.promised)) continue;
@@ -207,7 +211,10 @@ export function foundOrRecover(step: Step, current: Observation): string | undef
     ...view.settings,
     adopt,
     record: undefined,
-    dataset: self.memory.dataset,
+    dataset: newestGeneration(
+      self.memory.dataset,
+      [...seen.values()].flatMap((each) => each?.dataset ?? []),
+    ),
     reference: undefined,
     seen,
   });
@@ -241,7 +248,12 @@ function takeIfApproved(step: Step, own: Verdict, current: Observation, failover
 }
 
 /** One transaction raises the epoch, takes the lease and empties the synchronous set. */
-function take(step: Step, { founds, fitness }: Verdict, current: Observation, failover: Failover | undefined): undefined {
+export function take(
+  step: Step,
+  { founds, fitness }: Pick<Verdict, 'founds' | 'fitness'>,
+  current: Observation,
+  failover: Failover | undefined,
+): undefined {
   const { dataset, incarnation, position, role } = current;
   const { self, view, record } = step;
   const { peers, mode, leaseMs } = view.settings;
@@ -258,6 +270,7 @@ function take(step: Step, { founds, fitness }: Verdict, current: Observation, fa
     mode,
     leaseMs,
     failovers: [...recentFailovers(record, view.wall), ...(isCounted ? [view.wall] : [])],
+    superseded: superseding(record, record?.restoring && record.dataset),
   };
   if (!step.mayWrite) return;
   self.taking =

@@ -1,6 +1,6 @@
 // Judges what the promotion of each instance would lose. It reads only the record and the instances' reports.
 import type { Observation } from './driver.js';
-import { lagBehind, type Reference, type RoleRecord } from './record.js';
+import { isSuperseded, lagBehind, type Reference, type RoleRecord } from './record.js';
 import { formatBytes, mayBePrimary } from './step.js';
 
 /** `declared` loses no more than the mode allows. `risky` needs an approval, and `unfit` cannot be promoted at all. */
@@ -75,6 +75,7 @@ function judge(ballot: Ballot, name: string, observation: Observation | undefine
   const { record } = ballot;
   if (observation === undefined) return unfit('does not report');
   if (observation.role === 'unmanaged') return unfit('is run by something other than Reknit');
+  if (isSuperseded(record, observation)) return unfit('has data that a restore has replaced');
   if (!mayBePrimary(ballot, name) && name !== record?.primary) return unfit('is listed in replication.neverPromote');
   return (holds(observation, ballot.dataset) ? judgeWithData : judgeWithoutData)(ballot, name, observation);
 }

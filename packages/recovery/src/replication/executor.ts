@@ -4,6 +4,7 @@ import { type Clock, sleep, type Timer } from '@reknit/runtime';
 import type { AgentsLevel } from '../controller/agents-level.js';
 import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import type { CallOptions, StoreClient, Write } from '../store-client.js';
+import { CallSignal } from './call-signal.js';
 import type {
   Command,
   DriverCommand,
@@ -19,13 +20,22 @@ import type {
 } from './contract.js';
 import type { Call, Observation, ReplicationDriver } from './driver.js';
 import { RoleMachine } from './machine.js';
-import { decodeRoleRecord, leaseKey, ROLE_RECORD_FORMAT, recordKey, rolePrefix } from './record.js';
+import {
+  decodeRoleRecord,
+  leaseKey,
+  type Restoring,
+  ROLE_RECORD_FORMAT,
+  type RoleRecord,
+  recordKey,
+  rolePrefix,
+} from './record.js';
 import { isForeign } from './replica.js';
 
 /** A store that takes longer is electing its leader, and the call is repeated. */
 const STORE_CALL: CallOptions = { timeoutMs: 1500 };
 /** A start that waits for the lease asks this often. */
 const START_AGAIN_MS: Millis = 100;
+const NO_RESTORE = 'its driver cannot restore a backup';
 const LEVEL = FORMATS['reknit/roles/'][0]!.level;
 
 /** All that the role of one instance needs from its host. */
@@ -52,20 +62,6 @@ export interface RolePorts {
   /** It is told of each step, for transcripts. */
   trace?(input: Input, effects: readonly Effect[]): void;
   afterStep(report: RoleReport, failover: Failover | undefined): void;
-}
-
-class CallSignal {
-  aborted = false;
-  readonly #listeners: (() => void)[] = [];
-
-  addEventListener(_type: 'abort', listener: () => void): void {
-    this.#listeners.push(listener);
-  }
-
-  abort(): void {
-    this.aborted = true;
-    for (const listener of this.#listeners.splice(0)) listener();
-  }
 }
 
 /** The error of a server or a tool may quote a statement or a connection string. */
@@ -97,6 +93,15 @@ export class RoleExecutor {
 
   requestSwitchover(request: SwitchoverRequest | undefined): void {
     this.#send({ kind: 'switchover', request });
+  }
+
+  requestRestore(request: Restoring | undefined): void {
+    this.#send({ kind: 'restore', request });
+  }
+
+  /** The record as it was last read. */
+  get record(): RoleRecord | undefined {
+    return this.#machine.record;
   }
 
   report(): RoleReport {
@@ -308,6 +313,10 @@ function callDriver(driver: ReplicationDriver, command: DriverCommand, call: Cal
       return driver.resync(command.from, command.dataset, command.how, call);
     case 'repair-files':
       return driver.repairFiles?.(call) ?? Promise.resolve();
+    case 'set-aside':
+      return driver.setAside?.(call) ?? Promise.reject(new Error(NO_RESTORE));
+    case 'install-restored':
+      return driver.installRestored?.(command.dataset, call) ?? Promise.reject(new Error(NO_RESTORE));
     case 'discard-old-data':
       return driver.discardOldData(call);
     default:

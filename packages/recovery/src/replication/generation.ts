@@ -9,3 +9,7 @@ export const withGeneration = (dataset: string, generation: number): string =>
 export const originOf = (dataset: string): string => dataset.split('+', 1)[0]!;
 
 export const generationOf = (dataset: string): number => Number(dataset.split('+')[1] ?? 0);
+
+/** Without a record, only the other copies tell an instance that it has missed a restore. */
+export const newestGeneration = (own: string | undefined, others: readonly string[]): string | undefined =>
+  own && withGeneration(own, Math.max(...[own, ...others].filter((each) => originOf(each) === originOf(own)).map(generationOf)));

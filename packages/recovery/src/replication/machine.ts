@@ -9,6 +9,7 @@
 //  5. The record names a synchronous replica only while every commit waits for it (synchronous.ts).
 //  6. Data are replaced only by those of the recorded primary, and only if they are of its dataset (replica.ts).
 //  7. A failed call kills no server (primary.ts), and no copy is ended for a cause that the others share (hung-disk.ts, last-copy.ts).
+//  8. Data from before a restore are never promoted after it (restore.ts).
 import { assert, type Millis } from '@reknit/base';
 import type {
   Command,
@@ -28,9 +29,10 @@ import { checkDisk } from './hung-disk.js';
 import { inspect, inspected } from './inspection.js';
 import { isLastCopy } from './last-copy.js';
 import { lead, observedAsPrimary, promoted } from './primary.js';
-import type { RoleRecord } from './record.js';
-import { detach, follow, followed, resynced } from './replica.js';
+import { isSuperseded, type RoleRecord } from './record.js';
+import { detach, follow, followed, resynced, setAside } from './replica.js';
 import { expectedDataset, reportOf, whyHeld } from './report.js';
+import { beginRestore, continueRestore } from './restore.js';
 import { asCandidate, startingRole } from './resume.js';
 import { initialState, NEVER, type RoleState, type Term } from './state.js';
 import { Step } from './step.js';
@@ -102,6 +104,10 @@ export class RoleMachine {
     return isLastCopy(new Step(this.#self, view));
   }
 
+  get record(): RoleRecord | undefined {
+    return this.#self.known?.record;
+  }
+
   get failover(): Failover | undefined {
     return this.#self.failover;
   }
@@ -157,6 +163,7 @@ function decide(step: Step): void {
   const { self } = step;
   promise(step);
   if (self.term === undefined) fenceOrAdopt(step);
+  beginRestore(step);
   if (self.term !== undefined) finishTerm(step, self.term);
   if (self.term !== undefined) keepLease(step, self.term);
   if (self.term !== undefined && self.term.ending === undefined) lead(step, self.term);
@@ -197,7 +204,9 @@ function standBy(step: Step, record: RoleRecord, revision: number): void {
   if (step.isNamed) return self.unfenced === undefined ? release(step, record, revision) : undefined;
   expire(step, record, revision);
   // A record that is known to be outdated names nobody to follow.
-  if (current !== undefined && record.epoch === self.memory.epoch) follow(step, record, current);
+  if (current === undefined || record.epoch !== self.memory.epoch) return;
+  if (isSuperseded(record, current)) setAside(step, record, current);
+  else follow(step, record, current);
 }
 
 function standWithoutPrimary(step: Step, record: RoleRecord | undefined): void {
@@ -209,6 +218,7 @@ function standWithoutPrimary(step: Step, record: RoleRecord | undefined): void {
   self.failover = undefined;
   const candidate = asCandidate(step, current);
   if (step.view.isStopping) self.whyNotPromoted = 'it is being stopped';
+  else if (record?.restoring !== undefined) self.whyNotPromoted = continueRestore(step, record, record.restoring, current);
   else self.whyNotPromoted = record === undefined ? foundOrRecover(step, candidate) : elect(step, record, candidate);
 }
 
@@ -240,6 +250,7 @@ function note(step: Step, input: Input): void {
   const { self } = step;
   if (input.kind === 'progress') self.progress = input.text;
   if (input.kind === 'switchover') self.request = input.request;
+  if (input.kind === 'restore') self.restore = input.request;
   if (input.kind !== 'answer') return;
   const sent = self.busy.get(input.lane);
   assert(sent !== undefined, 'an answer belongs to a command', () => input);

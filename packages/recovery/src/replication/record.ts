@@ -1,8 +1,12 @@
 // The record in `_system` that names the primary of a component. Every change of it is a compare-and-set.
 import { type Millis, parseJson } from '@reknit/base';
-import type { Position, ReplicationMode } from './driver.js';
+import type { Observation, Position, ReplicationMode } from './driver.js';
 
 export const ROLE_RECORD_FORMAT = 1;
+/** A record has this format once it has `restoring` or `superseded`, so that an older agent takes no role by it. */
+export const RESTORED_RECORD_FORMAT = 2;
+/** A copy that has missed more restores than this counts as another database, and is left alone. */
+const SUPERSEDED_MAX = 32;
 const BUDGET_WINDOW_MS: Millis = 600_000;
 
 export const rolePrefix = (component: string): string => `reknit/roles/${component}/`;
@@ -38,8 +42,17 @@ export interface Election {
   readonly awaitsPrimary?: boolean | undefined;
 }
 
+export interface Restoring {
+  /** The instance that has staged the data. */
+  readonly on: string;
+  readonly dataset: string;
+  /** The wall-clock time that the data have. */
+  readonly time: number;
+  readonly by: string;
+}
+
 export interface RoleRecord {
-  readonly format: typeof ROLE_RECORD_FORMAT;
+  readonly format: typeof ROLE_RECORD_FORMAT | typeof RESTORED_RECORD_FORMAT;
   /** It rises with each write. Unlike the store's revision, it shows that a record was restored from a backup. */
   readonly version: number;
   /** It rises with each promotion. */
@@ -59,7 +72,20 @@ export interface RoleRecord {
   /** The wall-clock times of the recent automatic failovers. */
   readonly failovers: readonly number[];
   readonly election?: Election | undefined;
+  /** While it is there, nothing but these data is promoted. */
+  readonly restoring?: Restoring | undefined;
+  /** The datasets that restores have replaced, and those of abandoned restores. Their copies are set aside. */
+  readonly superseded?: readonly string[] | undefined;
 }
+
+export const formatOf = ({ restoring, superseded }: Pick<RoleRecord, 'restoring' | 'superseded'>): RoleRecord['format'] =>
+  (restoring ?? superseded) === undefined ? ROLE_RECORD_FORMAT : RESTORED_RECORD_FORMAT;
+
+export const superseding = (record: RoleRecord | undefined, dataset: string | undefined): RoleRecord['superseded'] =>
+  dataset === undefined ? record?.superseded : [...(record?.superseded ?? []), dataset].slice(-SUPERSEDED_MAX);
+
+export const isSuperseded = (record: RoleRecord | undefined, { data, dataset = '' }: Observation): boolean =>
+  data === 'present' && record?.superseded?.includes(dataset) === true;
 
 /** @throws if it is not a record of this format */
 export function decodeRoleRecord(text: string): RoleRecord {
@@ -67,7 +93,7 @@ export function decodeRoleRecord(text: string): RoleRecord {
   const { format, version, epoch, primary, leaseMs, instances, synchronous, failovers } = record;
   const hasLists = [instances, synchronous, failovers].every(Array.isArray);
   if (
-    format !== ROLE_RECORD_FORMAT ||
+    format !== formatOf(record) ||
     !hasLists ||
     typeof primary !== 'string' ||
     ![version, epoch, leaseMs].every(Number.isFinite)

@@ -40,6 +40,14 @@ export function follow(step: Step, record: RoleRecord, current: Observation): vo
   if (self.following?.key !== key || now - self.following.at >= FOLLOW_AGAIN_MS) step.call({ kind: 'follow', primary, dataset });
 }
 
+/** Data that a restore has replaced make way once the primary serves. The instance then gets a first copy. */
+export function setAside(step: Step, { phase }: RoleRecord, current: Observation): void {
+  step.self.resync = undefined;
+  if (phase !== 'serving' || whyNoResync(step, current.data) !== undefined) return detach(step, current);
+  step.endProcess('in order', 'a restore has replaced its data');
+  if (current.role === 'stopped' && !step.view.isLaunching) step.call({ kind: 'set-aside' });
+}
+
 /** Somebody may have put them in the place of the data that were to be replaced. */
 function dropResyncOfForeignData({ self }: Step, current: Observation, dataset: string | undefined): void {
   if (self.resync !== undefined && isForeign(current, dataset)) Object.assign(self, { resync: undefined, failure: undefined });

@@ -1,8 +1,10 @@
 // Describes an instance for the other instances and for people.
 import type { Millis } from '@reknit/base';
 import type { RoleReport, TermReport } from './contract.js';
+import type { Observation } from './driver.js';
 import { diskState } from './hung-disk.js';
 import { inspectionOf } from './inspection.js';
+import { isSuperseded } from './record.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { asCandidate } from './resume.js';
 import { NEVER, type Term } from './state.js';
@@ -18,11 +20,24 @@ const STORE_STARTS_WITHIN_MS: Millis = 30_000;
 const CALL_HANGS_AFTER_MS: Millis = 30_000;
 const DISK_HANGS = 'its disk does not complete a write: check the storage';
 
-export const expectedDataset = ({ self, record }: Step): string | undefined => record?.dataset ?? self.memory.dataset;
+export function expectedDataset({ self, record }: Step): string | undefined {
+  const restored = record?.restoring?.dataset;
+  return restored !== undefined && self.observed?.observation.dataset === restored
+    ? restored
+    : (record?.dataset ?? self.memory.dataset);
+}
+
+function whyHeldForRestore({ self, record }: Step, observation: Observation): string | undefined {
+  const isReplacing = ['set-aside', 'install-restored'].includes(self.busy.get('driver')?.command.kind ?? '');
+  if (isReplacing || isSuperseded(record, observation)) return 'a restore has replaced its data, which are set aside';
+  return record?.restoring !== undefined && observation.dataset !== record.restoring.dataset
+    ? 'a backup is being restored'
+    : undefined;
+}
 
 /** Returns why no process may start. An instance with the right data starts without the store, because it starts read-only. */
 export function whyHeld(step: Step): string | undefined {
-  const { self, record } = step;
+  const { self } = step;
   const { observation } = self.observed ?? {};
   if (step.isDiskStalled) return DISK_HANGS;
   if (self.term?.ending?.how === 'stop') return 'it is handing its role over';
@@ -30,6 +45,11 @@ export function whyHeld(step: Step): string | undefined {
   if (observation === undefined)
     return self.lookedAt === NEVER && self.observeFailure === undefined ? 'its data have not been looked at yet' : undefined;
   if (observation.role === 'unmanaged') return 'a server that Reknit did not start uses its data or its port: stop that server';
+  return whyHeldForRestore(step, observation) ?? whyHeldForData(step, observation);
+}
+
+function whyHeldForData(step: Step, observation: Observation): string | undefined {
+  const { self, record } = step;
   const isResyncing = self.busy.get('driver')?.command.kind === 'resync';
   if (isResyncing || (self.resync !== undefined && whyNoResync(step, observation.data) === undefined))
     return `its data are being ${self.resync === 'rewind' ? 'rewound' : 'copied from the primary'}`;
@@ -86,6 +106,13 @@ function failedCall({ self: { failure, term, observed }, view }: Step): string |
   return `${failure.text}; its promotion may still take effect, so no other instance is promoted before  reknit stop ${view.self.subject}`;
 }
 
+function problemOfData(step: Step, observation: Observation): string | undefined {
+  if (!isSuperseded(step.record, observation))
+    return step.record?.dataset !== undefined && isForeign(observation, expectedDataset(step)) ? step.self.hold : undefined;
+  const restrained = whyNoResync(step, observation.data);
+  return restrained && `its data must make way for the restored ones, but ${restrained}`;
+}
+
 function problemOf(step: Step): string | undefined {
   const { self, view } = step;
   const { term, observed, observeFailure, resync, known, storeFailure } = self;
@@ -94,10 +121,7 @@ function problemOf(step: Step): string | undefined {
     return `it is being fenced, and no replica is promoted before its process is gone: ${term.ending.resignation.text}`;
   if (step.isDiskStalled) return DISK_HANGS;
   const restrained = resync !== undefined && observed !== undefined ? whyNoResync(step, observed.observation.data) : undefined;
-  const ofData =
-    observed !== undefined && step.record?.dataset !== undefined && isForeign(observed.observation, step.record.dataset)
-      ? self.hold
-      : undefined;
+  const ofData = observed && problemOfData(step, observed.observation);
   const isStoreLate = known === undefined && step.now - self.startedAt > STORE_STARTS_WITHIN_MS;
   const ofStore = isStoreLate && storeFailure !== undefined ? `its role is unknown: ${storeFailure}` : undefined;
   const ofLook = view.process === undefined || self.lookedAt !== NEVER ? observeFailure : undefined;

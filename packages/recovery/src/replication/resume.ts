@@ -10,6 +10,7 @@ import { endTerm, isWithinDeadline } from './term.js';
 export function startingRole(step: Step, observation: Observation): 'primary' | 'replica' | undefined {
   const { record, self } = step;
   const { term } = self;
+  if (record?.restoring?.on === step.name) return 'replica';
   if (observation.canResume !== true || (record !== undefined && !isLastPrimary(record, step.name, observation)))
     return 'replica';
   const isHeld = term?.resumes === true && term.process === undefined && term.armedAt !== undefined && term.ending === undefined;

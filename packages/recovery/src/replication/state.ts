@@ -4,7 +4,7 @@ import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
 import type { Command, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
 import type { Inspection, Observation, Position } from './driver.js';
-import type { Copy, Election, Reference, RoleRecord } from './record.js';
+import type { Copy, Election, Reference, Restoring, RoleRecord } from './record.js';
 
 export const NEVER: Millis = Number.NEGATIVE_INFINITY;
 
@@ -131,6 +131,8 @@ export interface RoleState {
   wasRewound: boolean;
   mayHaveOldData: boolean;
 
+  /** The restore that it has been asked for, until that is recorded. */
+  restore: Restoring | undefined;
   request: SwitchoverRequest | undefined;
   readonly answered: Set<string>;
   refusal: { readonly id: string; readonly text: string } | undefined;
@@ -176,6 +178,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   isAborting: false,
   wasRewound: false,
   mayHaveOldData: true,
+  restore: undefined,
   request: undefined,
   answered: new Set(),
   refusal: undefined,

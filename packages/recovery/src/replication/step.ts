@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import { FRESH_MS } from '../health/evidence.js';
 import type { Command, DriverCommand, Effect, HeardReport, Lane, RoleReport, RoleView } from './contract.js';
 import type { Observation, Peer, ReplicationSettings } from './driver.js';
-import type { RoleRecord } from './record.js';
+import { formatOf, type RoleRecord } from './record.js';
 import { NEVER, type RoleState } from './state.js';
 
 /** One change is usually followed by another within this time. */
@@ -115,7 +115,8 @@ export class Step {
 
   write(record: Omit<RoleRecord, 'version'>, revision: number, lease: Extract<Command, { kind: 'write' }>['lease']): void {
     if (!this.mayWrite) return;
-    this.send('store', { kind: 'write', record: { ...record, version: this.self.memory.version + 1 }, revision, lease });
+    const next = { ...record, format: formatOf(record), version: this.self.memory.version + 1 };
+    this.send('store', { kind: 'write', record: next, revision, lease });
   }
 
   /** Each process is told once in each way. */

@@ -243,6 +243,9 @@ export function compareWithStore(step: Step, term: Term, { record, revision, isL
   if (record !== undefined && isLater(record, term.record)) return deposed(step, term);
   if (revision !== term.revision || !isLeased) term.lease = undefined;
   term.revision = revision;
+  // This is the one change that another instance makes during a term.
+  if (record?.restoring !== undefined)
+    term.record = { ...term.record, restoring: record.restoring, superseded: record.superseded };
 }
 
 /** The term keeps its old revision, so none of its writes can succeed any more. */

@@ -1,6 +1,6 @@
 // Writes to every instance all the time, replicates, and checks what was acknowledged.
 import type { Millis } from '@reknit/base';
-import type { ReplicationSettings } from '@reknit/recovery';
+import { generationOf, type ReplicationSettings } from '@reknit/recovery';
 import { type Database, WRITE_BYTES } from './database.js';
 import type { FailoverWorld } from './world.js';
 
@@ -28,6 +28,9 @@ export class Clients {
   readonly #settings: ReplicationSettings;
   readonly #waiting: Map<Database, { readonly process: string | undefined; readonly id: number; readonly place: number }[]> =
     new Map();
+  /** The datasets that were promoted, and the acknowledged writes that the last restore has undone. */
+  readonly #promoted: Set<string | undefined> = new Set();
+  #undone: readonly Acknowledged[] = [];
   #lastId = 0;
   #lastAcknowledgedAt: Millis = 0;
   #newest: Database | undefined;
@@ -46,7 +49,13 @@ export class Clients {
     // Whatever is older than twice the lease must be within the declared lag.
     const old = lost.filter(({ at }) => at < (lost.at(-1)?.at ?? 0) - 2 * leaseMs);
     const isTooMuch = allowed === 'nothing' || mode !== 'async' ? lost.length > 0 : old.length * WRITE_BYTES > maxLagBytes;
-    if (isTooMuch && allowed !== 'anything') this.#world.violate(`the promotion of ${database.name} loses acknowledged writes`);
+    const isRestore = generationOf(database.dataset ?? '') > 0 && !this.#promoted.has(database.dataset);
+    this.#promoted.add(database.dataset);
+    if (isRestore) this.#undone = lost;
+    if (this.#undone.some(({ id, place }) => database.log[place] === id))
+      this.#world.violate(`the promotion of ${database.name} brings back writes that a restore has undone`);
+    if (isTooMuch && !isRestore && allowed !== 'anything')
+      this.#world.violate(`the promotion of ${database.name} loses acknowledged writes`);
     this.#world.note(`${database.name} is promoted, and lacks ${lost.length} acknowledged writes`);
     if (lost.length > 0) this.acknowledged = this.acknowledged.filter(({ id, place }) => database.log[place] === id);
     this.#newest = database;
@@ -73,7 +82,9 @@ export class Clients {
       replica.isRunning &&
       primary.isRunning &&
       primary.isPrimary &&
-      (replica.kind !== 'durable' || replica.isPrefixOf(primary))
+      (replica.kind === 'durable'
+        ? replica.isPrefixOf(primary)
+        : generationOf(replica.dataset ?? '') === generationOf(primary.dataset ?? ''))
     );
   }
 

@@ -51,6 +51,9 @@ export class Database {
   replicas: ReplicaSet = { all: [], synchronous: [], isStrict: false };
   /** The length of its log that each connected replica has confirmed. */
   readonly confirmed: Map<string, number> = new Map();
+  /** The logs that restores have staged, by their datasets. */
+  readonly staged: Map<string, readonly number[]> = new Map();
+  hasDataAside = false;
   readonly #world: FailoverWorld;
   #incarnation: string | undefined;
   #history: string | undefined;
@@ -132,6 +135,22 @@ export class Database {
     if (this.kind !== 'durable') return;
     this.#incarnation = this.#newId();
     this.#history = this.#newId();
+  }
+
+  setAside(): void {
+    if (this.process !== undefined) throw new Error('a server runs on its data');
+    this.wipe();
+    this.hasDataAside = true;
+  }
+
+  installRestored(dataset: string): void {
+    const log = this.staged.get(dataset);
+    if (this.dataset === dataset) return;
+    if (log === undefined) throw new Error('the restored data are gone');
+    this.setAside();
+    this.initialize();
+    this.staged.delete(dataset);
+    Object.assign(this, { dataset, log: [...log] });
   }
 
   observe(): Observation {

@@ -119,6 +119,14 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#change(copy, 200 + world.random.tail(1000));
   }
 
+  setAside(): Promise<void> {
+    return this.#change(() => this.#database.setAside());
+  }
+
+  installRestored(dataset: string): Promise<void> {
+    return this.#change(() => this.#database.installRestored(dataset));
+  }
+
   repairFiles(): Promise<void> {
     return this.#change(() => void this.#database.repairs++);
   }

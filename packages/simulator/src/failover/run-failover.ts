@@ -92,6 +92,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       host,
       site.world.random.chance(0.5) ? undefined : site.hosts[site.world.random.below(site.hosts.length)]?.name,
     ),
+  restore: (site, host) => void site.restore(host),
   pause: (_, host) => {
     host.restraint = { kind: 'held', text: 'it is paused' };
     return () => void (host.restraint = undefined);
@@ -148,7 +149,10 @@ export async function runFailover(seed: number, faultsForMs: Millis = 90_000): P
   site.onEffect = () => undefined;
   world.note('all faults end');
   await site.settle();
-  if (site.approvals > 0 && setup.kind === 'durable') world.violate('an approval was needed, although no data were lost');
+  // The instance whose restore is abandoned may have had the only complete copy.
+  const isAbandoned = world.log.some((line) => line.includes('the restore is abandoned'));
+  if (site.approvals > 0 && setup.kind === 'durable' && !isAbandoned)
+    world.violate('an approval was needed, although no data were lost');
   return {
     violations: world.violations,
     log: world.log,

@@ -1,6 +1,6 @@
 // A replicated database on several simulated hosts.
 import type { Millis } from '@reknit/base';
-import { decodeRoleRecord, type ReplicationSettings, roleRecordKey } from '@reknit/recovery';
+import { decodeRoleRecord, type ReplicationSettings, roleRecordKey, withGeneration } from '@reknit/recovery';
 import { Clients } from './clients.js';
 import { Database, type DatabaseKind } from './database.js';
 import { COMPONENT, Host, type Site } from './host.js';
@@ -80,6 +80,15 @@ export class FailoverSite implements Site {
     const { agent } = from;
     const request = { id: `${++this.#requests}`, epoch: this.record?.epoch ?? 0, to, by: 'an operator' };
     agent?.deliver(() => agent.role.requestSwitchover(request));
+  }
+
+  /** Asks the host to restore the first half of the primary's writes. Returns the dataset that they get. */
+  restore({ agent, name, database }: Host): string {
+    const { log } = this.primary.database;
+    const dataset = withGeneration(this.record?.dataset ?? '', ++this.#requests);
+    database.staged.set(dataset, log.slice(0, log.length / 2));
+    agent?.deliver(() => agent.role.requestRestore({ on: name, dataset, time: 0, by: 'an operator' }));
+    return dataset;
   }
 
   /** Ends every fault, and starts what is off. */

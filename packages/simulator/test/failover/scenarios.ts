@@ -1,5 +1,6 @@
 // Scripted failures of a replicated database. Each throws if a promise is broken, so the mutation tests use them too.
 import type { FailoverSite } from '../../src/index.js';
+import { RESTORE_SCENARIOS } from './restores.js';
 import {
   ASYNC,
   demand,
@@ -37,6 +38,7 @@ const killingAfterEachEffect = (options: Options, fault: (site: FailoverSite) =>
 
 export const SCENARIOS = {
   ...USED_DATABASE_SCENARIOS,
+  ...RESTORE_SCENARIOS,
   'a killed primary is replaced by the synchronous replica within a second': scenario(SYNC, async (site) => {
     const successor = synchronous(site);
     site.primary.database.end('killed');

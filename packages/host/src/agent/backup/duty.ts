@@ -2,10 +2,10 @@
 // that one reports. Problems become incidents, which close by themselves.
 import type { Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
-import { BACKUP_KEY, DutyLease, type Engine, type StoreClient } from '@reknit/recovery';
+import { BACKUP_KEY, DutyLease, type Engine, type ProblemKind, type StoreClient } from '@reknit/recovery';
 import type { Clock, Logger, Timer } from '@reknit/runtime';
 import type { BackupPoint } from './messages.js';
-import { type BackupProblem, type ProblemKind, problemOf } from './problems.js';
+import { type BackupProblem, problemOf } from './problems.js';
 import { type Launch, Term } from './term.js';
 
 /** What `reknit status` and the metrics show. A null stands for what is not known. */

@@ -1,22 +1,8 @@
 // Decides what is wrong with the backup, and when that is worth an incident. Pure.
 import { formatDuration, type Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
+import { type ProblemKind, problemKindOf } from '@reknit/recovery';
 import type { Failure } from './messages.js';
-
-export const PROBLEM_KINDS = [
-  'old',
-  'incomplete',
-  'damaged',
-  'undecryptable',
-  'foreign',
-  'storage-full',
-  'storage-away',
-  'storage-refused',
-  'no-room',
-  'bad-setting',
-  'failed',
-] as const;
-export type ProblemKind = (typeof PROBLEM_KINDS)[number];
 
 export interface BackupProblem {
   readonly kind: ProblemKind;
@@ -33,27 +19,6 @@ const WORK_MS: Millis = 15 * 60_000;
 const PASSING: ReadonlySet<ProblemKind> = new Set(['old', 'storage-away', 'failed']);
 const PATIENCE_MS: Millis = 30_000;
 
-const KINDS: Readonly<Record<string, ProblemKind>> = {
-  truncated: 'incomplete',
-  missing: 'incomplete',
-  empty: 'incomplete',
-  damaged: 'damaged',
-  differs: 'damaged',
-  'key-missing': 'undecryptable',
-  'wrong-key': 'undecryptable',
-  'old-key': 'undecryptable',
-  foreign: 'foreign',
-  competing: 'foreign',
-  'other-place': 'storage-away',
-  newer: 'foreign',
-  'other-cluster': 'foreign',
-  'storage-full': 'storage-full',
-  'storage-away': 'storage-away',
-  'storage-denied': 'storage-refused',
-  'scratch-full': 'no-room',
-  'bad-setting': 'bad-setting',
-};
-
 const NEXT: Partial<Record<ProblemKind, string>> = {
   foreign: 'reknit backup list',
   undecryptable: 'reknit backup list',
@@ -67,8 +32,6 @@ export const problemOf = (kind: ProblemKind, text: string): BackupProblem => ({
   text,
   next: NEXT[kind] ?? 'reknit backup verify',
 });
-
-export const kindOf = ({ fault }: Failure): ProblemKind => KINDS[fault] ?? 'failed';
 
 /** Each age is undefined while it is not known. */
 export interface BackupFacts {
@@ -84,7 +47,7 @@ export interface BackupFacts {
 export function problemsOf(facts: BackupFacts, settings: BackupSettings): readonly BackupProblem[] {
   const found = facts.failures
     .filter(({ fault }) => fault !== 'cluster-away' && fault !== 'not-compared')
-    .map((failure) => problemOf(kindOf(failure), failure.message))
+    .map((failure) => problemOf(problemKindOf(failure), failure.message))
     .filter(({ kind }, at, all) => all.findIndex((each) => each.kind === kind) === at);
   const old = found.length === 0 ? whyOld(facts, settings) : undefined;
   if (old === undefined) return found;

@@ -2,9 +2,10 @@
 // ends or falls silent is started again with back-off. Nothing here touches a member or a component.
 import type { Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
+import { type ProblemKind, problemKindOf } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { BackupPoint, Failure, Message, Progress, Task } from './messages.js';
-import { type BackupProblem, isWorthAnIncident, kindOf, type ProblemKind, problemsOf } from './problems.js';
+import { type BackupProblem, isWorthAnIncident, problemsOf } from './problems.js';
 
 export interface Worker {
   /** Resolves once the process has ended and its scratch files are gone. Never rejects. */
@@ -136,7 +137,7 @@ export class Term {
 
   get #isRefuted(): boolean {
     const { failure } = this.#verifying;
-    return this.#isBroken || (failure !== undefined && REFUTING.has(kindOf(failure)));
+    return this.#isBroken || (failure !== undefined && REFUTING.has(problemKindOf(failure)));
   }
 
   #ageOf(time: Millis | undefined): Millis | undefined {
@@ -200,7 +201,7 @@ export class Term {
   #startVerifying(): Worker {
     const { clock, settings, launch } = this.#options;
     const slot = this.#verifying;
-    const isBroken = slot.failure !== undefined && CURED_BY_SNAPSHOT.has(kindOf(slot.failure));
+    const isBroken = slot.failure !== undefined && CURED_BY_SNAPSHOT.has(problemKindOf(slot.failure));
     const snapshotFirst = isBroken && this.#freshSnapshots++ < FRESH_SNAPSHOTS_MAX;
     const unlessAfter = Math.max(this.#outdatedAt, clock.wall() - settings.verifyEveryMs);
     let outcome: Message | undefined;

@@ -12,10 +12,12 @@ export const OPERATION = v.object({
   state: oneOf(['running', 'succeeded', 'failed']),
   message: text('The latest progress, the result, or the error.'),
   incident: v.optional(text('The id of the incident that carries it out.')),
+  /** What it has returned beside its message, if its command says so. */
+  result: v.optional(v.unknown()),
 });
 
 export type Operation = Readonly<v.InferOutput<typeof OPERATION>>;
-export type Progress = Pick<Operation, 'message' | 'incident'>;
+export type Progress = Pick<Operation, 'message' | 'incident' | 'result'>;
 
 /** Its first report says that it has begun. It resolves with its result. */
 export type Work = (report: (progress: Progress) => void) => Promise<Progress>;
@@ -75,9 +77,9 @@ export class LongOperations {
   }
 
   async #run(name: string, work: Work, tracked: Tracked): Promise<void> {
-    const update = (state: Operation['state'], { message, incident = tracked.latest.incident }: Progress): void => {
+    const update = (state: Operation['state'], { message, incident = tracked.latest.incident, result }: Progress): void => {
       if (tracked.latest.state !== 'running') return;
-      tracked.latest = { id: tracked.latest.id, sequence: tracked.latest.sequence + 1, state, message, incident };
+      tracked.latest = { id: tracked.latest.id, sequence: tracked.latest.sequence + 1, state, message, incident, result };
       for (const answer of tracked.readers) answer();
     };
     try {

@@ -54,6 +54,17 @@ const ROLE = v.object({
   replayBlockedBy: v.optional(text()),
 });
 
+const BACKUP_FIGURES = v.object({
+  to: text('the place of the backup of a database'),
+  encrypted: flag(),
+  lostSeconds: v.nullable(number('the writes at risk; null unless a restore is known to work')),
+  backedUpAt: v.nullable(UNTIL),
+  verifiedAt: v.nullable(UNTIL),
+  restoreSeconds: v.nullable(number('how long the last trial restore took')),
+  problem: v.nullable(text('its kind, as for the backup of the store')),
+  activity: v.nullable(text('the work that is under way')),
+});
+
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
   kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'revision', 'proxy']),
@@ -71,6 +82,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   unreplicated: v.optional(texts('what a change of primary would lose')),
   differences: v.optional(texts('the settings that differ between the instances')),
   roles: v.optional(list(ROLE, 'the instances of a database, on all hosts')),
+  backup: v.optional(BACKUP_FIGURES),
 });
 
 export const WHY = objectOf<Why>()({

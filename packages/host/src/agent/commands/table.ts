@@ -11,6 +11,7 @@ import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-mes
 import type { Declaration } from '../desired/rollout.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
 import { stopHost } from '../stop-host.js';
+import { DATABASE_BACKUP_COMMANDS } from './database-backup.js';
 import { type Context, command, type Dashboard, type FleetCommands } from './entry.js';
 import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
@@ -254,6 +255,7 @@ export const COMMANDS = {
     changes: true,
     handle: (order, { engine }) => engine.switchover(order),
   }),
+  ...DATABASE_BACKUP_COMMANDS,
   /** Changes the endpoints or the credentials of the existing etcd. */
   'use-store': command({
     input: v.object({ store: parsedByHandler<ExistingEtcd>() }),

@@ -1,6 +1,7 @@
 // The part of a health report that describes an instance of a database.
 import type { Inspection, Observation, RoleReport } from '@reknit/recovery';
 import * as v from 'valibot';
+import { BACKUP_REPORT } from './backup-message.js';
 import { type Fields, list, text, time } from './checks.js';
 
 /** A component has at most this many instances. */
@@ -41,6 +42,7 @@ export const ROLE_REPORT: Fields<RoleReport> = {
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
   ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
+  backup: v.optional(v.object(BACKUP_REPORT)),
   rejectedEpoch: v.optional(v.number()),
   observation: v.optional(v.object(OBSERVATION)),
   inspection: v.optional(v.object(INSPECTION)),

@@ -84,6 +84,7 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
 
 /** Every agent reports the databases of the whole fleet. `name` is the component, as in `reknit_condition`. */
 export function addDatabaseGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
+  addDatabaseBackupGauges(registry, conditions);
   const instances = () => conditions().flatMap(({ name, roles = [] }) => roles.map((role) => ({ name, ...role })));
   gauges(
     registry,
@@ -112,6 +113,24 @@ export function addDatabaseGauges(registry: Registry, conditions: () => readonly
         const isPossible = whyNoFailover === undefined && roles.some(({ role }) => role === 'primary');
         return roles.length < 2 ? [] : [[{ name }, Number(isPossible)] as const];
       }),
+  );
+}
+
+function addDatabaseBackupGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
+  const figures = [
+    ['reknit_database_backup_lag_seconds', 'Seconds of writes that a database would lose with all its hosts.', 'lostSeconds', 1],
+    ['reknit_database_backup_last_timestamp_seconds', 'When its newest backup was taken.', 'backedUpAt', MS_PER_SECOND],
+    ['reknit_database_backup_last_verified_timestamp_seconds', 'When a trial restore last passed.', 'verifiedAt', MS_PER_SECOND],
+    ['reknit_database_backup_restore_duration_seconds', 'How long that trial restore took.', 'restoreSeconds', 1],
+  ] as const;
+  for (const [metric, help, field, perSecond] of figures)
+    gauges(registry, metric, help, ['name'], () =>
+      conditions().flatMap(({ name, backup }) =>
+        typeof backup?.[field] === 'number' ? [[{ name }, backup[field] / perSecond] as const] : [],
+      ),
+    );
+  gauges(registry, 'reknit_database_backup_problem', '1 for the kind of problem that its backup has.', ['name', 'kind'], () =>
+    conditions().flatMap(({ name, backup }) => (backup?.problem ? [[{ name, kind: backup.problem }, 1] as const] : [])),
   );
 }
 

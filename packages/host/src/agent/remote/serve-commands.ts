@@ -31,6 +31,9 @@ const SERVED: ReadonlySet<string> = new Set([
   ...['apply', 'scale', 'rollback', 'restart', 'reload', 'repair', 'recreate', 'replace', 'stop', 'start'],
   ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack', 'down', 'switchover'],
 ]);
+/** These only direct the agent too. The flag comes first, where it cannot be the value of another one. */
+const isForDatabase = (words: readonly string[]): boolean =>
+  (words[0] === 'backup' || words[0] === 'restore') && words[words[0] === 'backup' ? 2 : 1]?.startsWith('--component=') === true;
 /** Each is a process, and this is enough for the operators of a fleet. */
 const RUNNING_MAX = 16;
 const REQUEST_WITHIN_MS = 5000;
@@ -109,7 +112,8 @@ class PeerSession implements SessionHandlers {
   #run({ words, origin }: Extract<Message, { readonly kind: 'run' }>): void {
     const { runtime, dataDir, host, reknit } = this.#options;
     const [name = ''] = words;
-    if (!SERVED.has(name)) return this.#refuse(`${host} does not run "${name}" for another host; type it there`);
+    if (!SERVED.has(name) && !isForDatabase(words))
+      return this.#refuse(`${host} does not run "${name}" for another host; type it there`);
     if (this.#running.size >= RUNNING_MAX) return this.#refuse(`${host} runs ${RUNNING_MAX} commands already; try again later`);
     runtime.log.log('info', `runs "reknit ${name}" for ${origin.by}`, { from: this.#session.remoteAddress });
     if (name === 'down') this.#downs.add(this.#session);

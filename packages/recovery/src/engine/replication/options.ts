@@ -1,12 +1,13 @@
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { BackedUpDriver } from '../../database-backup/driver.js';
+import type { BackupMemory } from '../../database-backup/report.js';
 import type { FencingWatchdog } from '../../placement/fencing-watchdog.js';
 import type { RoleMemory } from '../../replication/contract.js';
-import type { ReplicationDriver } from '../../replication/driver.js';
 
 /** What the engine needs for the subjects whose policy has `replication`. */
 export interface ReplicationOptions {
   /** Returns the driver for its running process, or else for its next one. */
-  driverOf(subject: string, isRunning: boolean): ReplicationDriver;
+  driverOf(subject: string, isRunning: boolean): BackedUpDriver;
   /** Resolves once its disks have completed a write, however long that takes. */
   checkDisk(subject: string): Promise<void>;
   /** Whether this process and all that it has started can run no more code, although some have not exited. */
@@ -17,4 +18,7 @@ export interface ReplicationOptions {
   recall(key: string): RoleMemory | undefined;
   /** It never throws. */
   remember(key: string, memory: RoleMemory): void;
+  /** These two do the same for its backup. */
+  recallBackup?(key: string): BackupMemory | undefined;
+  rememberBackup?(key: string, memory: BackupMemory): void;
 }

@@ -1,10 +1,12 @@
 // Runs a role machine for each database instance of this host, and carries their reports to each other and to the other hosts.
 import { toHex } from '@reknit/base';
+import type { InstanceBackup } from '../../database-backup/instance-backup.js';
 import { FRESH_MS, isReporting, type SubjectReport } from '../../health/evidence.js';
 import { unsharedSettings } from '../../health/setting-differences.js';
 import type { HeardReport, RoleReport, RoleView } from '../../replication/contract.js';
 import { whyUnsaved } from '../../replication/last-copy.js';
 import type { RoleControl } from '../../replication/role-control.js';
+import { mayBePrimary } from '../../replication/step.js';
 import type { Executor } from '../executor.js';
 import type { FleetLink } from '../health/options.js';
 import type { HostContext } from '../host-context.js';
@@ -44,10 +46,10 @@ export class Replication implements RoleControl {
   /** Follows the declarations. Call it once the supervisors have looked for their processes. */
   async refresh(): Promise<void> {
     const { host } = this.#context;
-    for (const [subject, { role, incident }] of this.#instances) {
+    for (const [subject, instance] of this.#instances) {
       if (host.supervisors.has(subject) && host.policy(subject).replication !== undefined) continue;
-      role.end();
-      incident.expire('it is no longer declared');
+      instance.end();
+      instance.incident.expire('it is no longer declared');
       this.#context.watchdogOf(subject).release();
       this.#instances.delete(subject);
     }
@@ -78,7 +80,7 @@ export class Replication implements RoleControl {
   }
 
   end(): void {
-    for (const { role } of this.#instances.values()) role.end();
+    for (const instance of this.#instances.values()) instance.end();
   }
 
   /** Call it when a process or a report may have changed. */
@@ -183,6 +185,12 @@ export class Replication implements RoleControl {
 
   incidentOf(id: string): FailoverIncident | undefined {
     return [...this.#instances.values()].find(({ incident }) => incident.open?.id === id)?.incident;
+  }
+
+  /** Of several instances on this host it is always the same one, so that two restores meet. */
+  backupOf(component: string): InstanceBackup | undefined {
+    const all = this.#of(component);
+    return (all.find(({ settings, self }) => mayBePrimary(settings, self.name)) ?? all[0])?.backup;
   }
 
   switchover(order: SwitchoverOrder): Promise<SwitchoverOutcome> {

@@ -1,6 +1,7 @@
 // Ties the role machine of one instance to its supervisor, its driver and its incident.
-import type { Millis } from '@reknit/base';
+import { type Millis, toHex } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { InstanceBackup } from '../../database-backup/instance-backup.js';
 import { reasonOf, whyNot } from '../../recover/why-not.js';
 import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../replication/contract.js';
 import type { Peer, ReplicationSettings } from '../../replication/driver.js';
@@ -13,6 +14,9 @@ import type { Reporter } from '../reporter.js';
 import { processOf } from '../supervisor/contract.js';
 import { FailoverIncident } from './failover-incident.js';
 import type { ReplicationOptions } from './options.js';
+
+/** This outlasts an election of the store's leader. */
+const LEVEL_WITHIN_MS: Millis = 5000;
 
 export interface RoleInstanceOptions extends ReplicationOptions {
   readonly host: HostContext;
@@ -29,6 +33,7 @@ export class RoleInstance {
   readonly component: string;
   readonly incident: FailoverIncident;
   readonly role: RoleExecutor;
+  readonly backup: InstanceBackup;
   self: Peer;
   settings: ReplicationSettings;
   /** When it last had a process or work to do. */
@@ -65,16 +70,45 @@ export class RoleInstance {
       tell: (text) => reporter.tell(subject, `${subject}: ${text}`),
       onNews: () => options.onNews(this),
       afterStep: (report, failover) => {
-        this.#last = { report, at: clock.now() };
+        this.#last = { report: this.#withBackup(report), at: clock.now() };
         if ((this.#process ?? this.#ended) !== this.#ended) this.#ended = undefined;
         if (this.#process !== undefined || report.activity !== undefined) this.activeAt = clock.now();
         this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0);
       },
     });
+    this.backup = this.#newBackup(key);
+  }
+
+  #newBackup(key: string): InstanceBackup {
+    const options = this.#options;
+    const { host, reporter, component } = options;
+    const { name, subject } = options.self;
+    return new InstanceBackup({
+      ...{ clock: host.runtime.clock, component, name, role: this.role, memory: options.recallBackup?.(key) },
+      driver: () => options.driverOf(subject, this.#process !== undefined).backup,
+      replication: () => this.settings,
+      others: () => options.others(this).reports,
+      isParked: () => this.#view().isParked,
+      level: () => host.level.look({ timeoutMs: LEVEL_WITHIN_MS }).then(() => host.level.inUse()),
+      newId: () => toHex(host.runtime.random.bytes(8)),
+      remember: (memory) => options.rememberBackup?.(key, memory),
+      tell: (text) => (host.hasEnded ? undefined : reporter.tell(subject, `${subject}: ${text}`)),
+      onNews: () => options.onNews(this),
+    });
+  }
+
+  end(): void {
+    this.role.end();
+    this.backup.end();
+  }
+
+  #withBackup(report: RoleReport): RoleReport {
+    const backup = this.backup.report();
+    return backup === undefined ? report : { ...report, backup };
   }
 
   report(): RoleReport {
-    return this.role.report();
+    return this.#withBackup(this.role.report());
   }
 
   /** Its report as of its last step, for the other instances of this host. */

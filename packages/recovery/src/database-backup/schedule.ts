@@ -1,0 +1,93 @@
+// Decides from a survey of the place what may be believed, and what is due. Pure.
+import { formatDuration, type Millis } from '@reknit/base';
+import { generationOf } from '../replication/generation.js';
+import type { BackupDriver, BackupFailure, Survey } from './driver.js';
+import { problemKindOf } from './problem-kinds.js';
+import type { BackupMemory } from './report.js';
+
+/** A log is stored every minute. */
+const LOG_LAG_MS_MAX: Millis = 300_000;
+/** A backup or a restore of several gigabytes fits into this time. */
+const WORK_MS: Millis = 15 * 60_000;
+
+/** Returns why nothing may be written to the place, or removed from it. */
+export function objectionToPlace(
+  component: string,
+  { to, origin, place }: BackupMemory,
+  survey: Survey,
+): BackupFailure | undefined {
+  if ((survey.origin ?? origin) !== origin)
+    return {
+      fault: 'other-cluster',
+      message: `${to} holds the backup of another database, so nothing is written there. If ${component} has lost those data, run  reknit restore --component ${component} ; otherwise choose another place`,
+    };
+  if (place === undefined || survey.place === place) return undefined;
+  return {
+    fault: 'other-place',
+    message: `${to} is not the place that holds the backup: it is unmounted, emptied or replaced. Mount it or put its files back. To begin anew there, run  reknit backup now --component ${component} --new-place`,
+  };
+}
+
+/** A verification holds only while the files of its backup are as they were. */
+export function afterSurvey(memory: BackupMemory, { place, backups }: Survey): BackupMemory {
+  const { verified, doubt, newest: before } = memory;
+  const newest = backups.at(-1);
+  const hasChanged = newest !== undefined && newest.id === before?.id && newest.stamp !== before.stamp;
+  return {
+    ...memory,
+    place,
+    newest: newest && { id: newest.id, stamp: newest.stamp },
+    verified: backups.some(({ id, stamp }) => id === verified?.backup && stamp === verified.stamp) ? verified : undefined,
+    doubt: hasChanged ? { backup: newest.id } : doubt,
+  };
+}
+
+/** A trial that fails like this shows that a restore would fail too. */
+export const refutes = (failure: BackupFailure): boolean =>
+  ['damaged', 'incomplete', 'undecryptable', 'foreign'].includes(problemKindOf(failure));
+
+export interface Facts extends Pick<BackupDriver, 'settings' | 'isContinuous'> {
+  readonly wall: number;
+  readonly dataset: string;
+  readonly survey: Survey;
+  readonly memory: BackupMemory;
+}
+
+/** Returns the kind of backup that is needed beside the schedule. */
+export function neededRepair({ survey, dataset, memory: { doubt } }: Facts): 'full' | 'any' | undefined {
+  const newest = survey.backups.at(-1);
+  if (newest === undefined || newest.time < generationOf(dataset)) return 'full';
+  if (doubt?.failure !== undefined && doubt.backup === newest.id) return 'full';
+  return survey.needsBackup === true ? 'any' : undefined;
+}
+
+/** A time far in the future comes from a clock that was wrong, and must not put the work off. */
+const hasPassed = (intervalMs: Millis, since: number, wall: number): boolean => Math.abs(wall - since) >= intervalMs;
+
+export function isBackupDue({ survey, settings, wall }: Facts): boolean {
+  const past = survey.backups.findLast(({ time }) => time < wall + settings.everyMs);
+  return past === undefined ? survey.backups.length > 0 : hasPassed(settings.everyMs, past.time, wall);
+}
+
+export const isVerified = ({ memory: { verified, doubt }, dataset }: Facts): boolean =>
+  verified?.dataset === dataset && doubt === undefined;
+
+export function isTrialDue(facts: Facts): boolean {
+  const { survey, memory, settings, wall } = facts;
+  if (survey.backups.length === 0 || survey.needsBackup === true) return false;
+  return !isVerified(facts) || hasPassed(settings.verifyEveryMs, memory.verified?.at ?? 0, wall);
+}
+
+/** @param termMs what fell due before this primary began gets its time, too */
+export function whyOld({ survey, memory, settings, isContinuous, wall }: Facts, termMs: Millis): string | undefined {
+  const { everyMs, verifyEveryMs } = settings;
+  const isOverdue = (since: number | undefined, intervalMs: Millis): boolean =>
+    termMs > WORK_MS && (since === undefined ? termMs : wall - since) > 2 * intervalMs + WORK_MS;
+  if (isContinuous && wall - (survey.storedUntil ?? wall) > LOG_LAG_MS_MAX)
+    return `the backup is more than ${formatDuration(LOG_LAG_MS_MAX)} behind the database`;
+  if (isOverdue(survey.backups.at(-1)?.time, everyMs))
+    return `a backup is due every ${formatDuration(everyMs)}, but two were missed`;
+  if (isOverdue(memory.verified?.at, verifyEveryMs))
+    return `a trial restore is due every ${formatDuration(verifyEveryMs)}, but two were missed`;
+  return undefined;
+}
