@@ -73,7 +73,7 @@ export class BackedUp {
   }
 
   async restart(): Promise<void> {
-    await this.primary.stop();
+    await this.primary.stopObserved();
     await this.primary.start();
     await this.promote();
   }
