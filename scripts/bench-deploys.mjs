@@ -2,10 +2,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { BROKEN, componentsOf, envFileOf, migrationOf, NGINX, nginxConfig, request, SERVER, startLoad } from './deploy-site.mjs';
 import { readFlags } from './flags.mjs';
 
 const USAGE = `npm run bench:deploys -- [--deploys N] [--upstreams | --drain] [--pm2 PATH] [--port P]
@@ -23,41 +23,17 @@ const values = readFlags(USAGE, { deploys: '20', upstreams: false, drain: false,
 
 const REKNIT = join(import.meta.dirname, '../packages/cli/bin/reknit.mjs');
 const PORT = ['$', '{port}'].join('');
-const BROKEN = ['crashes', 'hangs', 'answers-503', 'lacks-env-file', 'fails-migration'];
-const REQUEST_EVERY_MS = 20;
-const REQUEST_TIMEOUT_MS = 5000;
 /** Requests are counted for this long after a command has returned. It is longer than nginx avoids an upstream. */
 const AFTERMATH_MS = { good: 1000, broken: 12_000 };
 const READY_TRIES = 300;
 
-const SERVER = `
-const { VERSION, PORT } = process.env;
-if (VERSION === 'crashes') process.exit(1);
-const server = require('node:http').createServer((_, response) => {
-  if (VERSION === 'hangs') return;
-  response.statusCode = VERSION === 'answers-503' ? 503 : 200;
-  setTimeout(() => response.end(VERSION), 10);
-});
-server.listen(PORT, '127.0.0.1');
-for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => server.close(() => process.exit(0)));`;
-
 /** The old workers of nginx get a second to finish. */
 const UPSTREAM = `sed -i "s/:$2[ a-z]*;/:$2 $1;/" web.upstream && kill -HUP "$(cat nginx.pid)" && sleep 1`;
 
-const envFileOf = (version) => (version === 'lacks-env-file' ? 'missing.env' : 'web.env');
-const migrationOf = (version) => ['sh', '-c', `test ${version} != fails-migration`];
-
-/** Resolves with the version that answered, or with undefined if the request failed. */
-const request = (port) =>
-  new Promise((resolve) => {
-    const failed = () => resolve(undefined);
-    get({ host: '127.0.0.1', port, agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }, (response) => {
-      response.toArray().then((chunks) => resolve(response.statusCode === 200 ? chunks.join('') : undefined), failed);
-    }).on('error', failed);
-  });
+const urlOf = (port) => `http://127.0.0.1:${port}/`;
 
 async function untilServed(port, version) {
-  for (let tries = 0; (await request(port)) !== version; tries++) {
+  for (let tries = 0; (await request(urlOf(port))).version !== version; tries++) {
     if (tries === READY_TRIES) throw new Error(`port ${port} does not serve ${version}`);
     await sleep(100);
   }
@@ -68,21 +44,12 @@ function createSite(front, upstreams) {
   const env = { ...process.env, XDG_STATE_HOME: cwd, PM2_HOME: join(cwd, 'pm2'), REKNIT_DATA: '' };
   const write = (name, text) => writeFileSync(join(cwd, name), text);
   const start = (command, ...args) => spawn(command, args, { cwd, env, stdio: 'ignore' });
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
   write('server.cjs', SERVER);
   write('upstream.sh', UPSTREAM);
   write('web.upstream', upstreams.map((port) => `server 127.0.0.1:${port};\n`).join(''));
   write('web.env', 'GREETING=hello\n');
-  write(
-    'nginx.conf',
-    `daemon off; pid nginx.pid; events {}
-    http {
-      access_log off; ${temporary.join(' ')}
-      upstream web { include web.upstream; }
-      server { listen 127.0.0.1:${front}; location / { proxy_pass http://web; } }
-    }`,
-  );
-  const nginx = start('/usr/sbin/nginx', '-e', 'stderr', '-p', cwd, '-c', 'nginx.conf');
+  write('nginx.conf', nginxConfig(`127.0.0.1:${front}`, 'web.upstream'));
+  const nginx = start(...NGINX);
   const run = async (...words) => (await once(start(...words), 'exit'))[0];
   const remove = async () => {
     if (nginx.kill()) await once(nginx, 'exit');
@@ -94,24 +61,9 @@ function createSite(front, upstreams) {
 function withReknit(port) {
   const site = createSite(port, [port + 1, port + 2]);
   const rollout = { drain: ['sh', 'upstream.sh', 'down', PORT], undrain: ['sh', 'upstream.sh', '', PORT], pause: '1s' };
-  const reload = '/usr/sbin/nginx -e stderr -p . -c nginx.conf -s reload';
-  const upstreams = { file: 'web.upstream', format: 'nginx', reload, pidFile: 'nginx.pid' };
-  const declare = (version) => {
-    const web = {
-      driver: 'process',
-      command: [process.execPath, 'server.cjs'],
-      env: { VERSION: version },
-      envFile: envFileOf(version),
-      instances: 2,
-      ports: port + 1,
-      detect: [{ http: `http://127.0.0.1:${PORT}/health` }],
-      recover: { dependsOn: ['migrate'] },
-      ...(values.drain ? { rollout } : {}),
-      ...(values.upstreams ? { upstreams } : {}),
-    };
-    const migrate = { driver: 'process', oneShot: true, command: migrationOf(version) };
-    site.write('reknit.yaml', JSON.stringify({ components: { migrate, web } }));
-  };
+  const upstreams = { file: 'web.upstream', format: 'nginx', reload: [...NGINX, '-s', 'reload'], pidFile: 'nginx.pid' };
+  const web = { ports: port + 1, ...(values.drain && { rollout }), ...(values.upstreams && { upstreams }) };
+  const declare = (version) => site.write('reknit.yaml', JSON.stringify({ components: componentsOf(version, web) }));
   const deploy = (version) => {
     declare(version);
     return site.run(process.execPath, REKNIT, 'apply', '-f', 'reknit.yaml');
@@ -144,24 +96,14 @@ function withPm2(port) {
   return { name: 'pm2', site, begin, deploy, repair: begin, end: () => pm2('kill') };
 }
 
-/** The load has a fixed rate, so that requests that hang do not slow it down. */
 async function measure({ site, deploy }, version, aftermathMs) {
-  const requests = [];
-  const load = setInterval(() => requests.push(request(site.front)), REQUEST_EVERY_MS);
+  const load = startLoad([urlOf(site.front)]);
   const begun = performance.now();
   const code = await deploy(version);
   const seconds = (performance.now() - begun) / 1000;
   await sleep(aftermathMs);
-  clearInterval(load);
-  const answers = await Promise.all(requests);
-  const failed = answers.filter((each) => each === undefined).length;
-  return {
-    code,
-    seconds,
-    sent: answers.length,
-    failed,
-    serves: [...new Set(answers.slice(-10))].map((each) => each ?? 'nothing'),
-  };
+  const { sent, failures, serves } = await load.stop();
+  return { code, seconds, sent, failed: failures.length, serves };
 }
 
 /** @returns whether everything was as it should be */

@@ -1,7 +1,8 @@
 // One agent keeps the upstream files of Debian's nginx, HAProxy and Prometheus. HAProxy is a component, and nginx runs outside Reknit.
 import { expect } from 'vitest';
+import { watchWorkers } from '../../packages/drivers/src/upstreams/workers.js';
+import { NGINX, nginxConfig, startLoad } from '../../scripts/deploy-site.mjs';
 import { request, type Site, test } from '../support/apply-site.js';
-import { NGINX, nginxConfig, startLoad } from '../support/proxy-load.js';
 
 const haproxyConfig = (port: number): string => `
 defaults
@@ -14,6 +15,9 @@ frontend front
   bind 127.0.0.1:${port}
   default_backend web
 `;
+
+/** Its workers outlive a killed master, so they must not hold the pipes of the test. */
+const startNginx = (site: Site) => site.startProgram('sh', '-c', 'exec "$@" >nginx.log 2>&1', 'sh', ...NGINX);
 
 function componentsOf(site: Site, version: string): object {
   const upstreams = [
@@ -44,13 +48,13 @@ test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no 
   await expect
     .poll(proxyCondition, { interval: 500 })
     .toMatchObject({ state: 'degraded', reason: expect.stringMatching(/nginx\.pid/) });
-  site.startProgram(...NGINX);
+  startNginx(site);
   site.startProgram('prometheus', '--config.file=prometheus.yml', `--web.listen-address=127.0.0.1:${prometheus}`);
   await expect.poll(proxyCondition, { interval: 1000 }).toMatchObject({ state: 'ok' });
   const pidsBehind = async (port: number) => new Set([(await request(port)).pid, (await request(port)).pid]).size;
   for (const port of [nginx, haproxy]) await expect.poll(() => pidsBehind(port)).toBe(2);
 
-  const load = startLoad(() => [nginx, haproxy].map((port) => `http://127.0.0.1:${port}/`));
+  const load = startLoad([nginx, haproxy].map((port) => `http://127.0.0.1:${port}/`));
   expect(await site.apply(componentsOf(site, 'v2'))).toMatchObject({ code: 0 });
   expect(await site.apply(componentsOf(site, 'broken'))).toMatchObject({ code: 1 });
   expect(await load.stop()).toMatchObject({ failures: [] });
@@ -68,4 +72,19 @@ test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no 
   expect(await Promise.all([nginx, haproxy].map(async (port) => (await fetch(`http://127.0.0.1:${port}`)).status))).toEqual([
     502, 503,
   ]);
+});
+
+test('a reload that nginx refuses is not confirmed, and the next one is', async ({ site }) => {
+  site.write('nginx.conf', nginxConfig(`127.0.0.1:${site.port}`, 'web'));
+  site.write('web', 'server 127.0.0.1:1 down;');
+  const nginx = startNginx(site);
+  await expect.poll(async () => (await fetch(`http://127.0.0.1:${site.port}`)).status).toBe(502);
+  const progress = watchWorkers(() => nginx.child.pid!)!;
+  site.write('web', '');
+  nginx.signal('SIGHUP');
+  await expect.poll(() => site.read('nginx.log')).toContain('no servers are inside upstream');
+  expect(progress()).toBe('pending');
+  site.write('web', 'server 127.0.0.1:2 down;');
+  nginx.signal('SIGHUP');
+  await expect.poll(progress).toBe('drained');
 });

@@ -21,6 +21,7 @@ function createHost(text?: string) {
     failure: undefined as string | undefined,
     listens: true,
   };
+  const declared = { component: 'web' };
   const instances = new Map<number, OwnInstance>();
   const driver: UpstreamsDriver = {
     read: () => proxy.text,
@@ -31,7 +32,7 @@ function createHost(text?: string) {
   };
   const upstreams = new Upstreams({
     ...{ runtime, driver, host: 'a', fleet: undefined },
-    declared: () => [{ component: 'web', file: '/web', format: 'nginx' }],
+    declared: () => [{ ...declared, file: '/web', format: 'nginx' }],
     instancesOf: () => [...instances.values()],
     verify: async () => undefined,
     reload: async () => {
@@ -44,7 +45,7 @@ function createHost(text?: string) {
   });
   const pass = async (ms: number): Promise<void> => {
     for (let passed = 0; passed < ms; passed += 20) {
-      world.runFor(20);
+      world.run(world.now + 20);
       await new Promise(setImmediate);
     }
   };
@@ -54,7 +55,7 @@ function createHost(text?: string) {
   };
   /** Resolves with what the proxy uses at the moment of the stop signal. */
   const stop = (number: number) => upstreams.withdraw(`web-${number}`, processOf(number), () => false)?.then(() => proxy.loaded);
-  return { upstreams, proxy, pass, set, stop, clock: runtime.clock };
+  return { upstreams, declared, proxy, pass, set, stop, clock: runtime.clock };
 }
 
 async function withTwo() {
@@ -84,6 +85,13 @@ test('an existing file stays until an instance accepts connections, and the reas
   await pass(6000);
   expect(proxy.text).toBe('server old:1;');
   expect(upstreams.whyNotAdmitted('web-1')).toContain('no connection at 127.0.0.1:8001');
+});
+
+test('a file that goes to a renamed component keeps its list until that has an instance', async () => {
+  const { declared, proxy, pass } = await withTwo();
+  declared.component = 'shop';
+  await pass(2000);
+  expect(proxy.loaded).toEqual(['web-1', 'web-2']);
 });
 
 test('an instance leaves only after the one that has just started is in', async () => {

@@ -339,6 +339,7 @@ export class Attempt {
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,
       joining: own.joining,
+      precedesRemoval: this.#context.rollout.steps?.some((each) => each.outcome === undefined && isRemoval(each)),
       unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
       isJob: policy.oneShot === true,
       isOutdated,

@@ -16,6 +16,8 @@ export interface StepView {
   readonly hasOpenIncident: boolean;
   readonly joining?: SubjectStatus['joining'];
   readonly unlisted?: (NonNullable<SubjectStatus['unlisted']> & { readonly forMs: Millis }) | undefined;
+  /** A later step removes an instance, whose requests this one may have to take over. */
+  readonly precedesRemoval?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob: boolean;
   /** Its process has yet to take up the declaration or the files. */
@@ -57,6 +59,9 @@ const BAD_ANSWERS_MAX = 4;
 
 /** A replica may need a whole copy of a large database. */
 const JOIN_WITHIN_MS: Millis = 6 * 3_600_000;
+
+/** This allows for a slow reload and its first retries, however short `failAfter` is. */
+const LISTED_WITHIN_MS: Millis = 20_000;
 
 const WAIT: Decision = { kind: 'wait' };
 const RESTART: Decision = { kind: 'restart', ifRefused: 'fail' };
@@ -123,14 +128,15 @@ function verify(step: Step, view: StepView): Decision {
 }
 
 /**
- * The next instance is not touched before the proxies use this one. A failing proxy fails only the step that has taken a process
- * away: it may start after a new component, and on the way back the engine refuses to stop what it depends on.
+ * The next instance is not touched before the proxies use this one. A failing proxy fails only a step whose process replaces
+ * another: the proxy may start after a new component, and on the way back the engine refuses to stop what it depends on.
  */
-function finishOnceListed({ action, isRestoring }: Step, { unlisted, failAfterMs }: StepView): Decision {
+function finishOnceListed({ action, isRestoring }: Step, { unlisted, precedesRemoval, failAfterMs }: StepView): Decision {
   if (unlisted === undefined) return { kind: 'finish', outcome: 'done' };
   const detail = `it is not in every proxy: ${unlisted.text}`;
-  if (unlisted.isFailing && (isRestoring === true || action !== 'restart')) return { kind: 'finish', outcome: 'done', detail };
-  return unlisted.forMs < failAfterMs ? WAIT : failed(detail);
+  const replacesAnother = action === 'restart' || precedesRemoval === true;
+  if (unlisted.isFailing && (isRestoring === true || !replacesAnother)) return { kind: 'finish', outcome: 'done', detail };
+  return unlisted.forMs < Math.max(failAfterMs, LISTED_WITHIN_MS) ? WAIT : failed(detail);
 }
 
 const whyFailing = ({ state, probes, reason }: StepView): string =>

@@ -79,8 +79,8 @@ export class ProxyFiles {
     const texts = all.map(({ wanted }) => wanted.text).join();
     const isChanged = texts !== this.#triedTexts;
     this.#triedTexts = texts;
-    // A proxy that is started during the back-off must find the present list.
-    if (this.#failure !== undefined && now < this.#failure.retryAt) return void (isChanged && this.#write(all));
+    // The proxy may be back by now, so a new list does not wait for the end of the back-off.
+    if (this.#failure !== undefined && now < this.#failure.retryAt && !isChanged) return;
     if (
       this.#failure !== undefined ||
       all.some(({ wanted, loaded }) => wanted.text !== loaded?.text) ||
@@ -93,7 +93,8 @@ export class ProxyFiles {
   /** @returns whether a file is kept from now on */
   #follow(files: readonly UpstreamFile[], backends: readonly Backend[]): boolean {
     this.#declared = files;
-    for (const path of this.#kept.keys()) if (!files.some(({ file }) => file === path)) this.#kept.delete(path);
+    for (const [path, { declared }] of this.#kept)
+      if (!files.some(({ file, component }) => file === path && component === declared.component)) this.#kept.delete(path);
     const before = this.#kept.size;
     for (const declared of files) {
       const wanted = listOf(declared, backends);

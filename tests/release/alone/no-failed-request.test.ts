@@ -1,0 +1,160 @@
+// A fleet that `reknit install` has set up serves 50 requests a second through everything that an operator does to it. Each machine
+// has an nginx with default settings. The requests go to all of them in turn, except to one that is about to be turned off.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFailed, test } from 'vitest';
+import { BROKEN, componentsOf, envFileOf, NGINX, nginxConfig, SERVER } from '../../../scripts/deploy-site.mjs';
+import { canHaveMachines, type MachineName, Site } from '../../support/machines/site.js';
+import { ADDRESSES } from '../../support/machines/system-files.js';
+import { makeTarballs } from '../../support/machines/tarballs.js';
+import { LAUNCHER, type Running, type Status } from '../../support/reknit-command.js';
+import { atEnd } from '../../support/scratch.js';
+
+const REQUESTS = fileURLToPath(new URL('../../support/machines/requests.mjs', import.meta.url));
+const FIRST: readonly MachineName[] = ['a', 'b', 'c'];
+const ALL: readonly MachineName[] = [...FIRST, 'd'];
+const STALL_MS = 60_000;
+/** Requests that are sent this long after a command show which version serves. */
+const AFTERMATH_MS = 1000;
+const UPSTREAMS = {
+  file: '/srv/web.upstream',
+  format: 'nginx',
+  reload: ['env', '-C', '/srv', ...NGINX, '-s', 'reload'],
+  pidFile: '/srv/nginx.pid',
+};
+
+const site = new Site();
+atEnd(() => site.close());
+let load: Running;
+
+const read = (host: MachineName, path: string): string => readFileSync(site.fileOn(host, path), 'utf8');
+
+/** The machine of each instance, as the proxy on this one knows it. */
+const placesAt = (host: MachineName) =>
+  [...read(host, UPSTREAMS.file).matchAll(/^server ([\d.]+):/gm)].map(([, ip]) => ALL.find((each) => ADDRESSES[each] === ip)!);
+
+const statusOn = async (host: MachineName): Promise<Status> =>
+  JSON.parse((await site.start('ssh', host, 'reknit status --json').ended()).output);
+
+async function untilHealthy(host: MachineName): Promise<void> {
+  const problems = async () => (await statusOn(host)).conditions.filter(({ state }) => state !== 'ok');
+  await expect.poll(problems, { interval: 3000 }).toEqual([]);
+}
+
+const startNginx = (host: MachineName) => site.type(`ssh ${host} 'cd /srv && setsid -f ${NGINX.join(' ')} >>nginx.log 2>&1'`);
+
+async function install(hosts: readonly MachineName[], fresh: readonly MachineName[]): Promise<void> {
+  const files = {
+    'server.cjs': SERVER,
+    'web.env': 'ADDRESS=0.0.0.0\n',
+    'web.upstream': 'server 127.0.0.1:1 down;\n',
+    'nginx.conf': nginxConfig('80', UPSTREAMS.file),
+  };
+  for (const host of fresh) {
+    for (const [name, text] of Object.entries(files)) writeFileSync(site.fileOn(host, `/srv/${name}`), text);
+    await startNginx(host);
+  }
+  await site.type(`reknit init --remote-commands --hosts ${hosts.map((host) => `${host}=${ADDRESSES[host]}`)}
+    reknit install --tarball light.tar.gz`);
+}
+
+async function deploy(version: string, whenCutOff = 'run'): Promise<void> {
+  const file = site.atDesk('fleet/reknit.yaml');
+  const web = { cwd: '/srv', envFile: `/srv/${envFileOf(version)}`, ports: 8001, upstreams: UPSTREAMS, whenCutOff };
+  const components = componentsOf(version, { ...web, rollout: { failAfter: '10s' } });
+  writeFileSync(file, `${readFileSync(file, 'utf8').split(/^components:/m)[0]}components: ${JSON.stringify(components)}\n`);
+  const { code, output, errors } = await site.start('reknit', 'apply', '--fleet').ended();
+  expect(code, output + errors).toBe(BROKEN.includes(version) ? 1 : 0);
+}
+
+const writeFronts = (hosts: readonly MachineName[]): void =>
+  writeFileSync(site.atDesk('fronts'), JSON.stringify(hosts.map((host) => `http://${ADDRESSES[host]}/`)));
+
+async function takeOutcome(): Promise<{ sent: number; failures: string[]; serves: string[] }> {
+  const from = load.output.length;
+  load.signal('SIGUSR2');
+  return JSON.parse(await load.said(/(\{.*\})\n/, from));
+}
+
+async function sendTo(hosts: readonly MachineName[]): Promise<void> {
+  writeFronts(hosts);
+  expect.soft((await takeOutcome()).failures).toEqual([]);
+}
+
+/** No request may fail, and this version must serve afterwards. */
+async function phase(title: string, version: string, work: () => Promise<unknown>): Promise<void> {
+  const begun = performance.now();
+  await work();
+  const seconds = (performance.now() - begun) / 1000;
+  await sleep(AFTERMATH_MS);
+  const { sent, failures, serves } = await takeOutcome();
+  console.log(`${title}: ${seconds.toFixed(1)} s, ${failures.length} of ${sent} requests failed`);
+  expect.soft({ failures: failures.slice(0, 5), serves }, title).toEqual({ failures: [], serves: [version] });
+}
+
+async function reboot(host: MachineName, version: string): Promise<void> {
+  const others = FIRST.filter((each) => each !== host);
+  await sendTo(others);
+  await phase(`shutdown of ${host}`, version, () => site.shutDown(host));
+  await expect.poll(() => placesAt(others[0]!).filter((each) => others.includes(each))).toHaveLength(2);
+  await site.boot(host);
+  await startNginx(host);
+  await untilHealthy(host);
+  await sendTo(FIRST);
+}
+
+async function stallStore(): Promise<void> {
+  const pids = new Map<MachineName, number>();
+  for (const host of ALL) {
+    const member = (await statusOn(host)).members.find(({ endpoint }) => endpoint.includes(`/${ADDRESSES[host]}:`))!;
+    pids.set(host, member.process.pid);
+    // Its agent would otherwise end the stall, by replacing the member.
+    await site.type(`ssh ${host} reknit mode observe ${member.name}`);
+  }
+  const signal = (name: string) => site.type(ALL.map((host) => `ssh ${host} kill -${name} ${pids.get(host)}`).join('\n'));
+  await signal('STOP');
+  await sleep(STALL_MS);
+  expect(await statusOn('a')).toMatchObject({ health: 'unavailable' });
+  await signal('CONT');
+  await untilHealthy('a');
+}
+
+test('deploys, broken versions, a drain, shutdowns, a new host and a stalled store fail no request', {
+  timeout: 1_500_000,
+}, async () => {
+  if (!canHaveMachines()) return;
+  onTestFailed(async () => {
+    for (const host of ALL) console.error(host, (await site.start('ssh', host, 'reknit logs agent -n 150').ended()).output);
+  });
+  await site.open(...ALL);
+  await makeTarballs(site, {
+    light: (await site.type(`ln -s ${LAUNCHER} /usr/local/bin/reknit; reknit --version`)).match(/\d\S+/)![0],
+  });
+  await install(FIRST, FIRST);
+  await deploy('v0');
+  writeFronts(FIRST);
+  load = site.start('node', REQUESTS);
+  await load.said(/begun/);
+
+  for (const version of ['v1', 'v2']) await phase('a good deploy', version, () => deploy(version));
+  await phase('a rollback', 'v1', () => site.type('reknit rollback --fleet'));
+  for (const version of BROKEN) await phase(`a version that ${version}`, 'v1', () => deploy(version));
+  await phase('a good deploy', 'v3', () => deploy('v3'));
+
+  const [drained] = placesAt('a');
+  await phase('a drain', 'v3', () => site.type(`ssh a reknit host drain ${drained}`));
+  expect(placesAt('a').filter((host) => host !== drained)).toHaveLength(2);
+  await site.type(`ssh a reknit host undrain ${drained}`);
+  await reboot('b', 'v3');
+  // From here on an instance must stop before it starts elsewhere, and needs the store or the promises of all other agents.
+  await phase('a good deploy', 'v4', () => deploy('v4', 'stop'));
+  for (const host of ['c', 'a'] as const) await reboot(host, 'v4');
+
+  await phase('a fourth host', 'v4', () => install(ALL, ['d']));
+  await untilHealthy('d');
+  await sendTo(ALL);
+  await phase('a rebalance', 'v4', () => site.type('ssh d reknit rebalance'));
+  await phase('a good deploy', 'v5', () => deploy('v5', 'stop'));
+  await phase('a stall of the store', 'v5', stallStore);
+});
