@@ -22,6 +22,8 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from '../../packages/cli/src/index.js';
 import { launchBrowser, openPage } from '../support/browser.js';
 import { testAuthority } from '../support/certificates.js';
+import { installOneHost } from '../support/machines/one-host.js';
+import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
 import { scratchDirectory } from '../support/scratch.js';
 import { followTutorial } from '../support/tutorial.js';
@@ -251,6 +253,10 @@ describe('the tarball', () => {
     writeFileSync(file, readFileSync(file, 'utf8').replace('7811', `${port}`));
     expect(await run(example, process.execPath, '--test-reporter=tap', 'driver.test.mjs')).toContain('# pass 4\n');
   });
+
+  test.skipIf(!canHaveMachines())('it installs itself over ssh on a host without Node.js', () =>
+    installOneHost(join(project, 'node_modules/.bin/reknit')),
+  );
 
   test('its lab runs in a browser', async () => {
     const { url } = JSON.parse(await reknit(project, 'lab', '--out', 'lab', '--json'));

@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, symlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
+import { installOneHost } from '../support/machines/one-host.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, type Running, useBench } from '../support/reknit-command.js';
 
@@ -46,6 +47,8 @@ test('systemd-analyze finds nothing wrong with the units that it writes', () => 
   // It also speaks of this machine's own units.
   expect([status, stderr.split('\n').filter((line) => /reknit/.test(line))]).toEqual([0, []]);
 });
+
+test('it installs itself over ssh on a host without Node.js', () => installOneHost(`${PATH}/reknit`));
 
 async function startContainer(): Promise<Running> {
   const entry: string[] = [...JSON.parse(step('ENTRYPOINT')), ...JSON.parse(step('CMD')), '--host', 'a'];

@@ -1,12 +1,14 @@
 // Builds the disk of a small Debian with systemd. The system is kept in tmp/, because debootstrap takes minutes.
 import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const RELEASE = process.env.DEBIAN_RELEASE ?? 'bookworm';
-const PACKAGES = 'systemd-sysv,udev,linux-image-cloud-amd64,procps,curl,iproute2,dbus,libpam-systemd,libatomic1,libstdc++6';
+const PACKAGES =
+  'systemd-sysv,udev,linux-image-cloud-amd64,procps,curl,iproute2,dbus,libpam-systemd,libatomic1,libstdc++6,openssh-server';
 
 /** The machine has no network device, so the test talks to a shell on the second serial port. */
 const SHELL_UNIT = `[Unit]
@@ -29,7 +31,7 @@ const run = (program: string, ...words: readonly string[]): void =>
   void execFileSync(program, words, { stdio: ['ignore', 'ignore', 'inherit'] });
 
 function debian(): string {
-  const system = join(ROOT, 'tmp', `debian-${RELEASE}`);
+  const system = join(ROOT, 'tmp', `debian-${RELEASE}-${hash('sha1', PACKAGES).slice(0, 8)}`);
   if (existsSync(system)) return system;
   const unfinished = `${system}.unfinished`;
   rmSync(unfinished, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 // The units under a real systemd with cgroup version 2, installed from the standalone tarball as docs/operating.md says. The tests
-// share one machine. All need the first, and those of a mistake in the file also need each other.
+// share one machine. All need the first, and those of a mistake in the file and of upgrades also need each other.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { VirtualMachine } from './virtual-machine.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
-const RELEASE = 'cdf68679';
+const RELEASE = '31ad1f43';
 const SLOWLY = { interval: 2000, timeout: 400_000 };
 const LIMIT = `${64 * 2 ** 20}`;
 
@@ -148,22 +148,29 @@ test('reknit-node@ serves the same data without an agent, and comes back after a
   expect([await show('Result', 'reknit-node@a'), await running()]).toEqual(['success', '']);
 });
 
-test('the documented upgrade from the last release leaves no old process, also if systemd has lost the main process', async () => {
+test('reknit install upgrades the last release and goes back, under a program that keeps running with its limit', async () => {
   await machine.run('rm -rf /opt/reknit /etc/reknit /var/lib/reknit /mnt/backup/reknit /root/fleet');
   await install(`reknit-${RELEASE}.tar.gz`);
   await startsAndStores();
-  expect(await machine.run(VERSION)).toContain('"knows":4');
+  const worker = await machine.run('cat /run/worker.pid');
+  await machine.run(`
+    cd /root && tar -xzf new.tar.gz && mkdir -p .ssh
+    ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cp .ssh/id_ed25519.pub .ssh/authorized_keys
+    echo "127.0.0.1 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > .ssh/known_hosts`);
+  for (const [flag, level] of Object.entries({ '--tarball new.tar.gz': 6, '--back': 5 })) {
+    await machine.run(`cd /root && reknit/bin/reknit install --timeout 6m ${flag}`);
+    expect(await machine.run(VERSION)).toContain(`"knows":${level}`);
+    expect([await machine.run('cat /run/worker.pid'), await workerLimit()]).toEqual([worker, LIMIT]);
+  }
+}, 1_800_000);
+
+test('the upgrade by hand leaves no old process, also if systemd has lost the main process', async () => {
   const before = (await running()).split('\n');
   await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/new.tar.gz`);
   await servesItsData();
   expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
   expect(await machine.run(VERSION)).toContain('"knows":6');
   await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
-
-  // With the unit of the release, a main process cannot be replaced beside children that have limits.
-  await machine.run(`
-    cd /root && rm fleet/machines/*/*.service && reknit init --hosts a=127.0.0.1
-    cp fleet/machines/a/*.service /etc/reknit/ && systemctl daemon-reload`);
   await replacesMain('KILL');
   await machine.run('systemctl disable --now reknit');
   expect(await running()).toBe('');

@@ -1,13 +1,13 @@
 // Follows docs/operating.md from its first command to its last, on machines that are namespaces. The commands are read from the page.
 // This file adds only the faults, and the checks of what each section promises.
-import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { hash } from 'node:crypto';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DAY, issueCertificate } from '@reknit/host/tls';
 import { afterAll, expect, test } from 'vitest';
-import { bundleCode } from '../../../scripts/package/code.mjs';
 import { canHaveMachines, type MachineName, Site } from '../../support/machines/site.js';
+import { makeTarballs } from '../../support/machines/tarballs.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PAGE = readFileSync(join(ROOT, 'docs/operating.md'), 'utf8');
@@ -15,7 +15,7 @@ const BLOCKS = PAGE.split(/^## /m).flatMap((section) =>
   [...section.matchAll(/^```.*\n([\s\S]*?)^```$/gm)].map(([, script]) => ({ heading: section.split('\n')[0], script: script! })),
 );
 /** The page takes a few minutes, most of them in waiting, and a busy machine takes several times as long. */
-const PAGE_WITHIN_MS = 1_200_000;
+const PAGE_WITHIN_MS = 2_400_000;
 
 const site = new Site();
 afterAll(() => site.close());
@@ -29,25 +29,13 @@ function follow(heading: string, fill: (script: string) => string = (script) => 
 }
 
 /** `set -e` overlooks a failure on the left of `&&`, so each line that has one is checked by itself. */
-const type = (script: string): Promise<string> => site.type(script.replace(/^(?!\w+\(\)|export ).* && .*$/gm, '{ $&; } || exit'));
+const type = (script: string): Promise<string> => site.type(script.replace(/^(?!export ).* && .*$/gm, '{ $&; } || exit'));
 
-/** The tarballs hold the published bundle under two version numbers, and use the Node.js and the libraries that are installed here. */
-async function makeTarballs(): Promise<void> {
-  const home = join(site.directory, 'reknit');
-  const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  mkdirSync(join(home, 'bin'), { recursive: true });
-  // The bundle looks for its manifest two folders up if it is made two folders below the checkout.
-  const bundle = join(ROOT, 'tmp', basename(site.directory));
-  await bundleCode(ROOT, bundle);
-  cpSync(bundle, join(home, 'dist/package'), { recursive: true });
-  rmSync(bundle, { recursive: true });
-  symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
-  writeFileSync(join(home, 'bin/reknit'), '#!/bin/sh\nexec node /opt/reknit/dist/package/main.js "$@"\n', { mode: 0o755 });
-  for (const [name, version] of Object.entries({ 'reknit-linux-x64': '1.0.0', old: '1.0.0', new: '1.1.0' })) {
-    writeFileSync(join(home, 'package.json'), JSON.stringify({ ...manifest, version }));
-    execFileSync('tar', ['-czf', site.atDesk(`${name}.tar.gz`), '-C', site.directory, 'reknit']);
-  }
-}
+/** Puts a version on the operator's computer. */
+const getVersion = (tarball: string): Promise<string> =>
+  type(`rm -rf /opt/reknit && tar -xzC /opt < ${tarball}.tar.gz && ln -sf /opt/reknit/bin/reknit /usr/local/bin/`);
+
+const programs = (): Promise<string> => site.type('for h in a b c d; do ssh $h pgrep -a python3 || true; done');
 
 async function replaceByEmpty(...names: readonly MachineName[]): Promise<void> {
   await site.destroy(...names);
@@ -84,15 +72,20 @@ async function expire(name: MachineName, address: string): Promise<void> {
     { cert: read('authority/ca.pem'), key: read('authority/ca-key.pem') },
   );
   writeFileSync(site.atDesk('fleet/machines', name, 'certs/cert.pem'), cert);
-  await site.type(`push ${name}`);
+  await site.type(`scp fleet/machines/${name}/certs/cert.pem ${name}:/etc/reknit/certs/`);
+  // Time, and no edit, makes a certificate expire.
+  appendFileSync(site.fileOn(name, '/etc/reknit/.installed'), `${hash('sha256', cert)} certs/cert.pem\n`);
 }
 
 async function setUp(): Promise<void> {
+  await getVersion('old');
   await follow('Install');
-  await follow('Install');
-  expect(await follow('Ports')).toMatch(/2379[\s\S]*2380[\s\S]*7400[\s\S]*7401/);
-  await follow('Start');
-  await follow('Secure');
+  await follow('Deploy');
+  expect(await follow('Deploy')).toContain('web-2');
+  const answers = await site.type(`curl -sI http://10.0.0.{1,2,3}:{8000,8001} || true`);
+  expect(answers.match(/200 OK/g)).toHaveLength(2);
+  await follow('Connect and secure');
+  await site.type('export REKNIT_ENDPOINTS=$ETCDCTL_ENDPOINTS REKNIT_SECRET_FILE=fleet/secret');
   const asStranger = '--cert fleet/monitoring/certs/cert.pem --key fleet/monitoring/certs/key.pem';
   expect(await site.type(`env -u ETCDCTL_CERT -u ETCDCTL_KEY etcdctl ${asStranger} get greeting || true`)).toMatch(
     /permission denied/,
@@ -103,7 +96,8 @@ async function setUp(): Promise<void> {
 
 async function upgrade(): Promise<void> {
   const forward = BLOCKS[typed]!.script;
-  expect(await follow('Upgrade')).toMatch(/saved \d+ keys?/);
+  await getVersion('reknit-linux-x64');
+  expect(await follow('Upgrade')).toMatch(/before-upgrade-\w+\.db on a/);
   await expectRelease('1.1.0');
   await follow('Upgrade');
   await expectRelease('1.0.0');
@@ -141,17 +135,17 @@ test.skipIf(!canHaveMachines())(
   'whoever types every command of the page reaches its end, and keeps the data',
   async () => {
     await site.open('a', 'b', 'c', 'd');
-    await makeTarballs();
+    await makeTarballs(site, { old: '1.0.0', 'reknit-linux-x64': '1.1.0' });
     await setUp();
+    const deployed = await programs();
     await upgrade();
     await follow('Add a machine');
+    expect(await programs()).toBe(deployed);
     await expectVoters('a', 'b', 'c', 'd');
     await follow('Remove a machine');
-    await site.type('sed -i s/10.0.0.3/10.0.0.4/ env.sh && . ./env.sh');
+    await site.type('export {ETCDCTL,REKNIT}_ENDPOINTS=$(echo $ETCDCTL_ENDPOINTS | sed s/10.0.0.3/10.0.0.4/)');
     await expectVoters('a', 'b', 'd');
 
-    // The file of a cluster that has only ever shrunk lacks this line.
-    await site.type('grep state: fleet/machines/b/reknit.yaml; sed -i /state:/d fleet/machines/b/reknit.yaml');
     await replaceByEmpty('b');
     await follow('Lose one');
     await expectVoters('a', 'b', 'd');
@@ -171,6 +165,14 @@ test.skipIf(!canHaveMachines())(
     await expireCertificates();
     await follow('Expired certificate');
     await expectVoters('a', 'b', 'd');
+
+    // The file of a cluster that has only ever shrunk lacks this line.
+    await site.type('grep state: fleet/reknit.yaml; sed -i /state:/d fleet/reknit.yaml');
+    await replaceByEmpty('b');
+    await follow('By hand');
+    expect(await follow('By hand')).toContain('Every host runs 1.1.0');
+    await expectVoters('a', 'b', 'd');
+    await expect.poll(async () => (await programs()).match(/http\.server/g), { interval: 2000 }).toHaveLength(2);
     expect(BLOCKS.slice(typed)).toEqual([]);
   },
   PAGE_WITHIN_MS,

@@ -1,6 +1,6 @@
 // Small tarballs for a site. They link to the Node.js and the libraries that are installed here, instead of holding them.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleStandalone } from '../../../scripts/package/code.mjs';
@@ -18,8 +18,9 @@ export async function makeTarballs(site: Site, versions: Readonly<Record<string,
   symlinkSync(process.execPath, join(home, 'node/bin/node'));
   const launcher = '#!/bin/sh\nexec node "$(dirname "$(readlink -f "$0")")/../dist/package/main.js" "$@"\n';
   writeFileSync(join(home, 'bin/reknit'), launcher, { mode: 0o755 });
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const [name, version] of Object.entries(versions)) {
-    writeFileSync(join(home, 'package.json'), JSON.stringify({ name: 'reknit', version, type: 'module' }));
+    writeFileSync(join(home, 'package.json'), JSON.stringify({ name: 'reknit', version, type: 'module', dependencies }));
     execFileSync('tar', ['-czf', site.atDesk(`${name}.tar.gz`), '-C', scratch, 'reknit']);
   }
 }

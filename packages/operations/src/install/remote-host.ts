@@ -21,6 +21,8 @@ const SWAPS: Readonly<Record<Swap, string>> = {
 };
 const LINK = `[ "$program" -ef ${current}/bin/reknit ] || { (umask 022; mkdir -p "$(dirname "$program")"); ln -sfn ${current}/bin/reknit "$program"; }`;
 const START = 'systemctl start reknit || { journalctl -u reknit -t reknit -n 5 -o cat >&2; exit 1; }';
+/** systemd is restarting the unit by itself at that moment, which may replace the first job. */
+const START_AGAIN = `systemctl start reknit || ${START}`;
 
 /** `commit STAGED PATH`. While the file is replaced, the record has both its digests. */
 const COMMIT = String.raw`commit() {
@@ -147,7 +149,10 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
   /** Changes them under running programs. The member goes on as it was started, until it is restarted. */
   async replaceAgent(replacement: Replacement): Promise<void> {
     const change = await this.#prepare(replacement);
-    await this.#runToItsEnd('replace the agent', `touch "$pending"\n${STOP_AGENT}\n${change}\ntrap - EXIT; killMain\n${START}`);
+    await this.#runToItsEnd(
+      'replace the agent',
+      `touch "$pending"\n${STOP_AGENT}\n${change}\ntrap - EXIT; killMain\n${START_AGAIN}`,
+    );
   }
 
   async clearPending(): Promise<void> {

@@ -1,0 +1,82 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { valuesOf } from '@reknit/config/read';
+import { expect, test } from 'vitest';
+import { scratchDirectory } from '../../../tests/support/scratch.js';
+import { readFleetFolder, withDeclarationOf } from '../src/install/fleet-folder.js';
+import { digestOf, type HostFacts } from '../src/install/inspect.js';
+import { planHost, problemsOf, problemsOfFleet, type Situation } from '../src/install/plan.js';
+import { initMachines } from '../src/machines/init.js';
+import { parseMachines } from '../src/machines/settings.js';
+
+const dir = scratchDirectory();
+await initMachines(dir, parseMachines('a=10.0.0.1,b=10.0.0.2'), { insecure: true });
+const SETTINGS = readFleetFolder(dir).text;
+const DEPLOYED = `${SETTINGS}components: { web: { driver: process, command: v1, hosts: [a, b] } }\n`;
+const BUILD = { id: 'one', version: '1.9.0' };
+const EMPTY = { builds: {}, isActive: false, hasData: false, hasMemberData: false, digests: new Map(), yaml: undefined };
+const membersNamed = (...names: string[]) => names.map((name) => ({ name, id: name, peerUrls: [] }));
+
+/** Plans for host `a` of a healthy fleet that runs DEPLOYED. */
+function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial<Situation> = {}) {
+  writeFileSync(join(dir, 'reknit.yaml'), text);
+  const folder = readFleetFolder(dir);
+  const machines = folder.machines.map((machine) => {
+    const files = [...machine.files, { path: 'reknit.yaml', content: DEPLOYED }];
+    const digests = new Map(files.map(({ path, content }) => [path, digestOf(content)]));
+    const facts: HostFacts = {
+      ...{ system: 'Linux', arch: 'x64', missingTools: [], clockAheadMs: 0, addresses: [machine.address], busyPorts: [] },
+      ...{ builds: { current: BUILD }, otherProgram: undefined, otherUnit: undefined, isPending: false, isLocked: false },
+      ...{ isActive: true, hasProcesses: false, hasData: true, hasMemberData: true },
+      ...{ digests, unedited: new Set(digests.keys()), yaml: DEPLOYED },
+      ...(machine.name === 'a' && ofA),
+    };
+    return { ...machine, facts };
+  });
+  const release = { ...BUILD, arches: ['x64'] };
+  const situation = { folder, machines, release, members: membersNamed('a', 'b'), force: false, start: true, ...changes };
+  const planned = planHost(situation, machines[0]!);
+  return { ...planned, problems: [...problemsOf(situation, machines[0]!, planned), ...problemsOfFleet(situation)] };
+}
+
+test('a declaration that is not deployed reaches neither a running host nor a new one', () => {
+  const draft = DEPLOYED.replace('v1', 'v2');
+  expect(plan({}, `# A comment.\n${draft}`)).toMatchObject({ yaml: undefined, restarts: false, problems: [] });
+  expect(plan({}, draft.replace('7401', '7500'))).toMatchObject({ yaml: expect.stringMatching(/7500.*v1/s), restarts: true });
+  expect(plan(EMPTY, draft)).toMatchObject({ yaml: expect.stringContaining('v1'), program: 'install', problems: [] });
+});
+
+test('an emptied host is added only if the cluster does not list it', () => {
+  expect([plan(EMPTY).joins, plan(EMPTY, DEPLOYED, { members: membersNamed('b') }).joins]).toEqual([false, true]);
+});
+
+test('a stopped host with data starts as it is, and is upgraded in its turn', () => {
+  const builds = { current: { id: 'old', version: '1.0.0' } };
+  expect(plan({ isActive: false, builds })).toMatchObject({ program: 'upgrade', starts: true, restarts: true });
+});
+
+test.each<[RegExp, ...Parameters<typeof plan>]>([
+  [/Linux on riscv64/, { arch: 'riscv64' }],
+  [/is arm64, and the tarball is for x64/, { arch: 'arm64' }],
+  [/lacks systemctl/, { missingTools: ['systemctl'] }],
+  [/does not have the address 10.0.0.1/, { addresses: ['10.0.0.2'] }],
+  [/its clock differs/, { clockAheadMs: -3_600_000 }],
+  [/belongs to another cluster/, { digests: new Map([['secret', 'other']]) }, DEPLOYED, { force: true }],
+  [/is another installation/, { otherProgram: '/usr/local/bin/reknit' }],
+  [/1.10.0, which is newer than 1.9.0/, { builds: { current: { id: 'new', version: '1.10.0' } } }],
+  [/no earlier version/, {}, DEPLOYED, { release: undefined }],
+  [/reknit.yaml was changed on the host/, { yaml: DEPLOYED.replace('7401', '7500'), unedited: new Set() }],
+  [/changes cluster.clientPort/, {}, DEPLOYED.replace('2379', '3379')],
+  [/changes data/, { hasMemberData: false }, DEPLOYED.replace('/var/lib', '/srv')],
+  [/the deployed components.web.hosts/, {}, SETTINGS.replace(/ +b: .*\n/, ''), { members: membersNamed('a') }],
+  [/has data, but is not a member/, {}, DEPLOYED, { members: membersNamed('b') }],
+  [/reknit member remove c/, {}, DEPLOYED, { members: membersNamed('a', 'b', 'c') }],
+  [/leave --no-start out/, { isPending: true }, DEPLOYED, { start: false }],
+])('it refuses with %s', (problem, ...given) => {
+  expect(plan(...given).problems).toEqual([expect.stringMatching(problem)]);
+});
+
+test('a declaration moves between files although it refers to an anchor outside it', () => {
+  const merged = withDeclarationOf('data: &place /srv\nbackup: *place', 'pages: &none []\nmetrics: *none');
+  expect(valuesOf(merged)).toEqual({ metrics: [], backup: '/srv' });
+});

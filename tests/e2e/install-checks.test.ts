@@ -1,0 +1,77 @@
+// What `reknit install` refuses, over a real sshd. No cluster is started, and the tests follow each other on the same machines.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { requireShape } from '../support/json-shapes.js';
+import { canHaveMachines, type MachineName, Site } from '../support/machines/site.js';
+import { SUDO_PASSWORD } from '../support/machines/system-files.js';
+import { makeTarballs } from '../support/machines/tarballs.js';
+
+const site = new Site();
+afterAll(() => site.close());
+const INSTALL = 'reknit/bin/reknit install --tarball light.tar.gz --no-start';
+
+async function install(flags: string = '') {
+  const { code, output } = await site.start('sh', '-c', `${INSTALL} --json ${flags}`).ended();
+  const report = JSON.parse(output);
+  requireShape('install', report);
+  return { code, ...report };
+}
+
+async function expectRefusal(flags: string, problems: Partial<Record<MachineName, RegExp>>): Promise<void> {
+  const report = await install(flags);
+  const expected = Object.entries(problems).map(([host, text]) => ({ host, text: expect.stringMatching(text) }));
+  expect(report).toMatchObject({ code: 1, outcome: 'refused', problems: expected });
+}
+
+function expectUntouched(): void {
+  const paths = ['/etc/reknit', '/opt/reknit', '/opt/reknit.next', '/usr/local/bin/reknit'];
+  for (const host of ['a', 'b'] as const) expect(paths.filter((path) => existsSync(site.fileOn(host, path)))).toEqual([]);
+}
+
+describe.skipIf(!canHaveMachines())('reknit install', () => {
+  beforeAll(async () => {
+    await site.open('a', 'b');
+    await makeTarballs(site, { light: '1.0.0' });
+    await site.type('tar -xzf light.tar.gz; reknit/bin/reknit init --insecure --hosts a=10.0.0.1,b=10.0.0.2');
+  });
+
+  test("obeys the user's ssh configuration, accepts no unknown host key, and needs sudo", async () => {
+    const config = 'Include /etc/ssh/ssh_config\nHost a\nHostKeyAlias stranger\nHost b\nUser guest\n';
+    writeFileSync(site.atDesk('config'), config);
+    await expectRefusal('--ssh-config config', { a: /Host key verification failed/, b: /guest cannot become root/ });
+  });
+
+  test("names a taken port and another cluster's data, which --force does not override", async () => {
+    await site.type(`ssh a /usr/sbin/sshd -p 2380 -o PidFile=/run/other.pid; ssh b mkdir -p /var/lib/reknit/n1`);
+    await expectRefusal('--force', { a: /port 2380 is in use/, b: /holds the data of an unknown cluster/ });
+    await site.type(`ssh a 'kill $(cat /run/other.pid)'; ssh b rm -r /var/lib/reknit`);
+    expectUntouched();
+  });
+
+  test('finds a closed firewall, and takes its uploads back', async () => {
+    await site.type('ssh b ip rule add to 10.0.0.1 dport 7400 prohibit');
+    await expectRefusal('', { b: /cannot reach a at 10.0.0.1:7400 \(\w+\);/ });
+    await site.type('ssh b ip rule del to 10.0.0.1 dport 7400 prohibit');
+    expect(await install('--dry-run')).toMatchObject({ code: 0, outcome: 'dry-run' });
+    expectUntouched();
+  });
+
+  test("asks once for sudo's password, and neither shows it nor writes it into a file", async () => {
+    await site.type('mkfifo keyboard');
+    const terminal = site.start('sh', '-c', `script -qec '${INSTALL} --user careful' /dev/null <> keyboard`);
+    await terminal.said(/password for careful on a: /);
+    writeFileSync(site.atDesk('keyboard'), `${SUDO_PASSWORD}\r`);
+    const { code, output } = await terminal.ended();
+    expect([code, output.includes(SUDO_PASSWORD)], output).toEqual([0, false]);
+    expect(readFileSync(site.fileOn('b', '/etc/reknit/secret'))).toEqual(readFileSync(site.atDesk('fleet/secret')));
+  });
+
+  test('replaces a file that was edited on a host only with --force, and keeps a copy', async () => {
+    await site.type(`echo '# ours' >> fleet/machines/a/a.env; ssh b 'echo "# theirs" >> /etc/reknit/b.env'`);
+    await expectRefusal('--user root', { b: /b.env was changed on the host/ });
+    expect(await install('--user root --force')).toMatchObject({ code: 0, hosts: [{ files: ['a.env'] }, { files: ['b.env'] }] });
+    const etc = site.fileOn('b', '/etc/reknit');
+    const edited = readdirSync(etc).filter((name) => readFileSync(`${etc}/${name}`).includes('# theirs'));
+    expect(edited).toEqual([expect.stringMatching(/^b\.env\.edited-/)]);
+  });
+});
