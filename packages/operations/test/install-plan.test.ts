@@ -27,7 +27,7 @@ function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial
     const facts: HostFacts = {
       ...{ system: 'Linux', arch: 'x64', missingTools: [], clockAheadMs: 0, addresses: [machine.address], busyPorts: [] },
       ...{ builds: { current: BUILD }, otherProgram: undefined, otherUnit: undefined, isPending: false, isLocked: false },
-      ...{ isActive: true, hasProcesses: false, hasData: true, hasMemberData: true },
+      ...{ isActive: true, hasProcesses: false, hasData: true, hasMemberData: true, isOutlived: false },
       ...{ digests, unedited: new Set(digests.keys()), yaml: DEPLOYED },
       ...(machine.name === 'a' && ofA),
     };
@@ -48,6 +48,11 @@ test('a declaration that is not deployed reaches neither a running host nor a ne
 
 test('an emptied host is added only if the cluster does not list it', () => {
   expect([plan(EMPTY).joins, plan(EMPTY, DEPLOYED, { members: membersNamed('b') }).joins]).toEqual([false, true]);
+});
+
+test('a revision of the fleet outlives a restart only if the settings stay', () => {
+  const obeysFile = (text: string) => plan({ isOutlived: true }, text).obeysFile;
+  expect([DEPLOYED, DEPLOYED.replace('7401', '7500')].map(obeysFile)).toEqual([false, true]);
 });
 
 test('a stopped host with data starts as it is, and is upgraded in its turn', () => {

@@ -57,7 +57,7 @@ export class Executor {
     await this.#start(members.filter((each) => each.plan.starts && !(pending.includes(each) && each.plan.restarts)));
     for (const each of pending) {
       if (each.plan.restarts) await this.#restart(each);
-      else await this.#confirm(each.host);
+      else await this.#confirm(each);
     }
     await this.#requireHealthy(members);
     for (const each of this.#hosts.filter(({ plan }) => plan.joins)) await this.#join(each);
@@ -149,15 +149,16 @@ export class Executor {
       if (ended.code !== 0 && ended.output !== '') throw stopAt(host, `its member has not come back: ${failureOf(ended, 1)}`);
       return whyFailed(ended);
     });
-    await this.#confirm(host);
+    await this.#confirm(each);
     this.#outdated.delete(each);
   }
 
-  async #confirm(host: RemoteHost): Promise<void> {
+  async #confirm({ host, plan }: PlannedHost): Promise<void> {
     await this.#requireHealthy([{ host }]);
     // A unit that cannot use its file goes on as it was started, and looks healthy.
     const check = ['apply', '-f', `${this.#folder.configDir}/${YAML}`, '--dry-run'];
-    await this.#waitFor(host, 'it has not taken up its settings', async () => whyFailed(await host.reknit(check)));
+    if (plan.obeysFile)
+      await this.#waitFor(host, 'it has not taken up its settings', async () => whyFailed(await host.reknit(check)));
     await host.clearPending();
     this.#onStep('done', `${host.name}: restarted and healthy`);
   }

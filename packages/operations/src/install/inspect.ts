@@ -33,6 +33,8 @@ export interface HostFacts {
   readonly hasData: boolean;
   readonly hasMemberData: boolean;
   readonly isPending: boolean;
+  /** Whether a revision of the fleet is newer than its reknit.yaml, and so outlives a start. */
+  readonly isOutlived: boolean;
   /** Whether a `reknit install` is at work there. */
   readonly isLocked: boolean;
   readonly digests: ReadonlyMap<string, string>;
@@ -75,6 +77,7 @@ grep -qszxFe "$patterns" /proc/[0-9]*/cmdline && echo processes
 ls -A "$data" | grep -qvx lost+found && echo data
 [ -e "$data/${name}/identity.json" ] && echo member
 [ -e "$pending" ] && echo pending
+[ -e "$etc/${YAML}" ] && grep -qs "outlived.: *.$(digest < "$etc/${YAML}")" "$data/agent/config.json" && echo outlived
 [ ! -e ${LOCKS.run} ] || flock -n ${LOCKS.run} true || echo locked
 for file in ${[YAML, ...IDENTITY_FILES, ...files.map(({ path }) => path)].map(shellWord).join(' ')}; do
   [ -e "$etc/$file" ] && printf 'file %s %s\n' "$(digest < "$etc/$file")" "$file"
@@ -110,6 +113,7 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     hasData: lines.includes('data'),
     hasMemberData: lines.includes('member'),
     isPending: lines.includes('pending'),
+    isOutlived: lines.includes('outlived'),
     isLocked: lines.includes('locked'),
     digests: new Map(
       all('file')

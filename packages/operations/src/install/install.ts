@@ -97,7 +97,7 @@ async function planAll(
     planned.map(async ({ host, plan }) => {
       const { isActive, isPending, isLocked } = host.machine.facts;
       const texts = isLocked ? ['another  reknit install  is at work; wait for it'] : problemsOf(situation, host.machine, plan);
-      const mayDrift = texts.length === 0 && plan.restarts && isActive && !isPending && !force;
+      const mayDrift = texts.length === 0 && plan.restarts && plan.obeysFile && isActive && !isPending && !force;
       return (mayDrift ? await driftOf(folder, host) : texts).map((text) => ({ host: host.name, text }));
     }),
   );

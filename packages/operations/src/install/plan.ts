@@ -44,6 +44,8 @@ export interface HostPlan {
   readonly starts: boolean;
   /** Whether its agent and its member are restarted. */
   readonly restarts: boolean;
+  /** Whether its next agent runs what reknit.yaml declares, and not a later revision of the fleet. */
+  readonly obeysFile: boolean;
 }
 
 /** A certificate is not valid before it was issued, and agents refuse old commands. */
@@ -76,6 +78,7 @@ export function planHost(situation: Situation, machine: InspectedMachine): HostP
     program,
     isRunning,
     joins: members !== undefined && !members.some((member) => isMemberOn(folder, machine, member)),
+    obeysFile: yaml !== undefined || !facts.isOutlived,
     starts: start && !facts.isActive,
     restarts: isRunning ? isOutdated : !facts.isPending && (program === 'upgrade' || program === 'back'),
   };
