@@ -1,4 +1,4 @@
-// The truth checker over many seeds. Ends with 1 after a false report or harm that is not a known failure. See docs/truth-checker.md.
+// The truth checker over many seeds. Ends with 1 after a false report or harm. See docs/truth-checker.md.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -64,7 +64,7 @@ async function bundle(directory) {
 const load = (directory, name) => import(pathToFileURL(join(directory, `${name}.mjs`)).href);
 
 async function checkSeed({ seed, directory }) {
-  const { describeDeployment, drawPlan, judge, knownFailureOf, transcriptOf } = await load(directory, 'core');
+  const { describeDeployment, drawPlan, judge, transcriptOf } = await load(directory, 'core');
   const { runReal, runVirtual } = await load(directory, 'world');
   const plan = drawPlan(seed, seconds * 1000, world);
   const flags = `--world ${world} --first ${seed} --seeds 1 --seconds ${seconds}${values.launcher ? ` --launcher ${launcher}` : ''}`;
@@ -74,24 +74,18 @@ async function checkSeed({ seed, directory }) {
     const onKept = (kept) => hints.push(`logs: ${kept}`);
     const history = await (world === 'real' ? runReal(plan, { launcher, onKept }) : runVirtual(plan));
     const violations = judge(history);
-    const causes = new Set(violations.flatMap((each) => knownFailureOf(history, each)?.cause ?? []));
-    const unknown = violations.filter((each) => knownFailureOf(history, each) === undefined);
-    const kinds = [...new Set(unknown.map(({ kind }) => kind))].join(', ');
+    const kinds = [...new Set(violations.map(({ kind }) => kind))].join(', ');
     const { steps, statuses, restores, pages } = history;
     return {
       // A run ends with the first round from which it does not recover.
       covered: { ...plan, steps: [], rounds: plan.rounds.filter((_, at) => steps.some(({ round }) => round === at)) },
-      lines: [
-        ...(kinds !== '' || values.verbose ? [`${title}:`, ...transcriptOf(history, violations)] : []),
-        ...[...causes].map((cause) => `${title} has a known failure: ${cause}`),
-      ],
+      lines: kinds !== '' || values.verbose ? [`${title}:`, ...transcriptOf(history, violations)] : [],
       objections: kinds === '' ? [] : [[`${title}: ${kinds}`, ...hints].join('\n  ')],
       figures: {
         steps: steps.length,
         statuses: statuses.length,
         restores: restores.length,
         pages: pages.length,
-        'known failures': causes.size,
       },
     };
   } catch (error) {

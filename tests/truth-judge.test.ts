@@ -216,23 +216,28 @@ describe('pages', () => {
     expect(kindsOf({ ...story, unfinished: [] })).toEqual(['needless-page']);
   });
 
-  test('a short outage, an orderly stop and maintenance are not paged', () => {
+  test('a short outage and a maintenance are not paged', () => {
     expect(kindsOf({ down: { store: [100, 103] }, pages: paged(['store'], 102, 105) })).toEqual(['needless-page']);
-    const plans: Story['steps'][] = [
-      { 100: { kind: 'stop-host', host: 'a' }, 200: { kind: 'start-hosts', hosts: ['a'] } },
-      {
-        ...BROKEN.steps,
-        90: { kind: 'begin-maintenance', host: 'a' },
-        100: { kind: 'lose-hosts', hosts: ['a'] },
-        200: { kind: 'start-hosts', hosts: ['a'] },
-      },
-    ];
-    for (const steps of plans) {
-      const story = { steps: steps!, down: BROKEN.down! };
+    const steps: Story['steps'] = {
+      90: { kind: 'begin-maintenance', host: 'a' },
+      200: { kind: 'start-hosts', hosts: ['a'] },
+    };
+    for (const end of [
+      { kind: 'stop-host', host: 'a' },
+      { kind: 'lose-hosts', hosts: ['a'] },
+    ] as const) {
+      const story = { steps: { ...steps, 100: end }, down: BROKEN.down! };
       expect(kindsOf(story)).toEqual([]);
       expect(kindsOf({ ...story, pages: BROKEN.pages! })).toEqual(['needless-page']);
       expect(kindsOf({ ...story, pages: paged(['host/a'], 165, 210) })).toEqual(['needless-page']);
     }
+  });
+
+  test('an orderly stop excuses its host, but not a program that it leaves down', () => {
+    const steps: Story['steps'] = { 100: { kind: 'stop-host', host: 'a' }, 200: { kind: 'start-hosts', hosts: ['a'] } };
+    expect(kindsOf({ steps, pages: paged(['host/a'], 165, 210) })).toEqual(['needless-page']);
+    expect(kindsOf({ steps, down: BROKEN.down! })).toEqual(['harm', 'missing-page']);
+    expect(kindsOf({ ...BROKEN, steps })).toEqual(['harm']);
   });
 
   test('one cause gives one page, which may be delivered twice', () => {
@@ -285,8 +290,18 @@ describe('harm', () => {
     expect(isHarm({ down: last, steps: { 100: { kind: 'restart', component: 'web' } } })).toBe(true);
     expect(isHarm({ down: last, steps: { 100: { kind: 'stop', component: 'web' } } })).toBe(false);
     expect(isHarm({ down: { ...last, store: [90, 102] } })).toBe(true);
-    expect(isHarm(STORE_LOST)).toBe(false);
   });
+
+  test('a lost store excuses a fence only while another agent is away too', () => {
+    expect(isHarm(STORE_LOST)).toBe(true);
+    expect(isHarm({ ...STORE_LOST, steps: { ...STORE_LOST.steps, 99: { kind: 'lose-hosts', hosts: ['c'] } } })).toBe(false);
+  });
+});
+
+test('a drain must empty its host, and a rebalance must leave none without an instance', () => {
+  expect(kindsOf({ steps: { 100: { kind: 'drain', host: 'b' } } })).toEqual(['false-outcome']);
+  expect(kindsOf({ steps: { 100: { kind: 'rebalance' } } })).toEqual([]);
+  expect(kindsOf({ steps: { 100: { kind: 'rebalance' } }, down: { 'web-2': [90, 120] } })).toEqual(['false-outcome']);
 });
 
 describe('rounds', () => {

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
-import { KNOWN_FAILURES, knownFailureOf } from '../truth/known-failures.js';
 import { planOf } from '../truth/plan.js';
 import { OPERATIONS, type Round } from '../truth/rounds.js';
 import { runVirtual } from '../truth/virtual/index.js';
@@ -10,6 +9,7 @@ import { drawWalk } from '../truth/walk.js';
 import { type Deployment, fleetOn, type History, hasDatabase, type Plan, type Step } from '../truth/world.js';
 
 const expectTruth = async (plan: Plan) => expectVerdict(await runVirtual(plan));
+const PROXIED: Deployment = { ...fleetOn('external'), hasProxy: true };
 const oneHost = (workload: Deployment['workload']): Deployment => ({ hosts: ['a'], store: 'members', workload });
 
 /** Without a fault, nothing is worth watching for long after the command. */
@@ -45,7 +45,7 @@ test('every command does what it reports, and none is paged', async () => {
     { kind: 'stop', component: 'orders' },
     { kind: 'scale-to-zero', component: 'web' },
   ];
-  const history = await expectTruth({ seed: 1, ...fleetOn('external'), steps: steps.map((step) => ({ step, holdMs: 3000 })) });
+  const history = await expectTruth({ seed: 1, ...PROXIED, steps: steps.map((step) => ({ step, holdMs: 3000 })) });
   expect(history.pages).toEqual([]);
   const textsOf = (changes: Partial<History>) =>
     judge({ ...history, ...changes })
@@ -60,6 +60,9 @@ test('every command does what it reports, and none is paged', async () => {
     /crash: it has reported a success/,
   );
   expect(textsOf({ samples })).toMatch(/web-2 served another version than v2.*orders-1 served afterwards/s);
+  const stale = textsOf({ samples: history.samples.map((sample) => ({ ...sample, listed: { b: ['web-1@c'] } })) });
+  expect(stale).toMatch(/the file on b listed web-1 on c, which did not serve/);
+  expect(stale).toMatch(/the file on b lacked web-3 on c, which served/);
 });
 
 test('a rollout succeeds on the other hosts while one is lost, and that one takes the version at its next start', async () => {
@@ -93,6 +96,9 @@ const ROUNDS: readonly (readonly [Round['operation'], Round['state'], Round['fau
   ['switchover', 'full', 'none', oneHost('redis')],
   ['repair-member', 'full', 'none', oneHost('keyspaces')],
   ['change-store', 'sound', 'none', { ...fleetOn('external'), workload: 'redis' }],
+  ['apply-fleet', 'sound', 'none', { ...PROXIED, workload: 'jobs' }],
+  ['rebalance', 'sound', 'none', PROXIED],
+  ['down-fleet', 'sound', 'none', PROXIED],
 ];
 
 test.for(ROUNDS)(
@@ -107,13 +113,6 @@ test.for(ROUNDS)(
 test('these rounds send every command that an operation claims to send', () => {
   const sent = ROUNDS.flatMap(([operation]) => OPERATIONS[operation].sends);
   expect(new Set(sent)).toEqual(new Set(Object.values(OPERATIONS).flatMap(({ sends }) => sends)));
-});
-
-const EXAMPLES = KNOWN_FAILURES.flatMap(({ cause, example }) => (example === undefined ? [] : { cause, ...example }));
-
-test.for(EXAMPLES)('it is still a known failure that $cause', async (known) => {
-  const history = await runVirtual(shortPlanOf(known.deployment, known.round));
-  expect([...new Set(judge(history).map((each) => knownFailureOf(history, each)?.cause ?? each.text))]).toEqual([known.cause]);
 });
 
 test('a rollout spares the last copy of a Redis that has no primary', async () => {

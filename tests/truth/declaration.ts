@@ -9,6 +9,8 @@ export interface Programs {
   fieldsOf(name: Component | typeof JOB): object;
 }
 
+export const upstreamFileOf = (host: string): string => `upstreams-${host}`;
+
 export const SHARDS = 2;
 const REDIS = { maxmemory: '20mb', 'repl-backlog-size': '1mb', appendonly: 'no', save: '' };
 
@@ -16,6 +18,12 @@ export function declareComponents(deployment: Deployment, edition: Edition, prog
   const { hosts, workload } = deployment;
   const { everyMs, timeoutMs, failures } = DECLARED.probe;
   const inFleet = (fields: object): object => (isFleet(deployment) ? fields : {});
+  const upstreams = hosts.map((host) => ({
+    file: upstreamFileOf(host),
+    format: 'nginx',
+    reload: ['true'],
+    ...inFleet({ hosts: [host] }),
+  }));
   const program = (name: Component): object => ({
     driver: 'process',
     instances: INSTANCES[name],
@@ -23,6 +31,7 @@ export function declareComponents(deployment: Deployment, edition: Edition, prog
     start: { within: `${DECLARED.startWithinMs}ms` },
     detect: [{ http: `http://${programs.address}:\${port}/`, every: `${everyMs}ms`, timeout: `${timeoutMs}ms`, failures }],
     ...inFleet({ whenCutOff: name === 'orders' ? 'stop' : 'run' }),
+    ...(deployment.hasProxy === true && name === 'web' && { upstreams }),
     ...(workload === 'jobs' && { recover: { dependsOn: [JOB] } }),
   });
   const database = {

@@ -1,12 +1,15 @@
 // The faults that are in force after some steps. The plan draws its next step from them, and the judge tells faults from
 // planned work by them.
-import type { Component, Host, Step } from './world.js';
+import { type Component, HOSTS, type Host, type Step } from './world.js';
 
 export interface Faults {
   /** The hosts whose agents the others do not hear, although nobody has stopped them. */
   readonly lost: readonly Host[];
   /** Those of the lost hosts that run on by themselves. */
   readonly cutOff: readonly Host[];
+  /** Those of the lost hosts whose agent alone is gone. */
+  readonly orphaned: readonly Host[];
+  readonly drained: readonly Host[];
   readonly stopped: readonly Host[];
   readonly inMaintenance: readonly Host[];
   readonly isStoreLost: boolean;
@@ -24,6 +27,8 @@ export interface Faults {
 export const NO_FAULTS: Faults = {
   lost: [],
   cutOff: [],
+  orphaned: [],
+  drained: [],
   stopped: [],
   inMaintenance: [],
   isStoreLost: false,
@@ -76,15 +81,26 @@ export function faultsAfter(faults: Faults, step: Step): Faults {
     case 'lose-hosts':
       return { ...faults, lost: [...faults.lost, ...step.hosts] };
     case 'kill-agent':
-      return { ...faults, lost: [...faults.lost, step.host] };
+      return { ...faults, lost: [...faults.lost, step.host], orphaned: [...faults.orphaned, step.host] };
     case 'cut-off':
       return { ...faults, lost: [...faults.lost, step.host], cutOff: [step.host] };
     case 'reconnect':
       return { ...faults, lost: without(faults.lost, [step.host]), cutOff: [] };
     case 'stop-host':
       return { ...faults, stopped: [...faults.stopped, step.host] };
+    case 'stop-fleet':
+      return { ...faults, stopped: without(HOSTS, faults.lost) };
+    case 'drain':
+      return { ...faults, drained: [...faults.drained, step.host] };
+    case 'undrain':
+      return { ...faults, drained: without(faults.drained, [step.host]) };
     case 'start-hosts':
-      return { ...faults, lost: without(faults.lost, step.hosts), stopped: without(faults.stopped, step.hosts) };
+      return {
+        ...faults,
+        orphaned: without(faults.orphaned, step.hosts),
+        lost: without(faults.lost, step.hosts),
+        stopped: without(faults.stopped, step.hosts),
+      };
     case 'lose-store':
     case 'start-store':
       return { ...faults, isStoreLost: step.kind === 'lose-store' };
@@ -128,6 +144,7 @@ export function mendsOf(faults: Faults): Step[] {
     broken.web.length > 0 && { kind: 'mend-program', component: 'web' },
     broken.db.length > 0 && { kind: 'mend-program', component: 'db' },
     passive !== undefined && { kind: 'mode', component: passive, mode: 'declared' },
+    ...faults.drained.map((host): Step => ({ kind: 'undrain', host })),
     ...halted.map((component): Step => ({ kind: 'start', component })),
     ...scaledDown.map((component): Step => ({ kind: 'scale-back', component })),
     backup !== undefined && { kind: BACKUP_MENDS[backup] },

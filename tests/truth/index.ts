@@ -2,5 +2,4 @@
 
 export { describeCoverage, describeDeployment } from './coverage.js';
 export { judge, transcriptOf } from './judge.js';
-export { knownFailureOf } from './known-failures.js';
 export { drawPlan } from './plan.js';

@@ -52,7 +52,7 @@ const reported = ({ succeeded }: Made): string => `it has reported a ${succeeded
 
 /** Whether a step leaves no excuse for the failure of a command on the hosts that still run. */
 function isHarmless({ history }: Timeline, other: Step, { kind, component }: CommandStep): boolean {
-  if (other.kind === 'break-program') return other.component !== component;
+  if (other.kind === 'break-program') return kind !== 'drain' && kind !== 'rebalance' && other.component !== component;
   if (other.kind === 'lose-hosts')
     return isFleet(history) && history.workload === 'programs' && (kind === 'apply' || kind === 'restart');
   return other.kind === 'nothing' || other.kind === 'break-place';

@@ -24,7 +24,7 @@ function judgeService(timeline: Timeline, names: readonly string[]): Violation[]
   const lastSeen = new Map(samples.flatMap((sample) => servingIn(sample).map((name) => [keyOf(sample, name), sample] as const)));
   return samples.slice(0, -1).flatMap((sample, at) => {
     const [serving, next] = [servingIn(sample), samples[at + 1]!];
-    const isRelieved = servingIn(next).some((name) => !serving.includes(name));
+    const isRelieved = servingIn(next).some((name) => !serving.includes(name) || next.serving[name] !== sample.serving[name]);
     if (serving.length === 0 || isRelieved || serving.some((name) => lastSeen.get(keyOf(sample, name)) !== sample)) return [];
     if (serving.some((name) => isAccountedFor(timeline, name, { from: sample.from, to: next.to }, 'service'))) return [];
     return [{ kind: 'harm', at: next.to, text: `${serving.join(', ')} stopped although nothing else served` }];
@@ -60,6 +60,7 @@ function isAccountedFor(timeline: Timeline, name: string, { from, to }: Span, lo
   const hasEnded = steps.some(
     (step) =>
       (step.kind === 'lose-hosts' && step.hosts.includes(host)) ||
+      step.kind === 'stop-fleet' ||
       (step.kind === 'stop-host' && step.host === host) ||
       (step.kind === 'restart-member' && step.host === host && isMember) ||
       ('instance' in step && step.instance === name && step.kind !== 'reload'),
@@ -68,21 +69,26 @@ function isAccountedFor(timeline: Timeline, name: string, { from, to }: Span, lo
   const component = componentsOf(history).find((each) => instancesOf(each).includes(name))!;
   const how = timeline.breakageOf(name, host, span);
   if (how === 'crash' || (how !== undefined && loss === 'service')) return true;
-  return isDemanded(timeline, component, span, loss) || isFenced(timeline, component, host, span);
+  return isDemanded(timeline, component, host, span, loss) || isFenced(timeline, component, host, span);
 }
 
-/** Whoever rolls out a single instance asks for its outage. With several, the point of a rollout is that one serves. */
-function isDemanded(timeline: Timeline, component: Component, span: Span, loss: Loss): boolean {
+/** Whoever rolls out or moves a single instance asks for its outage. With several, the point of a rollout is that one serves. */
+function isDemanded(timeline: Timeline, component: Component, host: Host, span: Span, loss: Loss): boolean {
   const commands = timeline.commandsDuring(span, component);
   if (loss === 'data') return commands.some(({ kind }) => kind === 'approve');
   if (timeline.faultsDuring(span).some((faults) => isOff(faults, component))) return true;
   const rollsOut = commands.some((step) => step.kind === 'restart' || 'version' in step || 'how' in step);
-  return instancesOf(component).length === 1 && rollsOut;
+  const moves =
+    commands.some(({ kind }) => kind === 'rebalance') ||
+    timeline.faultsDuring(span).some(({ drained }) => drained.includes(host));
+  return instancesOf(component).length === 1 && (rollsOut || moves);
 }
 
-/** What must not run twice is stopped when its agent is gone or cannot renew its lease. */
+/** What must not run twice is stopped when its agent is gone, or when the store and another agent are away together. */
 function isFenced(timeline: Timeline, component: Component, host: Host, span: Span): boolean {
   if (timeline.faultsDuring(span).some(({ lost }) => lost.includes(host))) return true;
   if (component === 'web' || (component === 'orders' && !isFleet(timeline.history))) return false;
+  const areAllHeard = timeline.faultsDuring(span).every(({ lost, stopped }) => lost.length + stopped.length === 0);
+  if (isFleet(timeline.history) && areAllHeard) return false;
   return timeline.moments.some(({ from, to, stored }) => !stored && to >= span.from && from <= span.to);
 }

@@ -118,7 +118,9 @@ function dutiesOf(timeline: Timeline): Duty[] {
 /** Whether maintenance, an orderly stop, a start, a command, or the lost store that has a page of its own, may explain a failure. */
 function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   const isPlannedOn = (host: Host | undefined): boolean =>
-    moment.faults.some(({ stopped, inMaintenance }) => [...stopped, ...inMaintenance].some((each) => each === host));
+    moment.faults.some(({ stopped, inMaintenance }) =>
+      [...(mustHandOver(timeline, id, moment) ? [] : stopped), ...inMaintenance].some((each) => each === host),
+    );
   if (kindOf(id) === 'host') return isPlannedOn(hostOf(id));
   const starting = { from: moment.from - DECLARED.startWithinMs, to: moment.to };
   const isStarting = timeline.history.steps.some(
@@ -137,6 +139,13 @@ function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   const mayHaveMoved = missing.length === 1 && moment.faults.some(({ broken }) => broken[componentOf(id)].some(isPlannedOn));
   return mayHaveMoved || missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
 }
+
+/** While the fleet goes on, the stop of a host is no reason for a program to be down. */
+const mustHandOver = (timeline: Timeline, id: string, { from, to }: Moment): boolean =>
+  PROGRAMS.includes(componentOf(id)) &&
+  timeline
+    .faultsDuring({ from: from - DECLARED.startWithinMs, to })
+    .every(({ stopped }) => stopped.length < timeline.history.hosts.length);
 
 const commandsAround = (timeline: Timeline, id: string, { from, to }: Moment) =>
   timeline.commandsDuring({ from: from - DECLARED.startWithinMs, to }, componentOf(id));
@@ -230,7 +239,7 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
   const recent = timeline.faultsDuring({ from: moment.from - DECLARED.startWithinMs, to: moment.to });
   const isPlannedOn = (host: Host | undefined): boolean =>
     host !== undefined &&
-    (recent.some(({ stopped }) => stopped.includes(host)) ||
+    ((!mustHandOver(timeline, id, moment) && recent.some(({ stopped }) => stopped.includes(host))) ||
       moment.faults.every(({ inMaintenance }) => inMaintenance.includes(host)));
   if (id === 'store' || kindOf(id) === 'keyspace') return false;
   if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));

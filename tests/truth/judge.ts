@@ -2,16 +2,23 @@
 import { describeStep } from './faults.js';
 import { judgeCommands } from './judge-commands.js';
 import { judgeHarm } from './judge-harm.js';
+import { judgeMoves } from './judge-moves.js';
 import { judgePages } from './judge-pages.js';
 import { judgeStatuses } from './judge-status.js';
+import { judgeUpstreams } from './judge-upstreams.js';
 import { seconds, Timeline, type Violation } from './timeline.js';
 import type { History } from './world.js';
 
 export function judge(history: History): Violation[] {
   const timeline = new Timeline(history);
-  return [...judgeStatuses(timeline), ...judgePages(timeline), ...judgeCommands(timeline), ...judgeHarm(timeline)].toSorted(
-    (left, right) => left.at - right.at,
-  );
+  return [
+    ...judgeStatuses(timeline),
+    ...judgePages(timeline),
+    ...judgeCommands(timeline),
+    ...judgeHarm(timeline),
+    ...judgeMoves(timeline),
+    ...judgeUpstreams(timeline),
+  ].toSorted((left, right) => left.at - right.at);
 }
 
 /** The steps, changes of reality, pages and violations of a run, one a line in the order of time. */

@@ -1,4 +1,4 @@
-// Carries out the steps that are commands, host by host as an operator would, and keeps reknit.yaml equal to what should run.
+// Carries out the steps that are commands, as an operator would, and keeps reknit.yaml equal to what should run.
 import {
   type Command,
   type CommandStep,
@@ -26,7 +26,7 @@ export interface Knowledge {
   homeOf(instance: string): Host;
 }
 
-/** Types a command on a host. One that is away, or goes away meanwhile, counts as a success. */
+/** Types a command on a host, or on any if it is for the fleet. One that is away, or goes away meanwhile, counts as a success. */
 type Terminal = (host: Host, command: Command) => Promise<boolean>;
 type OpenIncident = NonNullable<Status['openIncidents']>[number] & { readonly host: Host };
 
@@ -34,6 +34,7 @@ export class Operator {
   readonly #world: World;
   readonly #knowledge: Knowledge;
   #edition: Edition = FIRST_EDITION;
+  #orders = 0;
 
   constructor(world: World, knowledge: Knowledge) {
     this.#world = world;
@@ -46,11 +47,28 @@ export class Operator {
     // Typing takes time. Otherwise a rollout that this step replaces would seem to have ended before it.
     await this.#world.wait(1);
     const succeeded = await this.#type(step, async (host, command) => {
+      if (command.fleet === true) return await this.#orderOnce(command, unfinished);
       const outcome = await this.unlessAway(host, () => this.#world.command(host, command));
       if (outcome === 'away') unfinished.push(host);
       return outcome === 'away' || outcome === true;
     });
     return { succeeded, unfinished };
+  }
+
+  /** Each order for the fleet is typed on another host than the last. If that host goes away, it is repeated on the next. */
+  async #orderOnce(command: Command, unfinished: Host[]): Promise<boolean> {
+    const { hosts, isReachable } = this.#knowledge;
+    const first = this.#orders++ % hosts.length;
+    let outcome: boolean | 'away' | 'late' = 'away';
+    let next = command;
+    for (const host of [...hosts.slice(first), ...hosts.slice(0, first)]) {
+      if (outcome !== 'away' || !isReachable(host)) continue;
+      outcome = await this.unlessAway(host, () => this.#world.command(host, next));
+      // A second rollback would undo the first.
+      if (next.name === 'rollback') next = { name: 'apply', fleet: true };
+    }
+    unfinished.push(...hosts.filter((host) => !isReachable(host)));
+    return outcome === true;
   }
 
   /** A process on a host that is lost never ends. */
@@ -78,27 +96,35 @@ export class Operator {
   #type(step: CommandStep, terminal: Terminal): Promise<boolean> {
     const { hosts, homeOf, isReachable } = this.#knowledge;
     const everywhere = (command: Command): Promise<boolean> => inTurn(hosts, (host) => terminal(host, command));
+    const once = (command: Command): Promise<boolean> => terminal('a', { ...command, fleet: hosts.length > 1 });
+    const rollOut = 'way' in step ? everywhere : once;
     switch (step.kind) {
+      case 'drain':
+      case 'undrain':
+        return once({ name: step.kind, host: step.host });
+      case 'rebalance':
+        return once({ name: step.kind });
       case 'stop':
       case 'start':
-      case 'restart':
         return everywhere({ name: step.kind, component: step.component });
+      case 'restart':
+        return rollOut({ name: step.kind, component: step.component });
       case 'scale-to-zero':
-        return everywhere({ name: 'scale', component: step.component, instances: 0 });
+        return rollOut({ name: 'scale', component: step.component, instances: 0 });
       case 'scale-back':
-        return everywhere({ name: 'scale', component: step.component, instances: INSTANCES[step.component] });
+        return rollOut({ name: 'scale', component: step.component, instances: INSTANCES[step.component] });
       case 'mode':
         return everywhere({ name: 'mode', component: step.component, mode: step.mode });
       case 'apply':
       case 'rollback':
         this.#edit({ [step.component]: step.version });
-        return everywhere({ name: step.kind });
+        return rollOut({ name: step.kind });
       case 'change-store':
         this.#edit({ hasStoreAlias: !this.#edition.hasStoreAlias });
         return everywhere({ name: 'apply' });
       case 'apply-broken':
       case 'cancel':
-        return this.#applyBroken(step, terminal);
+        return this.#applyBroken(step, once);
       case 'restart-instance':
       case 'reload':
       case 'recreate':
@@ -127,21 +153,19 @@ export class Operator {
     return incident !== undefined && (await terminal(incident.host, { name, incident: incident.id }));
   }
 
-  /** It stops at the first failure. A host without an instance has accepted the version before that, and is rolled back. */
-  async #applyBroken({ kind, component, how }: Extract<CommandStep, { how: string }>, terminal: Terminal): Promise<boolean> {
-    const { hosts } = this.#knowledge;
-    const changed: Host[] = [];
+  /** The version is accepted if no instance runs, and the operator then rolls it back. */
+  async #applyBroken(
+    { kind, component, how }: Extract<CommandStep, { how: string }>,
+    type: (command: Command) => Promise<boolean>,
+  ): Promise<boolean> {
     this.#world.writeFile({ ...this.#edition, [component]: how });
-    for (const host of hosts) {
-      const applying = terminal(host, { name: 'apply' });
-      if (kind === 'cancel' && (await Promise.race([applying, this.#world.wait(CANCEL_AFTER_MS)])) === undefined)
-        await terminal(host, { name: 'cancel' });
-      if (!(await applying)) break;
-      changed.push(host);
-    }
+    const applying = type({ name: 'apply' });
+    if (kind === 'cancel' && (await Promise.race([applying, this.#world.wait(CANCEL_AFTER_MS)])) === undefined)
+      await type({ name: 'cancel' });
+    const isAccepted = await applying;
     this.#world.writeFile(this.#edition);
-    await inTurn(changed, (host) => terminal(host, { name: 'rollback' }));
-    return changed.length === hosts.length;
+    if (isAccepted) await type({ name: 'rollback' });
+    return isAccepted;
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type Deployment,
   FIRST_VERSIONS,
   HOSTS,
+  hasDatabase,
   isCommand,
   type Plan,
   type PlannedStep,
@@ -43,12 +44,13 @@ export function deploymentsOf(world: WorldKind): Deployment[] {
 }
 
 export function drawPlan(seed: number, durationMs: number, world: WorldKind = 'virtual'): DrawnPlan {
-  if (seed % WALK_EVERY === 0) return { ...drawWalk(seed, durationMs), rounds: [] };
+  const hasProxy = world === 'virtual' && new Prng(`truth proxy ${seed}`).chance(0.5);
+  if (seed % WALK_EVERY === 0) return { ...drawWalk(seed, durationMs), hasProxy, rounds: [] };
   const random = new Prng(`truth rounds ${seed}`);
   const deployment = pick(random, deploymentsOf(world));
   const possible = roundsOf(deployment, world);
   const rounds = Array.from({ length: Math.ceil(durationMs / ROUND_MS) }, () => pick(random, possible));
-  return planOf(deployment, rounds, seed);
+  return planOf({ ...deployment, hasProxy: hasProxy && !hasDatabase(deployment) }, rounds, seed);
 }
 
 /** The seed decides the hosts, the times and how a program breaks. */

@@ -100,7 +100,13 @@ export const OPERATIONS = {
   stop: { sends: ['planned-stop', 'restart'], make: ({ component }) => ({ kind: 'stop', component }), fits: isProgram },
   scale: { sends: ['apply'], make: ({ component }) => ({ kind: 'scale-to-zero', component }), fits: isProgram },
   restart: { sends: ['restart-component'], make: ({ component }) => ({ kind: 'restart', component }) },
-  apply: { sends: ['apply'], make: applyNext },
+  apply: {
+    sends: ['apply'],
+    make: ({ component, nextVersion }) => ({ kind: 'apply', component, version: nextVersion, way: 'host by host' }),
+    // The change of one host cannot run a migration on another.
+    fits: (setting) => !isFleet(setting) || setting.workload !== 'jobs',
+  },
+  'apply-fleet': { sends: ['fleet-change'], make: applyNext, fits: isFleet },
   'apply-broken': { sends: ['apply'], make: ({ component, how }) => ({ kind: 'apply-broken', component, how }), fits: isProgram },
   'failed-migration': {
     sends: ['apply'],
@@ -122,6 +128,17 @@ export const OPERATIONS = {
   acknowledge: decision('acknowledge'),
   pause: { sends: ['pause', 'resume'], make: ({ host }) => ({ kind: 'begin-maintenance', host }) },
   down: { sends: ['stop-all'], make: ({ host }) => ({ kind: 'stop-host', host }) },
+  'down-fleet': { sends: ['stop-component', 'stop-all'], make: ({ host }) => ({ kind: 'stop-fleet', host }), fits: isFleet },
+  drain: { sends: ['drain-host', 'undrain-host'], make: ({ host }) => ({ kind: 'drain', host }), fits: isFleet },
+  rebalance: {
+    sends: ['drain-host', 'undrain-host', 'rebalance'],
+    prepare: ({ host }) => [
+      { kind: 'drain', host },
+      { kind: 'undrain', host },
+    ],
+    make: () => ({ kind: 'rebalance' }),
+    fits: (setting) => isFleet(setting) && isProgram(setting),
+  },
   'restart-member': { sends: ['restart'], make: ({ host }) => ({ kind: 'restart-member', host }), fits: hasKeyspace },
   'repair-member': { sends: ['mend'], make: ({ host }) => ({ kind: 'repair-member', host }), fits: hasKeyspace },
   'change-store': { sends: ['use-store'], make: () => ({ kind: 'change-store' }), fits: isExternal, isReal: never },
@@ -162,10 +179,11 @@ function namesIn<Name extends string>(table: Record<Name, Choice<Step>>, setting
   return (Object.keys(table) as Name[]).filter((name) => isPossible(table[name]));
 }
 
-/** A program is broken in one way at a time, and nothing more can happen on the only host once it is down. */
+/** A program is broken in one way at a time, and nothing more can happen once all hosts are down. */
 function isConsistent(deployment: Deployment, { state, operation, fault }: Round): boolean {
   if (fault === 'broken-program' && state.startsWith('one-')) return false;
-  return operation !== 'down' || isFleet(deployment) || fault === 'none';
+  const stopsAll = operation === 'down-fleet' || (operation === 'down' && !isFleet(deployment));
+  return !stopsAll || fault === 'none';
 }
 
 export function roundsOf(deployment: Deployment, world: WorldKind): Round[] {

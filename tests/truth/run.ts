@@ -50,7 +50,14 @@ export async function runPlan(world: World, plan: Plan): Promise<History> {
     run.end();
     await sampling;
   }
-  return { hosts: plan.hosts, store: plan.store, workload: plan.workload, ...run.recording, pages: [...world.pages()] };
+  return {
+    hosts: plan.hosts,
+    store: plan.store,
+    workload: plan.workload,
+    hasProxy: plan.hasProxy,
+    ...run.recording,
+    pages: [...world.pages()],
+  };
 }
 
 class Run {
@@ -155,9 +162,11 @@ class Run {
   /** Waits until what earlier faults have left is over, so that the outcome of a command is certain. */
   async #awaitCalm({ kind, component }: CommandStep): Promise<void> {
     if (isTroubled(this.faults, component) || (this.faults.passive !== undefined && kind !== 'mode')) return;
-    const instances = component === undefined || isOff(this.faults, component) || kind === 'mode' ? [] : instancesOf(component);
+    const concerned = kind === 'drain' || kind === 'rebalance' ? componentsOf(this.#deployment) : [component ?? []].flat();
+    const components = concerned.filter((name) => kind !== 'mode' && !isOff(this.faults, name));
+    const instances = components.flatMap(instancesOf);
     const matters = (id: string): boolean =>
-      id === 'store' || id.startsWith('host/') || (instances.length > 0 && id === `component/${component}`);
+      id === 'store' || id.startsWith('host/') || components.some((name) => id === `component/${name}`);
     await this.#until(async () => {
       const { stored, serving } = this.recording.samples.at(-1)!;
       if (!stored || !instances.every((instance) => instance in serving)) return false;

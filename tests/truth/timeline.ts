@@ -43,6 +43,7 @@ export interface Violation {
     | 'false-resolved'
     | 'missing-resolved'
     | 'false-outcome'
+    | 'false-upstreams'
     | 'harm'
     | 'not-recovered';
   readonly at: number;
@@ -137,11 +138,11 @@ export class Timeline {
     return this.#faults[steps.slice(0, steps.indexOf(made)).filter(({ to }) => to <= made.from).length]!;
   }
 
-  /** The commands about a component that may have been running during a span. */
+  /** The commands about a component that may have been running during a span. Those that move instances are about all. */
   commandsDuring(span: Span, component: Component): readonly CommandStep[] {
     return this.stepsDuring(span)
       .filter(isCommand)
-      .filter((step) => step.component === component);
+      .filter((step) => step.component === component || step.kind === 'drain' || step.kind === 'rebalance');
   }
 
   /** A `stop` or `scale` to 0 that has failed or missed a host leaves instances, and a rollout or the start of a host brings them back. */

@@ -40,6 +40,8 @@ export interface Deployment {
   readonly hosts: readonly Host[];
   readonly store: StoreKind;
   readonly workload: (typeof WORKLOADS)[number];
+  /** Each host keeps an upstream file of `web`. Only the virtual world has them. */
+  readonly hasProxy?: boolean | undefined;
 }
 
 export const fleetOn = (store: StoreKind): Deployment => ({ hosts: HOSTS, store, workload: 'programs' });
@@ -71,23 +73,26 @@ export type Edition = Versions & { readonly hasStoreAlias: boolean };
 export const FIRST_EDITION: Edition = { ...FIRST_VERSIONS, hasStoreAlias: false };
 
 /** What an operator types on one host. `apply` reads reknit.yaml, and `cancel` is `apply --cancel`. */
-export type Command =
+export type Command = { readonly fleet?: boolean } & (
+  | { readonly name: 'drain' | 'undrain'; readonly host: Host }
   | { readonly name: 'stop' | 'start' | 'restart' | 'switchover'; readonly component: Component }
   | { readonly name: 'mode'; readonly component: Component; readonly mode: 'passive' | 'declared' }
   | { readonly name: 'order'; readonly order: 'restart' | 'reload' | 'repair' | 'replace'; readonly subject: string }
   | { readonly name: 'approve' | 'reject' | 'acknowledge'; readonly incident: string }
   | { readonly name: 'scale'; readonly component: Component; readonly instances: number }
-  | { readonly name: 'apply' | 'cancel' | 'rollback' };
-
-/** Commands for the whole deployment. operator.ts types them on the hosts. */
-export type CommandStep = ComponentCommand | StoreCommand;
-
-type StoreCommand = { readonly component?: undefined } & (
-  | { readonly kind: 'restart-member' | 'repair-member'; readonly host: Host }
-  | { readonly kind: 'change-store' }
+  | { readonly name: 'apply' | 'cancel' | 'rollback' | 'rebalance' }
 );
 
-type ComponentCommand = { readonly component: Component } & (
+/** Commands for the whole deployment. operator.ts types them on the hosts. */
+export type CommandStep = ComponentCommand | HostCommand;
+
+type HostCommand = { readonly component?: undefined } & (
+  | { readonly kind: 'restart-member' | 'repair-member' | 'drain' | 'undrain'; readonly host: Host }
+  | { readonly kind: 'change-store' | 'rebalance' }
+);
+
+/** In a fleet a rollout is ordered once, with `--fleet`, unless it goes `host by host`. */
+type ComponentCommand = { readonly component: Component; readonly way?: 'host by host' } & (
   | { readonly kind: 'stop' | 'start' | 'restart' | 'scale-to-zero' | 'scale-back' | 'switchover' }
   | { readonly kind: 'restart-instance' | 'reload' | 'recreate'; readonly instance: string }
   | { readonly kind: 'mode'; readonly mode: 'passive' | 'declared' }
@@ -120,6 +125,9 @@ const COMMAND_KINDS: readonly Step['kind'][] = [
   'restart-member',
   'repair-member',
   'change-store',
+  'drain',
+  'undrain',
+  'rebalance',
 ];
 export const isCommand = (step: Step): step is CommandStep => COMMAND_KINDS.includes(step.kind);
 
@@ -131,6 +139,8 @@ export type FaultStep =
   | { readonly kind: 'lose-hosts'; readonly hosts: readonly Host[] }
   /** `reknit down`. */
   | { readonly kind: 'stop-host'; readonly host: Host }
+  /** `reknit down --fleet`, typed on this host. */
+  | { readonly kind: 'stop-fleet'; readonly host: Host }
   /** `reknit up` on lost or stopped hosts. It does not wait for a quorum. */
   | { readonly kind: 'start-hosts'; readonly hosts: readonly Host[] }
   /** Kills the agent alone. Its member and its instances go on until `start-hosts` starts another. Only the virtual world can do it. */
@@ -212,6 +222,8 @@ export interface Reality {
   /** The pid of each instance and member that answers: `{ 'web-1': 7, 'member/a': 8 }`. */
   readonly processes?: Readonly<Record<string, number>>;
   readonly data?: Data | undefined;
+  /** What the upstream file of each host lists: `{ a: ['web-1@a'] }`. */
+  readonly listed?: Readonly<Partial<Record<Host, readonly string[]>>> | undefined;
   /** The versions whose migration has finished. */
   readonly migrated?: readonly string[] | undefined;
 }
@@ -256,7 +268,7 @@ export interface World {
   apply(step: FaultStep): Promise<void>;
   /** Changes reknit.yaml on all hosts. */
   writeFile(edition: Edition): void;
-  /** Resolves when the command exits, with whether it has succeeded for this host. */
+  /** Resolves when the command exits, with whether it has succeeded for this host, or with `fleet` for all that run. */
   command(host: Host, command: Command): Promise<boolean>;
   /** It gives up on a request after the probe's timeout. */
   look(): Promise<Reality>;

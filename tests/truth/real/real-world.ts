@@ -37,13 +37,25 @@ const WRITE_MS = 2000;
 const VERBS: Readonly<Record<string, string>> = { replace: 'recreate', acknowledge: 'ack' };
 
 function wordsOf(command: Command): readonly string[] {
+  if ('host' in command) return ['host', command.name, command.host];
   if (command.name === 'scale') return ['scale', command.component, `${command.instances}`];
   if (command.name === 'mode') return ['mode', command.mode, command.component];
   if (command.name === 'order') return [VERBS[command.order] ?? command.order, command.subject];
   if (command.name === 'reject') return ['reject', command.incident, '--reason', 'not now'];
   if ('incident' in command) return [VERBS[command.name] ?? command.name, command.incident];
   if ('component' in command) return [command.name, command.component];
-  return { apply: ['apply', '-f', 'reknit.yaml'], cancel: ['apply', '--cancel'], rollback: ['rollback'] }[command.name];
+  return {
+    apply: ['apply', '-f', 'reknit.yaml'],
+    cancel: ['apply', '--cancel'],
+    rollback: ['rollback'],
+    rebalance: ['rebalance'],
+  }[command.name];
+}
+
+/** In a fleet, a command that names a component or an instance goes to its hosts unless it is told otherwise. */
+function routingOf({ name, fleet }: Command, host: Host): readonly string[] {
+  if (fleet === true) return ['apply', 'cancel', 'scale', 'rollback'].includes(name) ? ['--fleet'] : [];
+  return ['stop', 'start', 'restart', 'mode'].includes(name) ? ['--host', host] : [];
 }
 
 export class RealWorld implements World {
@@ -84,7 +96,7 @@ export class RealWorld implements World {
     if (steps.some(({ step }) => step.kind === 'break-place' && step.how === 'fill')) this.#place.mount();
     if (this.#data instanceof KeyspaceData && steps.some(({ step }) => step.kind === 'fill')) this.#data.mount();
     await once(this.#pager.listen(0, '127.0.0.1'), 'listening');
-    this.#site.writeFiles(`http://127.0.0.1:${(this.#pager.address() as AddressInfo).port}/`);
+    this.#site.writeFiles(`http://127.0.0.1:${(this.#pager.address() as AddressInfo).port}/`, steps);
     this.#originalKey = readFileSync(this.#site.keyFile, 'utf8');
     if (store === 'external') await this.#startStore();
     await this.#startHosts(this.#plan.hosts);
@@ -166,6 +178,8 @@ export class RealWorld implements World {
         return this.#powerOff(step.hosts);
       case 'stop-host':
         return this.#command(step.host, 'down');
+      case 'stop-fleet':
+        return this.#command(step.host, 'down', '--fleet');
       case 'start-hosts':
         await this.#startHosts(step.hosts);
         return this.#restartGivenUp(step.hosts);
@@ -213,7 +227,12 @@ export class RealWorld implements World {
 
   async command(host: Host, command: Command): Promise<boolean> {
     const plan = command.name === 'approve' ? ['--plan', await this.#planOf(host, command.incident)] : [];
-    const { code, output } = await this.#machines.run(host, [...wordsOf(command), ...plan, '--json']);
+    const routing = isFleet(this.#plan) ? routingOf(command, host) : [];
+    const { code, output, errors } = await this.#machines.run(host, [...wordsOf(command), ...plan, ...routing, '--json']);
+    const leftOut = [...errors.matchAll(/host (\w) is left out/g)].map(([, name]) => name as Host);
+    // A rollout exits with 1 if it has left a host out, and the documents of the others tell how it has ended there.
+    if (leftOut.length > 0)
+      return !leftOut.some((each) => isRunning(this.#faults, each)) && /"outcome": ?"(applied|unchanged)"/.test(output);
     if ((command.name !== 'stop' && command.name !== 'start') || output === '') return code === 0;
     // Both exit with 1 if an instance is on another host, where the operator types them too.
     const { instances }: { readonly instances: readonly { readonly outcome: string }[] } = JSON.parse(output);

@@ -14,9 +14,11 @@ import {
   type Host,
   hasBackup,
   instancesOf,
+  isCommand,
   isFleet,
   JOB,
   KEYSPACE,
+  type PlannedStep,
   UNMIGRATED,
 } from '../world.js';
 
@@ -110,14 +112,16 @@ export class Site {
     return this.path('broken', `${instance}-${host}`);
   }
 
-  writeFiles(pagesUrl: string): void {
+  writeFiles(pagesUrl: string, steps: readonly PlannedStep[]): void {
+    // Version 0.1.0 does not know this field.
+    const remote = steps.some(({ step }) => isCommand(step) || step.kind === 'stop-fleet') && { remoteCommands: true };
     const deployment = this.#deployment;
     const hosts = Object.fromEntries(HOSTS.map((host) => [host, `${this.addressOf(host)}:${this.agentPort}`]));
     const store = deployment.store === 'external' && { store: [new URL(this.clientUrl('store')).host] };
     const keyspace = { shards: SHARDS, replicas: deployment.hosts.length, clientPort: this.#portOf(KEYSPACE) };
     const keyspaces = deployment.workload === 'keyspaces' && { keyspaces: { [KEYSPACE]: keyspace } };
     this.#sections = {
-      ...(isFleet(deployment) && { fleet: { name: 'shop', hosts, secret: 'secret', ...store } }),
+      ...(isFleet(deployment) && { fleet: { name: 'shop', hosts, secret: 'secret', ...store, ...remote } }),
       ...(!store && { cluster: { nodes: isFleet(deployment) ? 'per-host' : 1, clientPort: this.#firstPort, ...keyspaces } }),
       ...(hasBackup(deployment) && { backup: this.#backup() }),
       pages: [{ webhook: pagesUrl, resolved: true }],

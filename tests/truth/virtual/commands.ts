@@ -1,6 +1,8 @@
 // Names the operation behind each command of the checker, as `cli` does for a typed one.
 import { applyFile, cancelRollout, restartComponent, rollBack, scaleComponent } from '@reknit/operations/apply';
 import { askAgent, changeRestraints, nearestDirectory, switchOver } from '@reknit/operations/cluster';
+import { applyToFleet, type FleetOutcome, restartInFleet, rollBackFleet, scaleFleet } from '@reknit/operations/fleet-rollout';
+import { drainHost, rebalance, undrainHost } from '@reknit/operations/moves';
 import { approvePlan, giveOrder } from '@reknit/operations/orders';
 import { startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { fingerprintOf } from '@reknit/recovery';
@@ -28,6 +30,12 @@ export async function runCommand(command: Command, file: string): Promise<boolea
       return endsAs('applied', rollBack(undefined, OPERATOR));
     case 'cancel':
       return endsAs('restored', cancelRollout(file, OPERATOR));
+    case 'drain':
+      return (await drainHost(command.host, BY)).ok;
+    case 'undrain':
+      return (await undrainHost(command.host, BY)).ok;
+    case 'rebalance':
+      return (await rebalance(BY)).ok;
     case 'order':
       return (await giveOrder(command.order, command.subject, OPERATOR)).ok;
     case 'switchover':
@@ -48,6 +56,15 @@ export async function runCommand(command: Command, file: string): Promise<boolea
     case 'acknowledge':
       return isDone(askAgent(undefined, undefined, (agent) => agent.acknowledge(command.incident, BY.by)));
   }
+}
+
+/** Returns undefined unless the command is a rollout of the whole fleet. */
+export function rollOutInFleet(command: Command, file: string): Promise<FleetOutcome> | undefined {
+  if (command.fleet !== true) return undefined;
+  if (command.name === 'restart') return restartInFleet(command.component, OPERATOR);
+  if (command.name === 'scale') return scaleFleet(command.component, command.instances, OPERATOR);
+  if (command.name === 'rollback') return rollBackFleet(undefined, OPERATOR);
+  return command.name === 'apply' ? applyToFleet(file, OPERATOR) : undefined;
 }
 
 const isDone = (work: Promise<unknown>): Promise<boolean> => work.then(() => true);

@@ -12,6 +12,13 @@ const PROGRAMS: Programs = {
   fieldsOf: (name) => ({ cwd: '/', ...(name === 'db' ? { hooks: { beforeStart: ['true'] } } : { command: ['true'] }) }),
 };
 
+/** Returns the entries of an upstream file as `web-1@a`. */
+export const instancesIn = (upstreams: string): string[] =>
+  [...upstreams.matchAll(/^server (\S+):(\d+);/gm)].map(
+    ([, address, port]) =>
+      `web-${Number(port) - PROGRAMS.firstPortOf('web') + 1}@${address === PROGRAMS.address ? 'a' : address}`,
+  );
+
 export function reknitFileOf(
   deployment: Deployment,
   edition: Edition,
@@ -19,7 +26,14 @@ export function reknitFileOf(
 ): string {
   const hosts = Object.fromEntries(deployment.hosts.map((host) => [host, `${host}:7400`]));
   const store = [new URL(EXTERNAL_URL).host, ...(edition.hasStoreAlias ? ['etcd-alias:2379'] : [])];
-  const fleet = { name: 'truth', hosts, secret: 'secret', insecure: true, ...(deployment.store === 'external' && { store }) };
+  const fleet = {
+    name: 'truth',
+    hosts,
+    secret: 'secret',
+    insecure: true,
+    remoteCommands: true,
+    ...(deployment.store === 'external' && { store }),
+  };
   const backup = { to, keyFile, every: `${schedule.everyMs}ms`, verifyEvery: `${schedule.verifyEveryMs}ms` };
   return JSON.stringify({
     ...(isFleet(deployment) && { fleet }),

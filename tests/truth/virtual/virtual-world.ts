@@ -1,6 +1,6 @@
 // A deployment in virtual time. Each host runs a production agent over simulated programs; store.ts, databases.ts and place.ts
 // say what is modelled.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
@@ -12,6 +12,7 @@ import { giveOrder } from '@reknit/operations/orders';
 import type { PageChannel } from '@reknit/recovery';
 import { type Clock, type Logger, sleep } from '@reknit/runtime';
 import { createWorld, type Prng, type World as Simulation } from '@reknit/runtime/simulated';
+import { upstreamFileOf } from '../declaration.js';
 import { without } from '../faults.js';
 import {
   type Breakage,
@@ -35,8 +36,8 @@ import {
 } from '../world.js';
 import { Installation } from './agent.js';
 import { Backups, WRITE_PREFIX } from './backups.js';
-import { OPERATOR, runCommand } from './commands.js';
-import { reknitFileOf } from './config.js';
+import { OPERATOR, rollOutInFleet, runCommand } from './commands.js';
+import { instancesIn, reknitFileOf } from './config.js';
 import { Databases } from './databases.js';
 import { Keyspace, succeeds } from './keyspace.js';
 import { HostMachine, MEMBER } from './machine.js';
@@ -145,6 +146,8 @@ export class VirtualWorld implements World {
         return;
       case 'stop-host':
         return await this.#installations[step.host].down(OPERATOR.by);
+      case 'stop-fleet':
+        return await this.#installations[step.host].downFleet(this.#installations, OPERATOR.by);
       case 'start-hosts':
         return void (await Promise.all(step.hosts.map((host) => this.#start(host))));
       case 'kill-agent':
@@ -211,7 +214,18 @@ export class VirtualWorld implements World {
 
   command(host: Host, command: Command): Promise<boolean> {
     if (command.name === 'approve') this.#databases?.noteApproval();
-    return this.#attempt(host, () => runCommand(command, this.#file));
+    return this.#attempt(host, async () => {
+      const outcome = await rollOutInFleet(command, this.#file);
+      if (outcome === undefined) return await runCommand(command, this.#file);
+      const isReached = (other: Host): boolean => this.#installations[other].hasAgent && this.#reaches(host, other);
+      if (!('loop' in outcome))
+        return (
+          (outcome.rollout?.phase ?? 'applied') === 'applied' && !outcome.behind.some((each) => isReached(each.host as Host))
+        );
+      this.#onLog?.(this.now(), host, `each host is changed by itself, because ${outcome.loop}`);
+      for (const each of HOSTS) if (!isReached(each) || !(await this.command(each, { ...command, fleet: false }))) return false;
+      return true;
+    });
   }
 
   machineOn(host: Host): HostMachine {
@@ -235,6 +249,7 @@ export class VirtualWorld implements World {
         ...serving.map(({ subject, process }) => [subject, process.identity.pid]),
         ...members.map((host) => [`member/${host}`, this.#hosts[host].member!.pid]),
       ]),
+      listed: this.#plan.hasProxy ? Object.fromEntries(hosts.map((host) => [host, this.#listedOn(host)])) : undefined,
       migrated: this.#plan.workload === 'jobs' ? HOSTS.flatMap((host) => this.#hosts[host].migrated) : undefined,
       data: await this.#data?.look(),
     };
@@ -257,6 +272,11 @@ export class VirtualWorld implements World {
 
   pages(): readonly ReceivedPage[] {
     return this.#pages;
+  }
+
+  #listedOn(host: Host): string[] {
+    const path = this.pathOf(upstreamFileOf(host));
+    return existsSync(path) ? instancesIn(readFileSync(path, 'utf8')) : [];
   }
 
   #reaches(from: Caller, to: Host | 'external'): boolean {
