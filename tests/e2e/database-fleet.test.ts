@@ -65,7 +65,7 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all(HOSTS.map((host) => on(host, 'down'))));
 
-test('a database is added host by host, and a switchover works from a replica', async () => {
+test('a database is added on all hosts, and a switchover works from a replica', async () => {
   declare({ replication: {} });
   expect(await on('a', 'apply', '-f', 'reknit.yaml', '--fleet')).toMatchObject({ errors: '', code: 0 });
   await whole();
@@ -86,7 +86,7 @@ test('a setting that needs a restart reaches the replicas first, so the primary 
   await whole();
   declare({ settings: { maxmemory: '64mb', databases: 8 }, recover: { mode: 'active' } });
   const { code, output } = await on('a', 'apply', '-f', 'reknit.yaml', '--fleet');
-  expect({ code, hosts: output.match(/^host \w/gm) }).toEqual({ code: 0, hosts: ['host a', 'host c', 'host b'] });
+  expect({ code, hosts: output.match(/(?<=verified on )\w/g) }).toEqual({ code: 0, hosts: ['a', 'c', 'b'] });
   await whole();
   for (const host of HOSTS) expect(await send(host, 'CONFIG', 'GET', 'maxmemory')).toBe('maxmemory,67108864');
   const [primary] = await writable();

@@ -1,6 +1,8 @@
 // Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
-import { readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
+import { readAgentFile } from '@reknit/host/agent';
+import { readAgentConfig } from '@reknit/operations/cluster';
 import { beforeAll, expect, test } from 'vitest';
 import { Site } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
@@ -9,11 +11,11 @@ import { type Ended, expectFailure, type Running, useBench } from '../support/re
 const site = useBench(await Site.create());
 let hostB: Running;
 
-function declare(version: string, fleet: object = {}): void {
+function declare(version: string, fleet: object = {}, ofNote: object = {}): void {
   const hosts = { a: `127.0.0.1:${site.port + 4}`, b: `127.0.0.1:${site.port + 5}` };
-  const note = { driver: 'process', command: ['sh', '-c', 'echo only on b; exec sleep 1000'], hosts: ['b'] };
+  const note = { driver: 'process', command: ['sh', '-c', 'echo only on b; exec sleep 1000'], hosts: ['b'], ...ofNote };
   site.declare(
-    { web: site.web(version, { rollout: { pause: '1s' } }), note },
+    { web: site.web(version, { cwd: 'current', rollout: { pause: '1s' } }), note },
     {
       tls: 'certs/member',
       pages: [{ command: ['sh', '-c', 'cat >> paged'] }],
@@ -22,6 +24,14 @@ function declare(version: string, fleet: object = {}): void {
   );
 }
 
+function release(name: string): void {
+  mkdirSync(site.path(name));
+  site.write(`${name}/settings`, name);
+  rmSync(site.path('current'), { force: true });
+  symlinkSync(name, site.path('current'));
+}
+
+const releases = async () => (await site.served()).map((each) => each?.settings);
 const onA = (...words: readonly string[]): Promise<Ended> => site.command(...words, '--data', 'a');
 const apply = (): Promise<Ended> => onA('apply', '-f', 'reknit.yaml', '--fleet');
 const pids = async (): Promise<readonly (number | undefined)[]> => (await site.served()).map((each) => each?.pid);
@@ -30,6 +40,7 @@ beforeAll(async () => {
   site.writeSecret();
   expect(await site.command('certs', 'init', 'certs')).toMatchObject({ code: 0 });
   await site.startStore(site.port + 6);
+  release('r1');
   declare('v1');
   [, hostB] = await site.startHosts(['a', 'b']);
 });
@@ -43,8 +54,7 @@ test('a command goes to the hosts that have its target', async () => {
   });
   const between = await pids();
   expect(between.map((pid, at) => pid === before[at])).toEqual([true, false]);
-  expect(await onA('restart', 'web', '--no-wait')).toMatchObject({ code: 2 });
-  expect(await onA('restart', 'web')).toMatchObject({ code: 0, output: expect.stringMatching(/host a.*Waiting 1 s.*host b/s) });
+  expect(await onA('restart', 'web')).toMatchObject({ code: 0, output: expect.stringMatching(/verified on a.*verified on b/s) });
   expect((await pids()).map((pid, at) => pid === between[at])).toEqual([false, false]);
   expect(await onA('stop', 'web')).toMatchObject({ code: 0 });
   expect(await site.versions()).toEqual([undefined, undefined]);
@@ -75,28 +85,42 @@ test('another host sends its bundle here, and a test page through its own agent'
     });
 });
 
-test('apply --fleet goes host by host, and stops at the first failure', async () => {
-  declare('v2');
-  expect(await apply()).toMatchObject({ code: 0 });
-  expect(await site.versions()).toEqual(['v2', 'v2']);
-  const [, second] = await pids();
-  declare('broken');
-  expect(await apply()).toMatchObject({
-    code: 1,
-    output: expect.stringMatching(/is restored.*Stopped at host a. Not changed: b/s),
-  });
-  expect([await site.versions(), (await pids())[1]]).toEqual([['v2', 'v2'], second]);
+test('apply --fleet deploys a new release behind a link, and a failure or a rollback starts the old one on all hosts', async () => {
+  release('r2');
+  const { code, output } = await onA('apply', '-f', 'reknit.yaml', '--fleet', '--json');
+  const documents = output.split(/^(?=\{)/m).map((text) => JSON.parse(text));
+  for (const document of documents) requireShape('apply', document);
+  expect(documents).toMatchObject([
+    { dataDir: site.path('a'), outcome: 'applied', revision: 3, steps: [{ subject: 'web-1' }] },
+    { dataDir: site.path('b'), outcome: 'applied', revision: 3, steps: [{ subject: 'web-2' }] },
+  ]);
+  expect([code, await releases()]).toEqual([0, ['r2', 'r2']]);
+  release('r3');
+  site.write('r3/break-v1-web-2');
+  expect(await apply()).toMatchObject({ code: 1, output: expect.stringMatching(/verified on a.*failed on b.*is restored/s) });
+  expect(await releases()).toEqual(['r2', 'r2']);
+  expect(await onA('rollback', '--fleet')).toMatchObject({ code: 0 });
+  expect(await releases()).toEqual(['r1', 'r1']);
 });
 
-test('a host refuses a file that differs from that of the caller', async () => {
-  site.write('hold-v3-web-1');
+test('a file that another host lacks is found before anything stops', async () => {
+  const before = await pids();
+  declare('v2', {}, { envFile: 'missing.env' });
+  expectFailure(await apply(), 1, /host b: cannot run note: .*missing.env/);
+  expect(await pids()).toEqual(before);
+});
+
+test('a rollout goes on after the death of the command and of the controller', async () => {
+  site.write('r3/hold-v3-web-1');
   declare('v3');
-  const applying = site.start('apply', '-f', 'reknit.yaml', '--fleet', '--data', 'a');
-  await applying.said(/to cancel: +reknit apply --cancel --host a\n/);
-  declare('v4');
-  rmSync(site.path('hold-v3-web-1'));
-  expectFailure(await applying.ended(), 2, /this host has another .*reknit.yaml/);
-  expect(await site.versions()).toEqual(['v3', 'v2']);
+  const applying = site.start('apply', '-f', 'reknit.yaml', '--fleet', '--data', 'b');
+  await applying.said(/web-1 +waiting for its probes/);
+  applying.signal('SIGKILL');
+  for (const host of ['a', 'b']) process.kill(readAgentFile(site.path(host))!.process.pid, 'SIGKILL');
+  rmSync(site.path('r3/hold-v3-web-1'));
+  const phases = () => ['a', 'b'].map((host) => readAgentConfig(site.path(host))?.rollout?.phase);
+  await expect.poll(phases, { timeout: 60_000 }).toEqual(['applied', 'applied']);
+  expect(await site.versions()).toEqual(['v3', 'v3']);
 });
 
 test('a host is stopped from another, and takes no command while it is down or has not allowed it', async () => {
@@ -105,8 +129,10 @@ test('a host is stopped from another, and takes no command while it is down or h
   expect(await hostB.ended()).toMatchObject({ code: 0, output: expect.stringContaining('stopped by another command') });
   await expect.poll(() => site.processes(site.path('b/agent'))).toEqual([]);
   expectFailure(await onA('history', '--host', 'b'), 3, /host b .*does not answer/);
+  expect(await apply()).toMatchObject({ code: 1, errors: expect.stringContaining('host b is left out') });
   declare('v3', { remoteCommands: false });
   await site.startHost('b');
   expectFailure(await onA('history', '--host', 'b'), 1, /fleet.remoteCommands/);
+  await expect.poll(async () => (await apply()).output).toMatch(/changed by itself.*host a\n.*host b\n/s);
   expect(await site.command('history', '--host', 'a', '--data', 'b')).toMatchObject({ code: 2 });
 });

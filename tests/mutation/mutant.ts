@@ -40,6 +40,8 @@ export type Search =
   | { readonly kind: 'truth'; readonly workload: Deployment['workload']; readonly round: Round }
   /** Three agents drain or stop a host through a random fault. */
   | { readonly kind: 'moves' }
+  /** An agent, a host, a link or the store fails in the rollout of a fleet. */
+  | { readonly kind: 'rollouts' }
   /** The log alone, against a model, through crashes and rot. */
   | { readonly kind: 'log' }
   /** The key space alone, against a model, through flushes, compactions and crashes. */

@@ -1,22 +1,20 @@
 // The rules of docs/deploys.md across hosts, with production agents in virtual time.
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { utf8Decode } from '@reknit/base';
 import { applyFile, cancelRollout, listRevisions, rollBack } from '@reknit/operations/apply';
 import { findCluster, readStatus } from '@reknit/operations/cluster';
-import { restartInFleet, rollBackFleet, scaleFleet } from '@reknit/operations/fleet-rollout';
-import type { Rollout } from '@reknit/recovery/rollout';
+import { restartInFleet, rollBackFleet } from '@reknit/operations/fleet-rollout';
+import { givenPlatform } from '@reknit/operations/platform';
+import type { HostOrder } from '@reknit/recovery/rollout';
+import type { Runtime } from '@reknit/runtime';
 import { expect, test } from 'vitest';
-import { inFleet, migrated, web } from '../support/virtual-fleet.js';
+import { peerOver } from '../../packages/host/src/agent/remote/run-on-host.js';
+import { inFleet, migrated, stepsOf, web } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
+import { SECRET } from '../truth/virtual/solo-member.js';
 import { HOSTS, JOB, UNMIGRATED } from '../truth/world.js';
-
-const stepsOf = ({ rollout }: { readonly rollout: Rollout | undefined }): readonly string[] =>
-  rollout!.steps!.map(({ action, subject, host, outcome }) => `${action} ${subject} on ${host}: ${outcome}`);
 
 test('a migration on one host comes before new code on any, and a failure goes back on all', () =>
   inFleet({}, async (fleet) => {
     expect((await fleet.apply(migrated('v1'))).rollout?.phase).toBe('applied');
-    fleet.outageMs = 0;
     const began = fleet.world.now();
     expect(stepsOf(await fleet.apply(migrated('v2'), 'b'))).toEqual([
       `restart ${JOB}-1 on c: done`,
@@ -42,7 +40,7 @@ test('a migration on one host comes before new code on any, and a failure goes b
     ]);
     await fleet.world.apply({ kind: 'lose-hosts', hosts: ['c'] });
     await expect(fleet.apply(migrated('v3'))).rejects.toThrow(/must run first, and host c does not answer/);
-    expect([[...fleet.early], fleet.outageMs]).toEqual([[], 0]);
+    expect([[...fleet.early], fleet.outages.length]).toEqual([[], 0]);
   }));
 
 test('a rollout is cancelled, replaced and held from any host, and a late failure restores the first host too', () =>
@@ -67,7 +65,7 @@ test('a rollout is cancelled, replaced and held from any host, and a late failur
     await world.apply({ kind: 'end-maintenance', host: 'c' });
     await fleet.until(async () => (await fleet.versions())[1] === 'v3');
     await world.apply({ kind: 'kill-instance', instance: 'web-2' });
-    expect([(await held).rollout?.phase, await fleet.versions(), fleet.outageMs]).toEqual(['restored', ['v1', 'v1'], 0]);
+    expect([(await held).rollout?.phase, await fleet.versions(), fleet.outages.length]).toEqual(['restored', ['v1', 'v1'], 0]);
   }));
 
 test('the instance of a host that is lost in mid-rollout runs elsewhere before the last serving one stops', () =>
@@ -80,7 +78,7 @@ test('the instance of a host that is lost in mid-rollout runs elsewhere before t
     await world.apply({ kind: 'lose-hosts', hosts: ['a'] });
     await world.apply({ kind: 'end-maintenance', host: 'c' });
     expect(await applying).toMatchObject({ rollout: { phase: 'applied' }, behind: [{ host: 'a' }] });
-    expect([await fleet.versions(), fleet.outageMs]).toEqual([['v2', 'v2'], 0]);
+    expect([await fleet.versions(), fleet.outages.length]).toEqual([['v2', 'v2'], 0]);
   }));
 
 test('a host that is down blocks nothing and catches up, and no number gets a second meaning', () =>
@@ -126,43 +124,6 @@ test('a revision outlives an unchanged file, and hosts that differ fail only the
     expect([fleet.revisions, (await fleet.apply(web('v2'))).rollout]).toEqual([[6, 6, 6], undefined]);
   }));
 
-test('instances are added, removed and taken to other hosts, also past a host that is cut off', () =>
-  inFleet(web('v1'), async (fleet) => {
-    const { world } = fleet;
-    await world.apply({ kind: 'cut-off', host: 'b' });
-    await fleet.run(() => scaleFleet('web', 0, OPERATOR));
-    await world.apply({ kind: 'reconnect' });
-    await fleet.settled();
-    expect(await fleet.versions()).toEqual([]);
-    await fleet.run(() => scaleFleet('web', 3, OPERATOR));
-    expect(await fleet.versions()).toEqual(['v1', 'v1', 'v1']);
-    fleet.outageMs = 0;
-    for (const hosts of [['a', 'c'], ['a'], ['b']]) {
-      expect((await fleet.apply(web('v1', { hosts }))).rollout?.phase).toBe('applied');
-      expect(Object.values((await world.look()).serving)).toEqual([expect.toBeOneOf(hosts), expect.toBeOneOf(hosts)]);
-    }
-    await fleet.settled();
-    expect(fleet.outageMs).toBe(0);
-  }));
-
-test('a link that points to a new release is deployed, and a rollback names the old one', () =>
-  inFleet({}, async (fleet) => {
-    const release = (name: string) => {
-      mkdirSync(fleet.world.pathOf(name));
-      rmSync(fleet.world.pathOf('current'), { force: true });
-      symlinkSync(name, fleet.world.pathOf('current'));
-      return fleet.apply(web('v1', { cwd: 'current' }));
-    };
-    for (const name of ['current', 'r1']) fleet.world.makeDirectory(fleet.world.pathOf(name));
-    await release('r1');
-    expect(await release('r2')).toMatchObject({
-      changes: [{ kind: 'restarted', causes: ['cwd'] }],
-      rollout: { phase: 'applied' },
-    });
-    expect(stepsOf(await fleet.run(() => rollBackFleet(undefined, OPERATOR)))).toHaveLength(2);
-    for (const host of HOSTS) expect(fleet.configOf(host).components![0]!.cwd).toMatch(/\/r1$/);
-  }));
-
 test('an instance that fails on one host after a verified deploy moves to another', () =>
   inFleet(web('v1'), async (fleet) => {
     await fleet.apply(web('v2'));
@@ -174,51 +135,20 @@ test('an instance that fails on one host after a verified deploy moves to anothe
     ]);
   }));
 
-test('the store holds no declaration, and old, wrong or missing records in it change nothing that runs', () =>
+test('a host takes a large revision, but no earlier record, no earlier order, and nothing from another secret', () =>
   inFleet(web('v1'), async (fleet) => {
-    const { world } = fleet;
-    const { kv } = world.client;
-    const [all, key] = [{ key: 'truth/', prefix: true }, 'truth/reknit/rollout'];
-    await fleet.apply(web('v2', { env: { VERSION: 'v2', TOKEN: 'a-private-value' } }));
-    const old = (await kv.range({ key })).kvs[0]!.value;
-    expect((await kv.range(all)).kvs.map(({ value }) => utf8Decode(value)).join()).not.toContain('a-private-value');
-    await world.apply({ kind: 'lose-hosts', hosts: ['c'] });
-    await fleet.apply(web('v3'));
-    fleet.served.clear();
-    for (const value of [old, JSON.stringify({ ...JSON.parse(utf8Decode(old)), issued: 1000, spread: 1000 })]) {
-      await kv.deleteRange(all);
-      await kv.put({ key, value });
-      if (value === old) await world.apply({ kind: 'start-hosts', hosts: ['c'] });
-      await world.wait(3000);
-      await fleet.settled();
-    }
-    expect([fleet.revisions, [...fleet.served]]).toEqual([[3, 3, 3], ['v3']]);
-    expect(await fleet.apply(web('v4'))).toMatchObject({ revision: 4, rollout: { phase: 'applied' } });
+    const send = (order: HostOrder, secret = SECRET) =>
+      fleet.world.runOn('c', () =>
+        peerOver({ ...(givenPlatform() as unknown as Runtime), secret }, 'a:7400').call('fleet-order', { order }),
+      );
+    const applying = fleet.apply(web('v2', { env: { VERSION: 'v2', PADDING: 'x'.repeat(30_000) } }), 'b');
+    await fleet.untilStep('web-1', undefined);
+    const record = fleet.configOf('a').fleetRecord!;
+    expect(await applying).toMatchObject({ rollout: { phase: 'applied' }, behind: [] });
+    const [before, follow] = [fleet.configOf('a'), { kind: 'follow', record, catchesUp: false, backAgoMs: {} } as const];
+    await send(follow);
+    await send({ kind: 'attempt', stamp: record.stamp, backAgoMs: {} });
+    const later = { ...record, stamp: { ...record.stamp, revision: 9 } };
+    await expect(send({ ...follow, record: later }, new Uint8Array(32))).rejects.toThrow('another secret');
+    expect(fleet.configOf('a')).toEqual(before);
   }));
-
-test('a host without remoteCommands takes no revision, and its fleet is changed by the loop', () =>
-  inFleet(web('v1'), async (fleet) => {
-    await fleet.world.apply({ kind: 'lose-hosts', hosts: ['c'] });
-    await fleet.apply(web('v2'));
-    fleet.write('reknit.yaml', web('v1'), { remoteCommands: false });
-    await fleet.world.apply({ kind: 'start-hosts', hosts: ['c'] });
-    await fleet.world.wait(8000);
-    await expect(fleet.apply(web('v3'))).rejects.toThrow(/needs the loop: the agent of host c/);
-    expect(fleet.revisions).toEqual([2, 2, 1]);
-  }));
-
-test('the replicas of a database restart before its primary, whichever host has that', () =>
-  inFleet(
-    undefined,
-    async (fleet) => {
-      const { roles } = (await fleet.world.status('a')).conditions.find(({ id }) => id === 'component/db')!;
-      const { subject, host } = roles!.find(({ role }) => role === 'primary')!;
-      const steps = stepsOf(await fleet.apply({ ...fleet.usual, db: { ...fleet.usual.db, env: { VERSION: 'v2' } } }));
-      expect(steps).toEqual([
-        expect.stringMatching(/done$/),
-        expect.stringMatching(/done$/),
-        `restart ${subject} on ${host}: done`,
-      ]);
-    },
-    { workload: 'redis' },
-  ));

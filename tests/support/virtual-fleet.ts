@@ -29,6 +29,9 @@ export const migrated = (version: string): Components => ({
   ...web(version, { recover: { dependsOn: [JOB] } }),
 });
 
+export const stepsOf = ({ rollout }: FleetResult): readonly string[] =>
+  rollout!.steps!.map(({ action, subject, host, outcome }) => `${action} ${subject} on ${host}: ${outcome}`);
+
 export class VirtualFleet {
   readonly world: VirtualWorld;
   readonly log: string[] = [];
@@ -36,8 +39,8 @@ export class VirtualFleet {
   readonly served: Set<string> = new Set();
   /** The versions that have served before their migration. */
   readonly early: Set<string> = new Set();
-  /** For how long no instance of `web` has served. */
-  outageMs = 0;
+  /** The times at which the last instance of `web` has stopped serving. */
+  readonly outages: number[] = [];
   /** The components that the truth checker declares for the workload. */
   readonly usual: Components;
   readonly #file: { readonly fleet: object; readonly components: Components };
@@ -109,9 +112,10 @@ export class VirtualFleet {
   }
 
   async watch(): Promise<never> {
-    for (; ; await this.world.wait(LOOK_EVERY_MS)) {
+    for (let serving = 0; ; await this.world.wait(LOOK_EVERY_MS)) {
       const [versions, { migrated = [] }] = [await this.versions(), await this.world.look()];
-      if (versions.length === 0) this.outageMs += LOOK_EVERY_MS;
+      if (versions.length === 0 && serving > 0) this.outages.push(this.world.now());
+      serving = versions.length;
       for (const version of versions) this.served.add(version);
       for (const version of versions) if (!migrated.includes(version)) this.early.add(version);
     }
@@ -135,8 +139,7 @@ export async function inFleet(
   try {
     await world.time.during(run());
   } catch (error) {
-    process.stderr.write(`${fleet.log.slice(-40).join('\n')}\n`);
-    throw error;
+    throw Object.assign(error as Error, { log: fleet.log.join('\n') });
   } finally {
     await world.time.during(world.close());
   }

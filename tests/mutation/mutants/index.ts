@@ -7,6 +7,7 @@ import { MOVE_MUTANTS } from './moves.js';
 import { PAXOS_MUTANTS } from './paxos.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RECONFIGURATION_MUTANTS } from './reconfiguration.js';
+import { ROLLOUT_MUTANTS } from './rollouts.js';
 import { SHARD_MUTANTS } from './shards.js';
 import { STORE_MUTANTS } from './store.js';
 import { ZAB_MUTANTS } from './zab.js';
@@ -22,5 +23,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARD_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...MOVE_MUTANTS,
+  ...ROLLOUT_MUTANTS,
   ...HARM_MUTANTS,
 ];

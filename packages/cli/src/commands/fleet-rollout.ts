@@ -23,6 +23,8 @@ interface FleetCommand {
   readonly flags: ChangeFlags & { readonly data: string; readonly file?: string; readonly cancel?: boolean };
 }
 
+const LOST_IN_LOOP = 'No host waits for a job or a failing instance on another, and a failure undoes only its own host.';
+
 /** @returns the exit code, or undefined if the hosts have to be changed one after the other */
 export async function rollOutInFleet(command: FleetCommand): Promise<number | undefined> {
   const { name, args, by, flags } = command;
@@ -33,7 +35,7 @@ export async function rollOutInFleet(command: FleetCommand): Promise<number | un
     if (name === 'rollback' && args.length > 0)
       throw invalidError(`the hosts have no common revisions, because ${result.loop}`, 'use  reknit rollback --host NAME');
     createTerminal(flags.json === true ? process.stderr : process.stdout).line(
-      `  Each host is changed by itself, and a failure undoes only that one, because ${result.loop}`,
+      `  warning: each host is changed by itself, because ${result.loop}\n  ${LOST_IN_LOOP}`,
     );
     return undefined;
   }

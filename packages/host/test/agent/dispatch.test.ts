@@ -101,8 +101,12 @@ test('a handler gets the known fields of a command and no others', () => {
   expect(v.parse(COMMANDS.resume.input, { by: 'x', subject: 'n1' })).toEqual({ by: 'x', subject: 'n1' });
 });
 
-test('pages and peers change something only through an action, and viewers nothing', () => {
+test('pages change something only through an action, peers also through the rollout of a fleet, and viewers nothing', () => {
   const openTo = (caller: Caller) =>
     Object.entries(COMMANDS).flatMap(([kind, { callers }]) => (callers.includes(caller) ? kind : []));
-  expect([openTo('page'), openTo('peer'), openTo('viewer')]).toEqual([['act', 'operation'], ['act', 'operation'], ['operation']]);
+  expect([openTo('page'), openTo('peer'), openTo('viewer')]).toEqual([
+    ['act', 'operation'],
+    ['fleet-change', 'fleet-order', 'act', 'operation'],
+    ['operation'],
+  ]);
 });

@@ -14,6 +14,7 @@ import {
 import { databaseWarnings } from '../cluster/database-warnings.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
+import { restartInFleet } from '../cluster/fleet-rollout.js';
 import { approvePlan, giveOrder, type OrderResult } from '../cluster/orders.js';
 import { isApplied, isCancelled } from '../cluster/rollout-client.js';
 import { switchOver } from '../cluster/switchover.js';
@@ -174,21 +175,39 @@ interface RolloutGoal {
 
 const ignore = (): void => undefined;
 
-/** Follows a rollout to its end. @throws OperationError */
-async function rollOut(
-  change: (options: ChangeOptions) => Promise<ChangeResult>,
-  { sources: { config, runtime }, by, isFollowed, report }: Actor,
-  { begun, done, isSuccess = isApplied }: RolloutGoal,
-): Promise<Progress> {
+function changeOptions({ sources, by, report }: Actor, begun: string): ChangeOptions {
   const onProgress: ChangeOptions['onProgress'] = (rollout, { restraint, waitingFor }) => {
     const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
     const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
     report({ message: step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}` });
   };
-  const { rollout } = await change({ data: config.dataDir, by, onPlanned: ignore, onProgress, onAgentLost: ignore });
+  return { data: sources.config.dataDir, by, onPlanned: ignore, onProgress, onAgentLost: ignore };
+}
+
+/** Returns undefined if the hosts have to restart the component one after the other. @throws OperationError */
+export async function restartOnAllHosts(component: string, actor: Actor): Promise<Progress | undefined> {
+  const result = await restartInFleet(component, changeOptions(actor, `${component} is being restarted`));
+  if ('loop' in result) return undefined;
+  const {
+    rollout,
+    behind: [left],
+  } = result;
+  if (rollout !== undefined && !isApplied(rollout)) throw failureOf(rollout);
+  if (left !== undefined) throw new OperationError(`host ${left.host} is left out: ${left.reason}`, 'see  reknit status');
+  return { message: `${component} is restarted and verified` };
+}
+
+/** Follows a rollout to its end. @throws OperationError */
+async function rollOut(
+  change: (options: ChangeOptions) => Promise<ChangeResult>,
+  actor: Actor,
+  { begun, done, isSuccess = isApplied }: RolloutGoal,
+): Promise<Progress> {
+  const { config, runtime } = actor.sources;
+  const { rollout } = await change(changeOptions(actor, begun));
   if (rollout === undefined) return { message: 'nothing had to change' };
   if (!isSuccess(rollout)) throw failureOf(rollout);
-  if (isFollowed) await new Promise<void>((resolve) => runtime.clock.after(pauseAfter(config.dataDir, rollout), resolve));
+  if (actor.isFollowed) await new Promise<void>((resolve) => runtime.clock.after(pauseAfter(config.dataDir, rollout), resolve));
   return { message: done };
 }
 

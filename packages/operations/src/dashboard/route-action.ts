@@ -2,8 +2,8 @@
 import { AgentError, type DashboardSources, type Peer, type PrepareAction, type Progress } from '@reknit/host/agent';
 import * as v from 'valibot';
 import type { FoundCluster } from '../cluster/find-cluster.js';
-import { hostsIn, routeOf } from '../cluster/fleet-commands.js';
-import { ACTIONS, type Action, type ActionEntry, type Actor } from './actions.js';
+import { hostsIn, type Route, routeOf } from '../cluster/fleet-commands.js';
+import { ACTIONS, type Action, type ActionEntry, type Actor, restartOnAllHosts } from './actions.js';
 import { checked, Refused, refusalOf } from './refusal.js';
 
 const ENTRIES: Readonly<Record<string, ActionEntry>> = ACTIONS;
@@ -44,6 +44,11 @@ async function runOnHostsOf(target: string, action: Action, actor: Actor): Promi
       return await runHere(action, actor);
     throw new Refused('refused', `${target} is on host ${hosts[0]}; use the dashboard there, or set  fleet.remoteCommands: true`);
   }
+  const rolledOut = action.kind === 'restart' && route.hosts.length > 1 ? await restartOnAllHosts(target, actor) : undefined;
+  return rolledOut ?? (await runInTurn(route, action, actor));
+}
+
+async function runInTurn(route: Route, action: Action, actor: Actor): Promise<Progress> {
   const results: Progress[] = [];
   for (const [at, host] of route.hosts.entries()) {
     const left = route.hosts.slice(at + 1);

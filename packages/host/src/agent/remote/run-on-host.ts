@@ -80,6 +80,8 @@ function exchange(caller: Dialler, address: string, request: Message, onOutput?:
       if (message.kind === 'ready' && !hasBegun && (request.kind === 'run' || message.takesCalls === true)) {
         hasBegun = true;
         deadline.cancel();
+        // The agent takes a large frame only after a small one has proved the secret.
+        open.send({ kind: 'alive' });
         return open.send(request);
       }
       resolve(message);

@@ -5,7 +5,8 @@ import type { Component, ComponentRules } from '../components.js';
 import type { Progress } from '../contract.js';
 import { HELD_FOR_MS } from '../reconcile.js';
 import { compareStamps, componentOf, type FleetRecord, isRemoval, type Step } from '../record.js';
-import type { HostSurvey } from './protocol.js';
+import { pauseOf } from '../traffic.js';
+import type { Ages, HostSurvey } from './protocol.js';
 import { driftOn, isMovable, ownerOf, restraintAmong, statusOn } from './whole.js';
 
 /** A watchdog replaces an agent well within this time. */
@@ -27,6 +28,7 @@ interface Question {
   readonly isComplete: boolean;
   /** The time for which the step has waited, apart from restraints. */
   readonly waitedMs: Millis;
+  readonly backAgoMs: Ages;
 }
 
 const finish = (step: Step, outcome: 'skipped' | 'failed', detail: string): Assignment => ({
@@ -73,7 +75,7 @@ const leaveOut = (step: Step, component: Component | undefined, cause: string): 
 function spareLastServing(
   step: Step,
   component: Component | undefined,
-  { rules, hosts, waitedMs }: Question,
+  { rules, hosts, waitedMs, backAgoMs }: Question,
 ): Assignment | undefined {
   if (component === undefined || !isMovable(component) || component.policy.oneShot === true) return undefined;
   if (step.action !== 'restart' && step.action !== 'remove') return undefined;
@@ -85,10 +87,21 @@ function spareLastServing(
   // As on one host, no rollout waits for an instance that an operator keeps down.
   const isKeptDown = (subject: string): boolean =>
     ['parked', 'held', 'finished'].includes(statusOn(ownerOf(hosts, subject), subject)?.state ?? '');
-  const out = rules.subjectsOf(component).filter((each) => each !== step.subject && !isKeptDown(each));
-  if (out.length === 0 || out.some(serves) || !serves(step.subject)) return undefined;
+  const others = rules.subjectsOf(component).filter((each) => each !== step.subject && !isKeptDown(each));
+  if (others.length === 0 || !serves(step.subject)) return undefined;
+  if (others.some(serves)) {
+    // The host would pause too, but it would not notice the loss of another host meanwhile.
+    const pauseMs = pauseOf(component, driftOn(ownerOf(hosts, step.subject), step.subject)?.port);
+    const recent = others.find((each) => (backAgoMs[each] ?? pauseMs) < pauseMs);
+    const waitingFor = `the pause after ${recent}, so that the proxy uses it again`;
+    return recent === undefined ? undefined : { kind: 'wait', progress: { waitingFor, isPausing: true } };
+  }
   const cause = `it is the last instance of ${component.name} that serves`;
   if (waitedMs < MOVED_WITHIN_MS)
-    return { kind: 'wait', progress: { waitingFor: `${out.join(' or ')} to serve, because ${cause}`, isPausing: true }, out };
-  return finish(step, 'failed', `it was left running, because ${cause}; see  reknit why ${out[0]}`);
+    return {
+      kind: 'wait',
+      progress: { waitingFor: `${others.join(' or ')} to serve, because ${cause}`, isPausing: true },
+      out: others,
+    };
+  return finish(step, 'failed', `it was left running, because ${cause}; see  reknit why ${others[0]}`);
 }

@@ -174,7 +174,15 @@ export class FleetController {
     const { rules, hosts, reports } = fleet;
     const now = this.#options.runtime.clock.now();
     const since = this.#waitsSince ?? now;
-    const next = assign(step, { rules, record, hosts, isComplete: hosts.length === reports.size, waitedMs: now - since });
+    const backAgoMs = this.#backAgo(hosts);
+    const next = assign(step, {
+      rules,
+      record,
+      hosts,
+      backAgoMs,
+      isComplete: hosts.length === reports.size,
+      waitedMs: now - since,
+    });
     this.#waitsSince = next.kind === 'wait' && next.progress.restraint === undefined ? since : undefined;
     if (next.kind === 'wait') {
       for (const subject of next.out ?? []) this.#outAt.set(subject, now);
@@ -182,7 +190,7 @@ export class FleetController {
       return SOON;
     }
     if (next.kind === 'attempt') {
-      await this.#options.order(next.host, { kind: 'attempt', stamp: record.stamp, backAgoMs: this.#backAgo(hosts) });
+      await this.#options.order(next.host, { kind: 'attempt', stamp: record.stamp, backAgoMs });
       return { watch: next.host };
     }
     // The way back is planned from how each instance differs from the previous declaration.

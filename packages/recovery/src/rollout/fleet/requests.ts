@@ -63,10 +63,9 @@ export function decideApply(fleet: Fleet, request: FleetApply, shares: readonly 
   if (busy !== undefined) return refuse(busy);
   const unseen = shares.flatMap((share): readonly Change[] => {
     const known = shareOf(record?.declaration, share.host);
-    const isSeen = hosts.some(({ host }) => host === share.host);
     const isKnown = known !== undefined && isSame(rules, known, share);
-    // A host that could not take the last revision would go on trying, although it runs what is asked for now.
-    const isSettled = isSeen && !hosts.some((each) => each.host === share.host && isBehind(each, record));
+    // A host that could not take the last revision would stay behind, although it runs what is asked for now.
+    const isSettled = hosts.some(({ host }) => host === share.host) && fleet.reports.get(share.host)?.problem === undefined;
     return isKnown || isSettled ? [] : [{ kind: 'refreshed', subjects: [], causes: [`host ${share.host}`] }];
   });
   const declaration = wholeOf(shares);
