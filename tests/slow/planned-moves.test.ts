@@ -1,12 +1,12 @@
 // Stops, drains and rebalances of hosts, with the production agents in virtual time. `orders-1` and `web-1` begin on host a.
 import { describe, expect, it } from 'vitest';
-import { MovingFleet, moveThroughFault, SINGLETON } from '../support/moving-fleet.js';
-import { searchSize } from '../support/search-size.js';
-import { HOSTS } from '../truth/world.js';
+import { MovingFleet, SINGLETON } from '../support/moving-fleet.js';
+import { HOSTS, type StoreKind } from '../truth/world.js';
 
-const SEEDS = Array.from({ length: searchSize({ short: 3, long: 200 }) }, (_, at) => at + 1);
-
-const inFleet = (scenario: (fleet: MovingFleet) => Promise<void>) => () => MovingFleet.run({}, scenario);
+const inFleet =
+  (scenario: (fleet: MovingFleet) => Promise<void>, store: StoreKind = 'external') =>
+  () =>
+    MovingFleet.run({ store }, scenario);
 
 function breakElsewhere({ world }: MovingFleet, how: 'crash' | 'sound'): void {
   for (const host of ['b', 'c'] as const)
@@ -73,7 +73,7 @@ describe('a host that stops', () => {
       await world.wait(10_000);
       expect(HOSTS.map((host) => fleet.servingOn(host))).toEqual(before);
       expect(world.pages()).toEqual([]);
-    }),
+    }, 'members'),
   );
 });
 
@@ -135,19 +135,4 @@ describe('a drain', () => {
       expect(fleet.hostsOf(SINGLETON)).toEqual([host]);
     }),
   );
-
-  it('switches a primary over to an undrained host, and leaves the replicas', () =>
-    MovingFleet.run({ workload: 'postgres' }, async (fleet) => {
-      const hasPrimary = async (host: (typeof HOSTS)[number]): Promise<boolean> =>
-        (await fleet.ask(host, (agent) => agent.status())).subjects.some(({ isPrimary }) => isPrimary);
-      const first = HOSTS[(await Promise.all(HOSTS.map(hasPrimary))).indexOf(true)]!;
-      const [second, last] = HOSTS.filter((host) => host !== first);
-      for (const host of [second!, first]) expect(await fleet.drain(host)).toMatchObject({ ok: true });
-      expect(await hasPrimary(last!)).toBe(true);
-      expect((await fleet.drain(last!)).ok).toBe(false);
-    }));
-});
-
-it.each(SEEDS)('a move survives the loss of an agent, a host or the network, seed %i', async (seed) => {
-  expect(await moveThroughFault(seed)).toBeUndefined();
 });

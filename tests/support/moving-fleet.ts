@@ -24,6 +24,7 @@ export class MovingFleet {
   }
 
   static async run<Result>(plan: Partial<Plan>, scenario: (fleet: MovingFleet) => Promise<Result>): Promise<Result> {
+    // With MOVES_LOG set, the logs of all agents are printed.
     const log = process.env.MOVES_LOG === undefined ? undefined : console.log;
     const world = new VirtualWorld({ seed: 1, hosts: HOSTS, store: 'members', workload: 'programs', steps: [], ...plan }, log);
     const fleet = new MovingFleet(world);

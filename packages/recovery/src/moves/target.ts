@@ -56,11 +56,15 @@ async function whyNotStartable({ subject, parts: { context } }: Turn): Promise<s
 /** The supervisor starts it, because the record lets it run here. */
 async function startHere(turn: Turn, move: Move): Promise<void> {
   const { memory, fleet, subject, parts } = turn;
+  memory.hasSeenRollout ||= parts.isChanging();
   const isStoppedHere = move.phase === 'starting' && parts.context.recall(subject).mark?.endsWithAgent === false;
   const outcome = isStoppedHere ? { failure: undefined } : memory.failure === undefined ? verify(turn, move) : memory;
   if (outcome === undefined) return;
   const { failure } = outcome;
   if (failure === undefined) return void (await turn.placeOn(move.to, { ...move, phase: 'ready' }));
+  // The rollout may be about to restore a version that starts, and it cannot reach an instance on a stopped host.
+  if (move.cause === 'stop' && memory.hasSeenRollout && fleet.availabilityOf(move.to) !== 'stopping')
+    return void (await turn.placeOn(move.to, { ...move, phase: 'done' }));
   memory.failure = failure;
   // Without a source it stays here, and is repaired like any other instance.
   if (move.phase !== 'starting' || !fleet.hasAgent(move.from)) return turn.fail(move, failure);

@@ -37,6 +37,7 @@ export interface PhaseMemory {
   readonly tasks: Map<string, TaskOutcome | undefined>;
   /** From then on the instance must not run here, until the store has another phase. */
   endingSince?: Millis;
+  hasSeenRollout?: boolean;
   servingSince?: Millis | undefined;
   failure?: string | undefined;
 }
