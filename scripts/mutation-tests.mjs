@@ -53,6 +53,7 @@ const SAMPLE = [
  * build.
  */
 const SEEDS_MAX = {
+  moves: 10,
   walks: 20_000,
   reconfiguration: 1000,
   log: 2000,
@@ -67,6 +68,7 @@ const SEEDS_MAX = {
 };
 /** The seeds that each search runs on the unchanged sources. */
 const SEEDS_CLEAN = {
+  moves: 3,
   walks: 1000,
   reconfiguration: 40,
   log: 150,

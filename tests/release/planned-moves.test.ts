@@ -76,6 +76,17 @@ it('a mode also follows an instance that an operator recreates on another host',
     expect((await fleet.ask('b', (agent) => agent.status())).modes).toMatchObject([{ subject: 'web-1', mode: 'passive' }]);
   }));
 
+it('a copy that fails its probes on the target is stopped in order, and not fenced', () =>
+  inFleet(web('v1', { hosts: ['a', 'b'], instances: 1, verify: [{ soak: '10s' }] }), async (fleet) => {
+    const target = fleet.world.machineOn('b');
+    const draining = drain(fleet, 'a');
+    await fleet.until(() => target.serving.length > 0);
+    await fleet.world.wait(2000);
+    target.setProgram('web-1', '503');
+    expect((await draining).ok).toBe(false);
+    expect([target.runs('web-1'), fleet.outageMs, fleet.log.filter((line) => line.includes('fenced'))]).toEqual([false, 0, []]);
+  }));
+
 it.each(SEEDS)('a move survives the loss of an agent, a host or the network, seed %i', async (seed) => {
   expect(await moveThroughFault(seed)).toBeUndefined();
 });

@@ -340,7 +340,8 @@ export class HostPlacement implements PlacementControl {
     if (!this.hold.isValid) for (const subject of this.#adopted ?? []) this.#here.add(subject);
     for (const subject of this.#here) {
       const reason = this.#whyUnconfirmed(subject) !== undefined ? this.hold.whyLapsed : this.objectionTo(subject);
-      if (reason === undefined) continue;
+      // A copy that may run twice is never fenced. If a failed move has left one here, the next round stops it in order.
+      if (reason === undefined || this.#movables.get(subject)?.whenCutOff === 'run') continue;
       this.#here.delete(subject);
       this.#callbacks.onAway(subject, reason, 'now');
     }
