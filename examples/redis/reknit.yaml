@@ -9,3 +9,4 @@ components:
     data: .reknit/data/${subject}
     settings: { maxmemory: 256mb }
     replication: { proxy: 7390 }     # clients connect here; the route is on 7391
+    backup: { to: .reknit/backups/cache, every: 1h }   # in production: another disk or S3, with a keyFile

@@ -50,6 +50,7 @@ groups:
           max by (cluster) (reknit_backup_active{job="reknit-agent"}) == 0
             or max by (cluster) (reknit_backup_lag_seconds{job="reknit-agent"}) > 300
             or max by (cluster) (reknit_backup_problem{job="reknit-agent"}) == 1
+            or max by (cluster) (reknit_database_backup_problem{job="reknit-agent"}) == 1
         for: 15m
         labels: { severity: page }
         annotations:
