@@ -20,6 +20,10 @@ export const stop = shorthand(
   map('a map', {
     signal: field(stopSignal, 'The signal that asks it to exit.', { default: 'SIGTERM' }),
     grace: field(duration({ minMs: 0 }), 'The time from the signal to SIGKILL. The default is 10s.', { as: 'graceMs' }),
+    target: field(
+      oneOf(['group', 'main']),
+      'Which processes get the signal: the process group, which is the default, or the main process alone.',
+    ),
   }),
 );
 

@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { ExitStatus, FenceOutcome, StopOutcome } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
-import type { StopSignal } from './component.js';
+import type { ProcessComponent } from './component.js';
 import type { Group, ProcessGroups } from './process-group.js';
 import type { ProcessTrees } from './process-trees.js';
 
@@ -28,22 +28,26 @@ export async function endByForce(host: GroupHost, group: InstanceGroup, withinMs
   return treeGone === undefined || (await treeGone) ? 'gone' : 'still-there';
 }
 
-/** The process group is asked first. Processes outside it that outlive it get the same signal and the rest of the grace. */
+/**
+ * The process group is asked first. Processes outside it that outlive it get the same signal and the rest of the grace. With the target
+ * `main`, all but the leader get the grace without a signal.
+ */
 export async function endInOrder(
   host: GroupHost,
   group: InstanceGroup,
-  stop: { signal: StopSignal; graceMs: Millis },
+  stop: ProcessComponent['stop'] & { readonly graceMs: Millis },
 ): Promise<StopOutcome> {
   const { clock, groups, trees } = host;
   const { subject, leader } = group;
   const processes = trees?.processesOf(subject, leader) ?? [];
   const deadline = clock.now() + stop.graceMs;
-  if (!groups.signal(group, stop.signal) && processes.length === 0) return 'already-gone';
+  if (!groups.signal(group, stop.signal, stop.target) && processes.length === 0) return 'already-gone';
   // A stopped process does not handle the signal until it continues.
   groups.signal(group, 'SIGCONT');
   const isGone =
     (await groupGoneWithin(host, group, stop.graceMs)) &&
-    (trees === undefined || (await trees.stop(subject, leader, stop.signal, deadline - clock.now())));
+    (trees === undefined ||
+      (await trees.stop(subject, leader, stop.target === 'main' ? undefined : stop.signal, deadline - clock.now())));
   if (isGone) return 'terminated';
   return (await endByForce(host, group, KILL_GRACE_MS)) === 'gone' ? 'killed' : 'still-there';
 }

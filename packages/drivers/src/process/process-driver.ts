@@ -333,9 +333,9 @@ export class ProcessDriver implements Driver {
   }
 
   async stop(subject: string, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome> {
-    const { signal, graceMs: ownGraceMs = graceMs } = this.#managed(subject).component.stop;
+    const { graceMs: ownGraceMs = graceMs, ...how } = this.#managed(subject).component.stop;
     const group = this.#incarnations.groupOf(subject, process);
-    const stopping = this.#untouchable(subject) ?? endInOrder(this.#host, group, { signal, graceMs: ownGraceMs });
+    const stopping = this.#untouchable(subject) ?? endInOrder(this.#host, group, { ...how, graceMs: ownGraceMs });
     this.#stopping.set(subject, stopping);
     return await stopping.finally(() => this.#stopping.delete(subject));
   }

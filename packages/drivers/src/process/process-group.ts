@@ -20,8 +20,8 @@ export interface MarkedProcess {
 }
 
 export interface ProcessGroups {
-  /** Returns false if no process is left. */
-  signal(group: Group, signal: NodeJS.Signals): boolean;
+  /** Returns false if no process is left. With `main` only the leader gets the signal, unless it is gone. */
+  signal(group: Group, signal: NodeJS.Signals, target?: 'group' | 'main'): boolean;
   isAlive(group: Group): boolean;
   /** Scans all processes once and groups those that have this environment variable by its value. */
   marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]>;
@@ -32,17 +32,18 @@ export interface ProcessGroups {
 }
 
 export const createProcessGroups = (processes: Processes): ProcessGroups => ({
-  signal: (group, signal) => signalGroup(processes, group, signal),
+  signal: (group, signal, target = 'group') => signalGroup(processes, group, signal, target),
   isAlive: (group) => isGroupAlive(processes, group),
   marked: findMarked,
   variableOf,
   meansOtherFile,
 });
 
-function signalGroup(processes: Processes, group: Group, signal: NodeJS.Signals): boolean {
+function signalGroup(processes: Processes, group: Group, signal: NodeJS.Signals, target: 'group' | 'main'): boolean {
   if (!isGroupAlive(processes, group)) return false;
   try {
-    process.kill(-group.leader.pid, signal);
+    const { leader } = group;
+    process.kill(target === 'main' && processes.state(leader) !== 'gone' ? leader.pid : -leader.pid, signal);
     return true;
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ESRCH') return false;

@@ -101,7 +101,7 @@ export class ProcessTrees {
   }
 
   /** Signals each process once, as soon as it has no parent in the tree. False if some still live after this time. */
-  async stop(subject: string, leader: ProcessIdentity, signal: StopSignal, withinMs: Millis): Promise<boolean> {
+  async stop(subject: string, leader: ProcessIdentity, signal: StopSignal | undefined, withinMs: Millis): Promise<boolean> {
     const { clock } = this.#runtime;
     const deadline = clock.now() + withinMs;
     const asked = new Set<number>();
@@ -110,7 +110,7 @@ export class ProcessTrees {
       const pids = new Set(left.map(({ pid }) => pid));
       for (const orphan of left.filter(({ pid, parent }) => !pids.has(parent) && !asked.has(pid))) {
         asked.add(orphan.pid);
-        send(orphan, signal);
+        if (signal !== undefined) send(orphan, signal);
         send(orphan, 'SIGCONT');
       }
       await sleep(clock, STOP_POLL_MS);

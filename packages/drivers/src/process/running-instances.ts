@@ -43,8 +43,8 @@ export function findRunningInstances(
       ([subject, { leader, mark }]): RunningInstance => ({
         subject,
         pids: trees.processesOf(subject, leader).map(({ pid }) => pid),
-        stop: ({ signal, graceMs = ENGINE_DEFAULTS.stopGraceMs } = { signal: 'SIGTERM' }) =>
-          endInOrder({ clock, groups, trees }, { subject, leader, mark }, { signal, graceMs }),
+        stop: ({ graceMs = ENGINE_DEFAULTS.stopGraceMs, ...how } = { signal: 'SIGTERM' }) =>
+          endInOrder({ clock, groups, trees }, { subject, leader, mark }, { ...how, graceMs }),
       }),
     )
     .filter(({ pids }) => pids.length > 0);

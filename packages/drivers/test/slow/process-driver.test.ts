@@ -90,6 +90,25 @@ describe('the process driver', () => {
     expect((await second.ended).exit).toEqual({ signal: 'SIGKILL' });
   });
 
+  it.each([
+    ['terminated', 60_000],
+    ['killed', 300],
+  ])('signals the main process alone if so declared, and leaves its children the grace (%s)', async (outcome, graceMs) => {
+    const [signalled, finished] = [`${scratch}/signalled-${outcome}`, `${scratch}/finished-${outcome}`];
+    const child = `sh -c 'trap "touch ${signalled}" TERM; echo >> ${finished}.began; until [ -e ${finished} ]; do sleep 0.05; done'`;
+    const script = `${child} & setsid ${child} & exec "${process.execPath}" "${PROGRAM}" --port \${port}`;
+    const driver = driverOf(
+      componentOf({ command: ['/bin/sh', '-c', script], stop: { signal: 'SIGTERM', target: 'main', graceMs } }),
+    );
+    const { process: main } = await startUntilReady(driver);
+    await expect.poll(() => readFileSync(`${finished}.began`, 'utf8')).toBe('\n\n');
+    const stopped = driver.stop('web-1', main, 5000);
+    await expect.poll(() => existsSync(`/proc/${main.pid}`)).toBe(false);
+    if (outcome === 'terminated') writeFileSync(finished, '');
+    expect(await stopped).toBe(outcome);
+    expect(existsSync(signalled)).toBe(false);
+  });
+
   it('gives the whole grace to what a shell has started, though the shell is gone at once', async () => {
     const finished = `${scratch}/finished`;
     const server = `"${process.execPath}" "${PROGRAM}" --port \${port} --ends-with "${finished}"`;
