@@ -8,7 +8,7 @@ import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
-import { askWithCertificate, secureNetwork } from './agent-tls.js';
+import { secureNetwork } from './agent-tls.js';
 import type { Dispatch } from './commands/entry.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
@@ -40,7 +40,17 @@ type DriverPlatform = Omit<AgentPlatform, 'openDatabases' | 'launchBackup' | 'ch
  */
 export async function createAgentDriver(
   config: AgentConfig,
-  { runtime, hostName, secret, tls, instruments, nodes: platform, processes, createFencingWatchdog }: DriverPlatform,
+  {
+    runtime,
+    hostName,
+    secret,
+    tls,
+    instruments,
+    askAsWitness,
+    nodes: platform,
+    processes,
+    createFencingWatchdog,
+  }: DriverPlatform,
   engine: () => Engine | undefined,
   dispatch: Dispatch,
 ): Promise<AgentDriver> {
@@ -72,7 +82,7 @@ export async function createAgentDriver(
   const gossip = createGossip(config, {
     onCommand: commands?.accept,
     runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
-    instruments: tls === undefined ? instruments : { ...instruments, ask: askWithCertificate(tls) },
+    instruments: { ...instruments, ask: askAsWitness ?? instruments.ask },
     secret,
     host,
     // Another agent speaks for a subject that runs elsewhere.

@@ -1,6 +1,5 @@
 // TLS for an agent whose configuration has `tls`: its gossip, and its look at the members of other agents.
-import { askProbe, type ClusterTls, httpAsk, type TlsFiles } from '@reknit/drivers';
-import type { Instruments } from '@reknit/recovery';
+import type { ClusterTls, TlsFiles } from '@reknit/drivers';
 import type { Logger, Network } from '@reknit/runtime';
 import { createNodeNetwork, createTls, type Tls, TlsError } from '@reknit/runtime/node';
 import type { AgentConfig } from './agent-config.js';
@@ -41,16 +40,3 @@ export function secureNetwork({ endpoint }: AgentTls, log: Logger): Network {
     connect: (address, handlers) => network.connect(`tls:${address}`, handlers),
   };
 }
-
-/**
- * Asks whether a member answers at all. Nothing secret is sent and the answer is not read, so the member's certificate is not
- * checked: one that has expired must not make the witnesses vote that a living member is down.
- */
-export const askWithCertificate =
-  ({ endpoint }: ClusterTls): Instruments['ask'] =>
-  async (probe, timeoutMs) => {
-    if (probe.kind !== 'http' || !probe.url.startsWith('https:') || !URL.canParse(probe.url)) return askProbe(probe, timeoutMs);
-    const tls = { secureContext: endpoint.dialContext(), rejectUnauthorized: false };
-    const { kind } = await httpAsk({ url: probe.url, tls, timeoutMs, bodyBytesMax: 0 });
-    return { outcome: kind === 'answered' ? 'good' : kind === 'refused' ? kind : 'silent', detail: kind };
-  };

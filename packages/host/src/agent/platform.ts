@@ -28,6 +28,8 @@ export interface AgentPlatform {
   readonly afterGroupStop?: boolean;
   readonly killSwitch?: KillSwitchReader;
   readonly instruments: Instruments;
+  /** Probes a subject of any host from outside. The default is `instruments.ask`. */
+  readonly askAsWitness?: Instruments['ask'];
   /** Its `transport`, if it has one, carries every call to a store. */
   readonly nodes: NodePlatform;
   /** The default is the real machine. */

@@ -16,6 +16,7 @@ import { createAgent, type RunningAgent } from './create-agent.js';
 import type { LoadDashboard } from './dashboard/listener.js';
 import { agentConfigPath } from './desired/config-file.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
+import { createWitnessProbe } from './gossip/witness-probe.js';
 import { startNodeServices } from './node-services.js';
 import { channelOf } from './pages.js';
 import { PrimaryRoutes } from './primary-route.js';
@@ -53,6 +54,7 @@ export async function runAgent(
     configFile: ownFile(config, configFile),
     afterGroupStop,
     killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
+    askAsWitness: createWitnessProbe(createNodePlatform(tls)),
     instruments: createInstruments(runtime.log),
     nodes: provingPlatform(createNodePlatform(tls), secret),
     createFencingWatchdog,

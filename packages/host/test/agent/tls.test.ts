@@ -12,9 +12,10 @@ import { listenOnLoopback } from '../../../../tests/support/listen.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
-import { askWithCertificate, openClusterTls } from '../../src/agent/agent-tls.js';
+import { openClusterTls } from '../../src/agent/agent-tls.js';
 import { watchExpiry } from '../../src/agent/certificate-expiry.js';
 import { connectAgent } from '../../src/agent/connect-agent.js';
+import { createWitnessProbe } from '../../src/agent/gossip/witness-probe.js';
 import { runAgent } from '../../src/agent/run-agent.js';
 import { parseReknitFile } from '../../src/components.js';
 import { DAY } from '../../src/tls/index.js';
@@ -86,7 +87,7 @@ test.each([
   for (const _ of [1, 2]) expect(await driver.probe('n1', 60_000)).toEqual({ connect: 'accepted', health: 'good' });
   expect(lines).toEqual([expect.stringMatching(/TLS to a member fails.*expired/)]);
   const probe = { kind: 'http', name: '', url: clientUrl, method: 'GET', headers: {}, expectStatus: [] } as const;
-  expect(await askWithCertificate(tls)(probe, 60_000)).toMatchObject({ outcome: 'good' });
+  expect(await createWitnessProbe(createNodePlatform(tls))(probe, 60_000)).toMatchObject({ outcome: 'good' });
 });
 
 test('a certificate is reported 30, 7 and 1 days before its end and at its end, once each across restarts', async () => {
