@@ -84,6 +84,13 @@ test('members that came later, and those that are not named, are asked too', asy
   expect(namesIn(output)).toEqual(['n1', 'n2', 'n3']);
 });
 
+test('a command that stands still for longer than its time-outs does not call the store down', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const code = status({ json: true, endpoints: cluster.endpoints.join() });
+  process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1600));
+  expect(await code).toBe(0);
+});
+
 const web = (number: number, activity: SubjectReport['activity']): SubjectReport => ({
   subject: `web-${number}`,
   component: 'web',

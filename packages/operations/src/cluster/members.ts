@@ -49,25 +49,26 @@ export const roleOf = (role: MemberRole, subject: AgentStatus['subjects'][number
 
 type Listed = Awaited<ReturnType<Client['cluster']['memberList']>>['members'];
 
-const STATUS_TIMEOUT_MS = 1500;
+export const STATUS_TIMEOUT_MS = 1500;
 
 export interface MembersAsked {
   /** The endpoints are all those of a fleet at which a member may serve. If a member answers, the unused ones are left out. */
   readonly areSpread?: boolean;
   /** Adds the members at other endpoints, if a member answers. */
   readonly withOthers?: boolean;
+  readonly timeoutMs?: number;
 }
 
 /** Returns the members in the order of the endpoints. */
 export async function readMembers(
   client: Client,
   access: ClusterAccess,
-  { areSpread = false, withOthers = false }: MembersAsked = {},
+  { areSpread = false, withOthers = false, timeoutMs = STATUS_TIMEOUT_MS }: MembersAsked = {},
 ): Promise<readonly MemberView[]> {
   const { endpoints } = access;
-  const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, access, endpoint)));
+  const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, access, endpoint, timeoutMs)));
   const answering = views.find(({ role }) => role !== 'unreachable');
-  const listed = answering === undefined ? [] : await listedBy(client, { endpoint: answering.endpoint });
+  const listed = answering === undefined ? [] : await listedBy(client, { endpoint: answering.endpoint, timeoutMs });
   const names = namesOf(listed);
   const isTaken = ({ role, endpoint }: MemberView): boolean => role !== 'unreachable' || names.size === 0 || names.has(endpoint);
   // Members are matched by id, because one that was asked at `localhost` lists itself at 127.0.0.1.
@@ -77,7 +78,7 @@ export async function readMembers(
   const elsewhere = withOthers ? listed.filter(isElsewhere) : [];
   // A member that was never started has no client URL.
   const others = await Promise.all(
-    elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, access, url)])),
+    elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, access, url, timeoutMs)])),
   );
   const learners = new Set(listed.flatMap(({ isLearner, clientURLs }) => (isLearner ? clientURLs : [])));
   return [...(areSpread ? views.filter(isTaken) : views), ...others].map((view) => ({
@@ -102,10 +103,10 @@ export async function currentEndpoints(
 /** A member that answers so may be healthy, and must not be shown as one without a leader. */
 const NOT_ADMITTED = /user name is empty|authentication failed|permission denied|cluster secret/;
 
-async function viewOf(client: Client, access: ClusterAccess, endpoint: string): Promise<MemberView> {
+async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   try {
     const [status, replica] = await Promise.all([
-      client.maintenance.status(endpoint, { timeoutMs: STATUS_TIMEOUT_MS }),
+      client.maintenance.status(endpoint, { timeoutMs }),
       replicaOf(access, endpoint),
     ]);
     const id = (status.header?.memberId ?? 0n).toString(16);

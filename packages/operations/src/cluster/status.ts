@@ -10,13 +10,15 @@ import {
   type MemberAnswers,
   type ShardsReport,
 } from '@reknit/recovery';
+import { unreachableError } from '../common/operation-error.js';
+import { withOwnDelay } from '../common/own-delay.js';
 import { givenPlatform } from '../common/platform.js';
 import { connectTo } from './connections.js';
 import { readExternalAgents, type Upgrade } from './external-agents.js';
 import type { FoundCluster } from './find-cluster.js';
 import { evidenceOf } from './health-evidence.js';
 import { clientUrl, isSpread, type Layout, readLayout } from './layout.js';
-import { isLed, type MemberView, readMembers, roleOf } from './members.js';
+import { isLed, type MemberView, readMembers, roleOf, STATUS_TIMEOUT_MS } from './members.js';
 import { queryAgent } from './query-agent.js';
 import { askShards, keyspacesKnownAt } from './shards.js';
 
@@ -38,12 +40,17 @@ export interface ClusterStatus {
 
 /** @param scope `local` judges this host and the store only */
 export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'): Promise<ClusterStatus> {
-  const [{ answers, configuration, shards }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
-    askMembers(cluster),
+  const [{ answers, configuration, shards, isInconclusive }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
+    askMembersPatiently(cluster),
     // The agent itself reports an outage of an external etcd.
     readExternalAgents(cluster).catch(() => undefined),
     queryAgent(cluster.dataDir, (connection) => connection.status({ withEvidence: true })),
   ]);
+  if (isInconclusive && agent === undefined)
+    throw unreachableError(
+      'this machine is too busy to tell whether the members answer',
+      'try again, or ask from another machine',
+    );
   const members = answers.map((member) => ({
     ...member,
     name: nameIn(cluster, member.endpoint) ?? member.name,
@@ -51,7 +58,8 @@ export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'
   }));
   const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
   const dataDir = layoutIn(cluster) === undefined ? undefined : cluster.dataDir;
-  const evidence = { ...evidenceOf({ dataDir, members, agent, silentPid }, givenPlatform()?.clock.wall() ?? Date.now()), shards };
+  const found = evidenceOf({ dataDir, members, agent, silentPid }, givenPlatform()?.clock.wall() ?? Date.now());
+  const evidence = isInconclusive ? { ...found, members: undefined, shards: undefined } : { ...found, shards };
   const conditions = deriveConditions(scope === 'local' ? localEvidence(evidence) : evidence);
   const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
   const health = isAnswered ? healthOf(conditions) : 'unreachable';
@@ -62,26 +70,50 @@ export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'
     cluster,
     members,
     agent,
-    answers: { members: evidence.members, shards },
+    answers: { members: evidence.members, shards: evidence.shards },
     plan: configuration?.plan,
     upgrade,
   };
 }
 
+interface MembersAnswer {
+  readonly answers: readonly MemberView[];
+  readonly configuration: ClusterConfiguration | undefined;
+  readonly shards?: ShardsReport;
+  /** This command could never run for long enough, so only the agent's evidence counts. */
+  readonly isInconclusive?: true;
+}
+
+/** The time-outs are doubled up to this factor. */
+const PATIENCE_MAX = 4;
+/** A member is silent if this command could listen for so long. */
+const LISTENED_MS_MIN = 1000;
+
+/** A command's own slowness is no evidence, so it asks again if that may explain a missing answer. */
+async function askMembersPatiently(cluster: FoundCluster, patience = 1): Promise<MembersAnswer> {
+  const { result, delayMs } = await withOwnDelay(() => askMembers(cluster, patience));
+  const { answers, shards } = result;
+  // Names that are only endpoints mean that the list of members is missing.
+  const isMissing = (member: MemberView): boolean =>
+    isLed(member)
+      ? shards?.failure !== undefined || member.name === member.endpoint
+      : member.id === undefined && !member.reason?.includes('refused');
+  if (!answers.some(isMissing) || patience * STATUS_TIMEOUT_MS - delayMs >= LISTENED_MS_MIN) return result;
+  return patience < PATIENCE_MAX ? await askMembersPatiently(cluster, 2 * patience) : { ...result, isInconclusive: true };
+}
+
 /** A deployment of components alone has no members to ask. */
-async function askMembers(
-  cluster: FoundCluster,
-): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined; shards?: ShardsReport }> {
+async function askMembers(cluster: FoundCluster, patience: number): Promise<MembersAnswer> {
   const { endpoints } = cluster;
   if (endpoints.length === 0) return { answers: [], configuration: undefined };
   const client = connectTo(cluster);
   const layout = layoutIn(cluster);
   const areSpread = layout === undefined || isSpread(layout);
-  const asked = askShards(client, SHARDS_TIMEOUT_MS);
+  const asked = askShards(client, patience * SHARDS_TIMEOUT_MS);
   const [answers, configuration] = await Promise.all([
-    readMembers(client, cluster, { areSpread, withOthers: true }),
+    readMembers(client, cluster, { areSpread, withOthers: true, timeoutMs: patience * STATUS_TIMEOUT_MS }),
     // A failure is ignored, because silent members are reported anyway.
-    client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
+    client.configuration.show({ timeoutMs: patience * CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
   ]);
   // Without a quorum the question about the shards only waits for its time-out. Closing the client ends it.
   if (!answers.some(isLed)) client.close();
