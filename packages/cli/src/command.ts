@@ -1,6 +1,6 @@
 // The commands of the tree: commander's, with the parts that they share.
 
-import { directoryOfFile, LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
+import { checkingDefaultChoice, directoryOfFile, LAYOUT_DEFAULTS, PROTOCOLS, UnknownComponent } from '@reknit/operations/cluster';
 import { Command, Option } from 'commander';
 import { ENDPOINTS, oneOf, whole } from './flag-values.js';
 import type { OutputName } from './schemas/outputs.js';
@@ -18,6 +18,12 @@ const FLEET_HELP = {
   loop: 'run on every host in turn, and stop at the first failure',
   rollout: 'change all hosts in one rollout, which a failure undoes on all',
 };
+
+/** Every other command counts as one that changes or saves something. */
+const READING: ReadonlySet<string> = new Set([
+  ...['status', 'logs', 'why', 'incidents', 'incident', 'history'],
+  ...['check', 'ports', 'dashboard', 'list', 'describe'],
+]);
 
 export class ReknitCommand extends Command {
   readonly #onExit: (code: number) => void;
@@ -37,9 +43,15 @@ export class ReknitCommand extends Command {
 
   /** Sets an action that returns the exit code. */
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
-    return this.action(async (...words) =>
-      this.#onExit(await this.#inNamedDirectory(async () => (await this.#runOnHosts()) ?? action(...words))),
-    );
+    return this.action(async (...words) => {
+      const run = () => this.#inNamedDirectory(async () => (await this.#runOnHosts()) ?? action(...words));
+      const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
+      try {
+        this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
+      } catch (error) {
+        throw error instanceof UnknownComponent ? await (await import('@reknit/operations/fleet')).withItsHosts(error) : error;
+      }
+    });
   }
 
   /** Adds `--data` and `--file`, unless the command has its own. Both act as REKNIT_DATA does. Call it after the command's own options. */

@@ -173,7 +173,7 @@ function addUp(program: ReknitCommand): void {
     )
     .option('-f, --file <file>', 'read nodes and components from this reknit.yaml; flags override it')
     .nodes()
-    .option('--data <dir>', 'the data directory (default: ".reknit")')
+    .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .ports()
     .option(
       '--dashboard-port <port>',

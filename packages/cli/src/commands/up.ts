@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import {
-  DATA_DEFAULT,
   deploymentIn,
+  directoryToStart,
   isAgentRunning,
   isAnythingRunning,
   keyspacePortsOf,
@@ -50,8 +50,9 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
-  await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
-  const plan = planUp(read, rest);
+  const data = directoryToStart(rest.data, read);
+  await finishInterruptedRestore(resolve(data));
+  const plan = planUp(read, { ...rest, data });
   const declaration = file === undefined ? undefined : startDeclaration(file, read, plan);
   const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);

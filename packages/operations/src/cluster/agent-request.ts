@@ -2,7 +2,7 @@
 import { shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/drivers';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
-import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
+import { OperationError, unreachableError } from '../common/operation-error.js';
 import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
@@ -69,7 +69,21 @@ export function subjectsNamed(dataDir: string | undefined, name: string): readon
   if (dataDir === undefined || names === undefined || names.includes(name)) return [name];
   const component = readAgentConfig(dataDir)?.components?.find((each) => each.name === name);
   if (component !== undefined) return subjectsOf(component);
-  throw invalidError(`there is no component "${name}"`, `there are ${names.join(', ')}`);
+  throw new UnknownComponent({ dataDir, name }, names);
+}
+
+/** This host has no such name. Another host of its fleet may. */
+export class UnknownComponent extends OperationError {
+  readonly asked: { readonly dataDir: string; readonly name: string };
+
+  constructor(asked: UnknownComponent['asked'], known: readonly string[]) {
+    super(
+      `there is no component "${asked.name}"`,
+      known.length === 0 ? 'this host has none' : `there are ${known.join(', ')}`,
+      'invalid',
+    );
+    this.asked = asked;
+  }
 }
 
 /** Works like `subjectsNamed`, but refuses a component that is scaled to 0. */

@@ -4,12 +4,13 @@ import { resolve } from 'node:path';
 import type { AgentConfig } from '@reknit/host/agent';
 import { unreachableError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
+import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
-import { readLastUp } from './last-up.js';
+import { chooseLastUp, DATA_DEFAULT } from './default-choice.js';
 import { type Layout, readLayout } from './layout.js';
 import { readSettingsFile } from './settings.js';
 
-export const DATA_DEFAULT = '.reknit';
+export { DATA_DEFAULT };
 
 export interface Deployment {
   readonly dataDir: string;
@@ -26,8 +27,24 @@ export const directoryOfFile = async (file: string): Promise<string> =>
   (await readSettingsFile(file, 'correct it, or name the directory with --data')).data ??
   DATA_DEFAULT;
 
+/**
+ * The directory of `reknit up`. Version 0.2 ignored REKNIT_DATA here, and its units set that. So the variable never makes a start leave
+ * existing data behind for an empty directory.
+ */
+export function directoryToStart(
+  given: string | undefined,
+  { data: usual = DATA_DEFAULT }: { readonly data?: string | undefined },
+): string {
+  const named = namedDirectory(given) ?? usual;
+  if (given !== undefined || named === usual || readLayout(named) !== undefined || readLayout(usual) === undefined) return named;
+  warnings.publish(
+    `reknit: warning: using ${resolve(usual)}, because it has data and REKNIT_DATA has none; to start there, add  --data "$REKNIT_DATA"`,
+  );
+  return usual;
+}
+
 export const nearestDirectory = (given: string | undefined): string =>
-  namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? readLastUp()?.dataDir : undefined) ?? DATA_DEFAULT;
+  namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? chooseLastUp()?.dataDir : undefined) ?? DATA_DEFAULT;
 
 /** @throws OperationError if nothing was ever started there */
 export function deploymentIn(directory: string): Deployment {

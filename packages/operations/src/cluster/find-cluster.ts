@@ -6,6 +6,7 @@ import { invalidError, unreachableError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
 import { configuredSecret, readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
+import { chooseLastUp } from './default-choice.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
 
@@ -20,8 +21,8 @@ export function findCluster(given: ClusterChoice): FoundCluster {
   if (typeof given === 'object') return given;
   const data = nonEmpty(environment().REKNIT_DATA);
   if (given === undefined && data !== undefined) return clusterIn(data);
-  const last = readLastUp();
   const named = given ?? nonEmpty(environment().REKNIT_ENDPOINTS);
+  const last = named === undefined ? chooseLastUp() : readLastUp();
   if (named !== undefined) {
     const parsed = parseEndpoints(named, given === undefined ? 'REKNIT_ENDPOINTS' : '--endpoints');
     // HOST:PORT also names a member of the last `up` that uses TLS.

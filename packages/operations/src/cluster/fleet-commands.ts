@@ -7,6 +7,7 @@ import type { HealthEvidence } from '@reknit/recovery';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import type { UnknownComponent } from './agent-request.js';
 import { queryAgent } from './query-agent.js';
 
 export interface Addressee {
@@ -47,6 +48,20 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
   if (hosts.every((each) => each === own)) return undefined;
   const ask: Route['ask'] = (name, request) => askPeer(config, name, addresses.get(name)!, request);
   return { own, hosts, ask, run: (name, command) => ask(name, (peer) => peer.run(command)) };
+}
+
+/** Returns a better error if other hosts have the name. */
+export async function withItsHosts(error: UnknownComponent): Promise<OperationError> {
+  const { dataDir, name } = error.asked;
+  const config = readAgentConfig(dataDir);
+  if (config?.gossip === undefined) return error;
+  const { host: own, names = {}, remoteCommands } = config.gossip;
+  const hosts = await hostsOf(config, name, Object.values(names)).catch((): readonly string[] => []);
+  if (hosts.length === 0 || hosts.some((host) => host === own)) return error;
+  return invalidError(
+    `${name} is on host ${hosts.join(', ')}, and not on ${own}`,
+    `type the command there${remoteCommands === true ? '' : ', or set  fleet.remoteCommands: true  and restart Reknit on each host'}`,
+  );
 }
 
 /** The hosts of primaries come last, so that a database changes its primary only once, unless that restarts in place. */

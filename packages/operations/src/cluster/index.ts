@@ -1,13 +1,14 @@
 export { configuredSecret, readAgentConfig } from './agent-config.js';
 export { findAgent, isAgentRunning } from './agent-launcher.js';
-export { askAgent, changeRestraints, instancesNamed } from './agent-request.js';
+export { askAgent, changeRestraints, instancesNamed, UnknownComponent } from './agent-request.js';
 export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
 export { logInToDashboard } from './dashboard-login.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './database-warnings.js';
-export { DATA_DEFAULT, deploymentIn, directoryOfFile, namedDirectory, nearestDirectory } from './deployment.js';
+export { checkingDefaultChoice } from './default-choice.js';
+export { DATA_DEFAULT, deploymentIn, directoryOfFile, directoryToStart, namedDirectory, nearestDirectory } from './deployment.js';
 export { warningsOfEtcd } from './existing-etcd.js';
 export { explain } from './explain.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';

@@ -1,8 +1,20 @@
-// Remembers the last cluster that this user started, so that later commands find it without flags.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+// Remembers the last cluster that this user started, so that later commands find it without flags, and the others that may still run.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { readAgentFile } from '@reknit/host/agent';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { orElse } from '../common/files.js';
+
+interface Start {
+  readonly dataDir: string;
+  /** The current directory of the command that started it. */
+  readonly folder: string;
+}
+
+const STARTS_FILE = 'starts.json';
+/** A command without flags reads one file of each. */
+const STARTS_MAX = 50;
 
 export interface LastUp {
   /** An absolute path. */
@@ -10,10 +22,10 @@ export interface LastUp {
   readonly endpoints: readonly string[];
 }
 
-function statePath(): string {
+function statePath(name = 'last-up.json'): string {
   const { XDG_STATE_HOME } = process.env;
   const base = XDG_STATE_HOME?.startsWith('/') ? XDG_STATE_HOME : join(homedir(), '.local', 'state');
-  return join(base, 'reknit', 'last-up.json');
+  return join(base, 'reknit', name);
 }
 
 /** A failure is ignored: the cluster runs without this file, and commands accept --endpoints. */
@@ -21,6 +33,9 @@ export function rememberUp(up: LastUp): void {
   try {
     mkdirSync(dirname(statePath()), { recursive: true });
     writeFileSync(statePath(), `${JSON.stringify(up)}\n`);
+    const others = readStarts().filter(({ dataDir }) => dataDir !== up.dataDir && existsSync(dataDir));
+    const starts: readonly Start[] = [{ dataDir: up.dataDir, folder: process.cwd() }, ...others].slice(0, STARTS_MAX);
+    writeFileSync(statePath(STARTS_FILE), `${JSON.stringify(starts)}\n`);
   } catch {
     // The home directory is not writable.
   }
@@ -30,4 +45,16 @@ export function readLastUp(): LastUp | undefined {
   const value: Partial<LastUp> | null = orElse(() => JSON.parse(readFileSync(statePath(), 'utf8')), null);
   if (typeof value?.dataDir !== 'string' || !Array.isArray(value.endpoints)) return undefined;
   return { dataDir: value.dataDir, endpoints: value.endpoints.map(String) };
+}
+
+/** The newest comes first. */
+export function readStarts(): readonly Start[] {
+  const starts: unknown = orElse(() => JSON.parse(readFileSync(statePath(STARTS_FILE), 'utf8')), []);
+  return Array.isArray(starts) ? starts.filter((each) => typeof each?.dataDir === 'string') : [];
+}
+
+/** It asks only the kernel, so an agent that hangs delays nothing. */
+export function hasLivingAgent(dataDir: string): boolean {
+  const agent = orElse(() => readAgentFile(dataDir)?.process, undefined);
+  return agent !== undefined && createNodeProcesses().state(agent) !== 'gone';
 }

@@ -17,6 +17,7 @@ import { agentConfigOf } from './agent-config.js';
 import { backupWarnings, checkBackupFiles } from './check-backup.js';
 import { checkCertificate, rememberedTls } from './check-certificate.js';
 import { requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
+import { directoryToStart } from './deployment.js';
 import { journalledInstances } from './earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
 import { requireEtcdFiles } from './existing-etcd.js';
@@ -64,7 +65,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
       return undefined;
     }
   };
-  const plan = await attempt(() => planUp(file, options));
+  const plan = await attempt(() => planUp(file, { ...options, data: directoryToStart(options.data, file) }));
   if (plan === undefined) return [...obstacles];
   const { dataDir, layout, host, components } = plan;
   const tls = file.tls ?? (await attempt(() => rememberedTls(dataDir, layout)));

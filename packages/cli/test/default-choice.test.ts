@@ -1,0 +1,126 @@
+// Which deployment a command addresses if several run, and what it says about a name that another host has.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { directoryToStart } from '@reknit/operations/cluster';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { capture } from '../../../tests/support/output.js';
+import { scratchDirectory } from '../../../tests/support/scratch.js';
+import { rememberUp } from '../../operations/src/cluster/last-up.js';
+import { runProgram } from '../src/program.js';
+import { scriptedAgent, writeDeployment } from './scripted-agent.js';
+
+const before = process.cwd();
+let home: string;
+let notes: string[];
+let asked: string[];
+beforeEach(() => {
+  [home, notes, asked] = [scratchDirectory(), [], []];
+  vi.stubEnv('XDG_STATE_HOME', home);
+  vi.stubEnv('REKNIT_ENDPOINTS', '');
+  capture('stdout', () => undefined);
+  vi.spyOn(console, 'error').mockImplementation((text) => notes.push(text));
+});
+afterEach(() => {
+  process.chdir(before);
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+function enter(folder: string): void {
+  mkdirSync(join(home, folder), { recursive: true });
+  process.chdir(join(home, folder));
+}
+
+async function start(folder: string, data = `${folder}/.reknit`): Promise<string> {
+  const dataDir = join(home, data);
+  enter(folder);
+  await scriptedAgent(dataDir, {
+    execute: async ({ kind }) => {
+      asked.push(dataDir);
+      return kind === 'incidents' ? [] : { pauses: [] };
+    },
+  });
+  vi.stubEnv('REKNIT_DATA', '');
+  rememberUp({ dataDir, endpoints: [] });
+  return dataDir;
+}
+
+test("in another deployment's folder nothing is changed or saved without a flag or a variable", async () => {
+  const [staging, production] = [await start('staging'), await start('production')];
+  enter('staging');
+  for (const line of [
+    'stop web',
+    'restart web',
+    'resume',
+    'mode observe',
+    'backup now',
+    'bundle',
+    'keyspace create k',
+    'upgrade',
+  ])
+    await expect(runProgram(line.split(' ')), line).rejects.toThrow(
+      `--data ${staging}  for this folder's, or  --data ${production}`,
+    );
+  expect(asked).toEqual([]);
+  await runProgram(['resume', '--data', production]);
+  vi.stubEnv('REKNIT_DATA', staging);
+  await runProgram(['resume']);
+  expect([asked, notes]).toEqual([[production, staging], []]);
+});
+
+test('a command names its choice only if there are several', async () => {
+  await start('staging');
+  await runProgram(['resume']);
+  expect(notes).toEqual([]);
+  const production = await start('production');
+  await runProgram(['resume']);
+  enter('staging');
+  await runProgram(['incidents']);
+  expect(notes).toEqual([1, 2].map(() => expect.stringContaining(`using ${production}, which was started last`)));
+});
+
+test('a deployment belongs to the folder that it was started from, and to that of its file', async () => {
+  const staging = await start('staging', 'data');
+  await start('production');
+  enter('copy');
+  writeFileSync('reknit.yaml', 'data: "../data" # shared\n');
+  for (const folder of ['copy', 'staging']) {
+    enter(folder);
+    await expect(runProgram(['scale', 'web', '0'])).rejects.toThrow(`--data ${staging}  for this folder's`);
+  }
+});
+
+test('a stopped deployment in the folder, or a second one beside its own, forbids nothing', async () => {
+  await start('production', 'production/.reknit/run/job');
+  writeDeployment(join(home, 'old/.reknit'), {});
+  const production = await start('production');
+  await runProgram(['resume']);
+  enter('old');
+  await runProgram(['resume']);
+  expect(asked).toEqual([production, production]);
+});
+
+test('a start takes REKNIT_DATA, unless it would leave its data behind for an empty directory', () => {
+  const [usual, named] = [join(home, 'usual'), join(home, 'named')];
+  const chosen = (flag?: string): string => {
+    vi.stubEnv('REKNIT_DATA', named);
+    return directoryToStart(flag, { data: usual });
+  };
+  expect(chosen()).toBe(named);
+  writeDeployment(usual, {});
+  expect([chosen(), chosen('flag')]).toEqual([usual, 'flag']);
+  writeDeployment(named, {});
+  expect(chosen()).toBe(named);
+});
+
+test('without remote commands, a component of another host is said to be there', async () => {
+  const names = { '127.0.0.1:1': 'a', '127.0.0.1:2': 'b' };
+  const report = { subjects: [{ subject: 'web-1', component: 'web', activity: 'serving' }], canPage: false, alarms: [] } as const;
+  await scriptedAgent(join(home, 'a'), {
+    settings: { host: { gossip: { host: 'a', listen: '127.0.0.1:1', seeds: Object.keys(names), names } } },
+    status: { evidence: { now: 0, hosts: [{ name: 'b', ageMs: 0, report }] } },
+  });
+  for (const command of ['restart', 'stop', 'logs'])
+    await expect(runProgram([command, 'web'])).rejects.toThrow(/web is on host b.*fleet\.remoteCommands/);
+  await expect(runProgram(['restart', 'wbe'])).rejects.toThrow('there is no component "wbe"');
+});
