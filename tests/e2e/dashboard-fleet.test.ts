@@ -1,5 +1,5 @@
 // The dashboard of a fleet with TLS. Two agents on this machine stand for two hosts.
-import { readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { appendFileSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { createClient } from '@reknit/client';
 import { parseAgentConfig, peerAt, readAgentFile } from '@reknit/host/agent';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -9,6 +9,7 @@ import { DashboardClient, type Login } from '../support/dashboard-client.js';
 import { freePortBlock } from '../support/ports.js';
 import { useBench } from '../support/reknit-command.js';
 
+const TOKEN = 'known-on-b-alone';
 const WITHIN = { timeout: 60_000, interval: 100 };
 
 describe('a fleet with TLS', () => {
@@ -31,7 +32,14 @@ describe('a fleet with TLS', () => {
       cluster: { nodes: 1, clientPort: port },
       fleet: { hosts: { a: `127.0.0.1:${port + 4}`, b: `127.0.0.2:${port + 5}` }, secret: 'secret', remoteCommands: true },
       components: {
-        guarded: { driver: 'process', command: 'sleep 1000', hosts: ['b'], recover: { mode: 'passive' } },
+        guarded: {
+          driver: 'process',
+          command: 'sleep 1000',
+          env: { API_TOKEN: TOKEN },
+          log: bench.path('guarded.log'),
+          hosts: ['b'],
+          recover: { mode: 'passive' },
+        },
         web: { driver: 'process', command: [bench.path('sleep'), '1000'], hosts: ['b'], verify: [{ soak: '200ms' }] },
       },
     };
@@ -66,6 +74,21 @@ describe('a fleet with TLS', () => {
     await page.act({ kind: 'pause', target: 'guarded', forMs: 60_000 });
     await expect.poll(async () => (await onB.ask('GET /api/overview')).pauses, WITHIN).toMatchObject([{ subject: 'guarded-1' }]);
     expect((await onB.ask('GET /api/incidents', { subject: 'guarded' })).incidents[0]?.request?.action).toBe('restart');
+  });
+
+  test("another host's log lines come once each, without its secrets, also for an incident", async () => {
+    appendFileSync(bench.path('guarded.log'), 'earlier\n');
+    using log = await page.follow('GET /api/logs', { name: 'guarded' });
+    const texts = () => log.all('lines').flatMap((lines) => lines.map(({ text }) => text));
+    await expect.poll(texts, WITHIN).toContain('earlier');
+    appendFileSync(bench.path('guarded.log'), `later ${TOKEN}\n`);
+    await expect
+      .poll(() => texts().filter((text) => /^(earlier|later)/.test(text)), WITHIN)
+      .toEqual(['earlier', expect.stringMatching(/^later (?!known)/)]);
+    const { id } = (await page.ask('GET /api/incidents', { subject: 'guarded' })).incidents[0]!;
+    await expect
+      .poll(async () => (await page.ask('GET /api/incident', { id })).logs.map(({ text }) => text), WITHIN)
+      .toContain('earlier');
   });
 
   test('another host may ask only for the actions that have a target', async () => {

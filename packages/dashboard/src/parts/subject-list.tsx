@@ -3,7 +3,7 @@ import type { HostView, SubjectView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
 import { capitalised, withoutCommand } from '../text/format.js';
-import { ACTIVITIES, CONDITIONS } from '../text/states.js';
+import { lookOf } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Badge } from './basics.js';
 
@@ -30,7 +30,7 @@ export function SubjectList({ host }: { host: HostView }): JSX.Element {
             </div>
             <p class="muted">{capitalised(withoutCommand(one.problem ?? details(one)))}</p>
           </div>
-          <Badge look={host.isReporting ? ACTIVITIES[one.activity] : CONDITIONS.unknown} />
+          <Badge look={lookOf(host, one)} />
         </li>
       ))}
     </ul>

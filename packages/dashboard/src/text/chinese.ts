@@ -225,8 +225,11 @@ export const CHINESE = {
   'Stop the rollout': '停止发布',
   'Stop the rollout?': '停止此次发布？',
   'Waiting for {what}': '正在等待：{what}',
-  'It runs on another host. The dashboard of that host has its logs and actions.':
-    '它运行在其他主机上，日志和操作请见该主机的仪表盘。',
+  Fenced: '已隔离',
+  '{name} starts again when the store confirms its host': '存储确认其所在主机后，{name} 将重新启动',
+  'All its instances restart one after the other, on these hosts: {hosts}.': '它的所有实例将逐个重启，涉及主机：{hosts}。',
+  'For its logs and actions on another host, use the dashboard there, or set fleet.remoteCommands.':
+    '如需查看或操作它在其他主机上的实例，请使用该主机的仪表盘，或设置 fleet.remoteCommands。',
   Pause: '暂停',
   Resume: '取消暂停',
   'Paused until {time}': '暂停至 {time}',

@@ -1,5 +1,13 @@
 // The word and the colour of each state that the agent reports.
-import type { Activity, HealthCondition, Incident, Operation, Rollout } from '@reknit/operations/dashboard-api';
+import type {
+  Activity,
+  HealthCondition,
+  HostView,
+  Incident,
+  Operation,
+  Rollout,
+  SubjectView,
+} from '@reknit/operations/dashboard-api';
 import type { Text } from './chinese.js';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'busy' | 'plain';
@@ -12,7 +20,7 @@ export const CONDITIONS: Readonly<Record<HealthCondition['state'], Look>> = {
   unknown: ['plain', 'Unknown'],
 };
 
-export const ACTIVITIES: Readonly<Record<Activity, Look>> = {
+const ACTIVITIES: Readonly<Record<Activity, Look>> = {
   serving: ['ok', 'Serving'],
   impaired: ['warn', 'Impaired'],
   failing: ['bad', 'Failing'],
@@ -21,6 +29,11 @@ export const ACTIVITIES: Readonly<Record<Activity, Look>> = {
   finished: ['ok', 'Finished'],
   elsewhere: ['plain', 'On another host'],
 };
+
+export function lookOf({ isReporting }: HostView, { activity, isFenced }: SubjectView): Look {
+  if (!isReporting) return CONDITIONS.unknown;
+  return isFenced ? ['bad', 'Fenced'] : ACTIVITIES[activity];
+}
 
 export const PHASES: Readonly<Record<Incident['phase']['kind'], Look>> = {
   suspected: ['warn', 'Suspected'],

@@ -1,5 +1,5 @@
 // One component, instance or member: its processes, rollout, revisions, incidents and live log, and what can be done to it.
-import type { ComponentDetail, LogLine } from '@reknit/operations/dashboard-api';
+import type { ComponentDetail, HostView, LogLine } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useAnswer } from '../api/use-answer.js';
@@ -12,7 +12,7 @@ import { Log } from '../parts/log.js';
 import { SubjectList } from '../parts/subject-list.js';
 import { componentLink, withQuery } from '../route.js';
 import { clock, duration } from '../text/format.js';
-import { ACTIVITIES, CONDITIONS, ROLLOUTS } from '../text/states.js';
+import { CONDITIONS, lookOf, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Database } from './database.js';
 import { Rollout } from './rollout.js';
@@ -28,7 +28,7 @@ export function ComponentView({ name }: { name: string }): JSX.Element {
 }
 
 function Detail(detail: ComponentDetail): JSX.Element {
-  const { name, kind, localSubjects } = detail;
+  const { name, kind, localSubjects, reachesOtherHosts } = detail;
   const { overview } = useFleet();
   const hosts = overview.hosts
     .map((host) => ({
@@ -38,8 +38,9 @@ function Detail(detail: ComponentDetail): JSX.Element {
     .filter(({ subjects }) => subjects.length > 0);
   const first = hosts[0]?.subjects[0];
   const condition = overview.conditions.find(({ id }) => id === `${kind}/${name}`);
-  const own = first && hosts[0]?.isReporting ? ACTIVITIES[first.activity] : CONDITIONS.unknown;
-  const isHere = localSubjects.length > 0;
+  const own = first ? lookOf(hosts[0]!, first) : CONDITIONS.unknown;
+  const reached = hosts.filter(({ isLocal }) => isLocal || reachesOtherHosts);
+  const isReached = localSubjects.length + reached.length > 0;
   const parent = first?.component;
   const ofComponent = overview.conditions.find(({ id }) => id === `component/${parent ?? name}`);
   return (
@@ -55,7 +56,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
           )
         }
       >
-        {isHere && <Actions {...detail} />}
+        {isReached && <Actions {...detail} hosts={reached} />}
       </Heading>
       {condition?.next && (
         <Notice tone={CONDITIONS[condition.state][0]}>
@@ -63,8 +64,10 @@ function Detail(detail: ComponentDetail): JSX.Element {
           <Command text={condition.next} host={condition.nextOn} />
         </Notice>
       )}
-      {!isHere && (
-        <Notice tone="plain">{t('It runs on another host. The dashboard of that host has its logs and actions.')}</Notice>
+      {reached.length < hosts.length && (
+        <Notice tone="plain">
+          {t('For its logs and actions on another host, use the dashboard there, or set fleet.remoteCommands.')}
+        </Notice>
       )}
       <div class="columns">
         <div class="stack">
@@ -81,17 +84,25 @@ function Detail(detail: ComponentDetail): JSX.Element {
           {kind !== 'member' && detail.revisions.length > 0 && <Revisions {...detail} />}
         </div>
       </div>
-      {isHere && <LiveLog name={name} />}
+      {isReached && <LiveLog name={name} />}
     </>
   );
 }
 
-function Actions({ name, kind, localSubjects }: ComponentDetail): JSX.Element {
+function Actions({ name, kind, localSubjects, hosts }: ComponentDetail & { hosts: readonly HostView[] }): JSX.Element {
+  const others = hosts.filter(({ isLocal }) => !isLocal);
+  const isPausedElsewhere = others.some(({ subjects }) => subjects.some(({ hasOwnPause }) => hasOwnPause));
+  const ofComponent =
+    others.length === 0
+      ? t('Its instances on this host restart one after the other.')
+      : t('All its instances restart one after the other, on these hosts: {hosts}.', {
+          hosts: hosts.map((host) => host.name).join(', '),
+        });
   const pause = useFleet().overview.pauses.find(({ subject }) => subject === name || localSubjects.includes(subject ?? ''));
   return (
     <>
       {pause && <span class="tag warn">{t('Paused until {time}', { time: clock(pause.until) })}</span>}
-      {pause ? (
+      {pause || isPausedElsewhere ? (
         <ActionButton key="resume" label={t('Resume')} action={{ kind: 'resume', target: name }} />
       ) : (
         <ActionButton
@@ -119,13 +130,7 @@ function Actions({ name, kind, localSubjects }: ComponentDetail): JSX.Element {
         question={t('Restart {name}?', { name })}
         action={{ kind: 'restart', target: name }}
       >
-        <p>
-          {t(
-            kind === 'component'
-              ? 'Its instances on this host restart one after the other.'
-              : 'It is stopped, started and verified.',
-          )}
-        </p>
+        <p>{kind === 'component' ? ofComponent : t('It is stopped, started and verified.')}</p>
       </ActionButton>
     </>
   );

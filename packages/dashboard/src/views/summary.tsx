@@ -66,7 +66,14 @@ function Answers({ problem }: { problem: HealthCondition }): JSX.Element {
         {incident === undefined ? (
           t(problem.expected ? 'Nothing: a maintenance, a stop or a start explains it' : 'No repair is running')
         ) : (
-          <a href={incidentLink(incident.id)}>{t(WORK[incident.phase.kind], { name: incident.subject })}</a>
+          <a href={incidentLink(incident.id)}>
+            {t(
+              incident.verdict === 'fenced' && incident.phase.kind === 'detected'
+                ? '{name} starts again when the store confirms its host'
+                : WORK[incident.phase.kind],
+              { name: incident.subject },
+            )}
+          </a>
         )}
       </Fact>
       <Fact name={t('What you should do')}>

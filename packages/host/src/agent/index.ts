@@ -23,6 +23,7 @@ export { type CertificateCheck, type CertificateProblem, checkCertificates } fro
 export { type ChannelResult, type PagesTest, testPages } from './channels/test-pages.js';
 export { findPageProblems, pageSecrets } from './channels/values.js';
 export type { ActionRequest, Dispatch, PrepareAction } from './commands/entry.js';
+export type { LogQuery, ReadLogs } from './commands/log-lines.js';
 export type { Operation, Progress, Work } from './commands/long-operations.js';
 export type { AgentStatus } from './commands/results.js';
 export { connectAgent } from './connect-agent.js';

@@ -41,7 +41,7 @@ export interface Routes {
 export interface Streams {
   /** `overview` comes at once and after each change. `event` is a line of this agent's engine, without the incident's record. */
   'GET /api/events': { request: Empty; events: { overview: Overview; event: EventLine } };
-  /** The last `lines` lines (200 by default), and then the new ones. Only this host's logs are served. */
+  /** The last `lines` lines (200 by default), and then the new ones. Those of other hosts need `fleet.remoteCommands`. */
   'GET /api/logs': { request: { name: string; lines?: number }; events: { lines: readonly LogLine[] } };
   /** `from` is the first revision to send. Sharded keyspaces ignore it. */
   'GET /api/keys/watch': { request: { keyspace?: string; prefix?: string; from?: number }; events: { change: KeyChange } };
@@ -104,6 +104,10 @@ export interface SubjectView {
   readonly problem?: string | undefined;
   readonly next?: string | undefined;
   readonly isPaused: boolean;
+  /** Its pause is not just that of its host. */
+  readonly hasOwnPause: boolean;
+  /** Its agent has stopped it, because another host might start it. */
+  readonly isFenced?: boolean | undefined;
   /** This member leads the keyspace `default`. */
   readonly isLeader?: boolean | undefined;
   /** Only the subjects of this host have it. */
@@ -118,7 +122,7 @@ export type EventLine = Omit<EngineEvent, 'about'> & { readonly incident?: strin
 
 export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request'> {
   readonly onset: number;
-  /** The fault class, or `failover`. */
+  /** The fault class, `failover` or `fenced`. */
   readonly verdict?: string | undefined;
   /** The evidence that opened it. */
   readonly evidence: string;
@@ -149,7 +153,7 @@ export interface IncidentDetail {
   /** It holds the history, the hypotheses with their evidence, the plan with its `expectedLoss`, and the four `times`. */
   readonly incident: Incident;
   readonly next?: string | undefined;
-  /** The subject's lines around the onset. There are none if its log is on another host. */
+  /** The subject's lines around the onset. Those of another host need `fleet.remoteCommands`. */
   readonly logs: readonly LogLine[];
 }
 
@@ -163,8 +167,10 @@ export interface LogLine {
 export interface ComponentDetail {
   readonly name: string;
   readonly kind: 'component' | 'instance' | 'member';
-  /** Its subjects on this host. Only they have logs here. */
+  /** Its subjects on this host. */
   readonly localSubjects: readonly string[];
+  /** Actions and logs also cover its subjects on other hosts. */
+  readonly reachesOtherHosts: boolean;
   /** The revision of this host's declaration that is in force. */
   readonly revision: number;
   /** The newest comes first. A rollback applies all components of a revision. */

@@ -1,17 +1,16 @@
 // Reads this host's logs for the page. Every read has a budget, because it runs in the agent, and a program can log without limit.
 import { stripVTControlCharacters } from 'node:util';
 import { LEFT_OUT } from '@reknit/base';
+import type { LogQuery } from '@reknit/host/agent';
 import { type Incident, isFailover, isFinal } from '@reknit/recovery';
 import { orElse } from '../common/files.js';
 import { timeOfLine } from '../logs/line-time.js';
 import { LogFile, type RawLine } from '../logs/log-file.js';
 import { type LogSource, logSources } from '../logs/read-logs.js';
-import type { LogLine, Streams } from './api.js';
-import type { EventStream } from './event-stream.js';
+import type { LogLine } from './api.js';
 import { entryOf } from './incident-records.js';
 import type { Redact } from './redaction.js';
 
-const FOLLOW_EVERY_MS = 500;
 /** Nobody reads faster. If a log has more new lines, the follower jumps to its end. */
 const FRESH_LINES_MAX = 100;
 /** The configuration is read again after this many turns, so that new instances join. */
@@ -24,34 +23,33 @@ const NEARBY = { searched: 5000, marginMs: 60_000, before: 30, after: 50 };
 
 type Followed = LogSource & { file: LogFile; readonly parse: (lines: readonly RawLine[]) => readonly LogLine[] };
 
-/** @throws OperationError if this host has no such name */
-export async function followLogs(
-  stream: EventStream<Streams['GET /api/logs']['events']>,
-  sources: () => readonly LogSource[],
-  { lines, redactor }: { readonly lines: number; readonly redactor: () => Promise<Redact> },
-): Promise<void> {
-  const followed: Followed[] = [];
-  const pastOfNew = (): readonly LogLine[] => {
-    const added = sources().filter(({ path }) => !followed.some((log) => log.path === path));
+export class LogFollower {
+  readonly #sources: () => readonly LogSource[];
+  readonly #lines: number;
+  readonly #followed: Followed[] = [];
+  #turn = 0;
+
+  constructor(sources: () => readonly LogSource[], lines: number) {
+    this.#sources = sources;
+    this.#lines = lines;
+  }
+
+  /** Returns the last lines at first, and then the new ones. @throws OperationError if this host has no such name */
+  next(): readonly LogLine[] {
+    const share = Math.ceil(FRESH_LINES_MAX / this.#followed.length);
+    const fresh = this.#followed.flatMap((log) => freshLines(log, share));
+    const past = this.#turn % SOURCES_EVERY_TURNS === 0 ? this.#pastOfNew() : [];
+    this.#turn++;
+    return [...fresh, ...past];
+  }
+
+  #pastOfNew(): readonly LogLine[] {
+    const added = this.#sources().filter(({ path }) => !this.#followed.some((log) => log.path === path));
     return added.flatMap((source) => {
       const log = { ...source, file: new LogFile(source.path), parse: parserOf(source.subject) };
-      followed.push(log);
-      return log.parse(take(log.file.past(Math.ceil(lines / added.length), 0), lines).lines);
+      this.#followed.push(log);
+      return log.parse(take(log.file.past(Math.ceil(this.#lines / added.length), 0), this.#lines).lines);
     });
-  };
-  const send = async (found: readonly LogLine[]): Promise<boolean> =>
-    stream.send('lines', shown(inOrder(found), await redactor()));
-  const past = pastOfNew();
-  stream.open();
-  await send(past);
-  for (let turn = 1; await stream.pause(FOLLOW_EVERY_MS); turn++) {
-    if (stream.isBlocked) continue;
-    const share = Math.ceil(FRESH_LINES_MAX / followed.length);
-    const found = [
-      ...followed.flatMap((log) => freshLines(log, share)),
-      ...(turn % SOURCES_EVERY_TURNS === 0 ? pastOfNew() : []),
-    ];
-    if (found.length > 0) await send(found);
   }
 }
 
@@ -63,20 +61,25 @@ function freshLines(log: Followed, count: number): readonly LogLine[] {
   return [{ subject: log.subject, at: last[0]?.at, text: '… lines are left out here; see  reknit logs' }, ...last];
 }
 
-/** Returns the lines around the onset. Lines without a time can be placed only while the incident is recent. */
-export function linesNear(dataDir: string, incident: Incident, redact: Redact): readonly LogLine[] {
-  const { moments, phase } = incident;
+type LogWindow = Extract<LogQuery, { onset: number }>;
+
+export function windowOf(incident: Incident): LogWindow {
   // The id of a failover begins with the instance that is promoted.
   const { subject } = isFailover(incident) ? entryOf(incident.id) : incident;
+  return { name: subject, onset: incident.moments.onset, end: isFinal(incident) ? incident.phase.at : Date.now() };
+}
+
+/** Returns the lines around the onset. Lines without a time can be placed only while the incident is recent. */
+export function linesNear(dataDir: string, { name: subject, onset, end }: LogWindow, redact: Redact): readonly LogLine[] {
   const [source] = orElse(() => logSources(dataDir, subject), []);
   if (source === undefined) return [];
-  const from = moments.onset - NEARBY.marginMs;
-  const to = (isFinal(incident) ? phase.at : Date.now()) + NEARBY.marginMs;
+  const from = onset - NEARBY.marginMs;
+  const to = end + NEARBY.marginMs;
   const read = orElse(() => take(new LogFile(source.path).past(NEARBY.searched, from), NEARBY.searched).lines, []);
   const lines = parserOf(subject)(read);
   if (lines.every(({ at }) => at === undefined)) return Date.now() <= to ? shown(lines.slice(-NEARBY.after), redact) : [];
-  const before = lines.filter(({ at }) => at !== undefined && at >= from && at < moments.onset);
-  const after = lines.filter(({ at }) => at !== undefined && at >= moments.onset && at <= to);
+  const before = lines.filter(({ at }) => at !== undefined && at >= from && at < onset);
+  const after = lines.filter(({ at }) => at !== undefined && at >= onset && at <= to);
   return shown([...before.slice(-NEARBY.before), ...after.slice(0, NEARBY.after)], redact);
 }
 
@@ -109,13 +112,13 @@ function parserOf(subject: string): Followed['parse'] {
 }
 
 /** Logs are merged by time only if every line has one. */
-function inOrder(lines: readonly LogLine[]): readonly LogLine[] {
+export function inOrder(lines: readonly LogLine[]): readonly LogLine[] {
   const isMergeable = lines.every(({ at }) => at !== undefined) && lines.some(({ subject }) => subject !== lines[0]?.subject);
   return isMergeable ? lines.toSorted((left, right) => left.at! - right.at!) : lines;
 }
 
 /** Keeps the last lines that fit. The others need no redacting. */
-function shown(lines: readonly LogLine[], redact: Redact): readonly LogLine[] {
+export function shown(lines: readonly LogLine[], redact: Redact): readonly LogLine[] {
   let characters = 0;
   const dropped = lines.findLastIndex(({ text }) => (characters += text.length) > SENT_CHARACTERS_MAX);
   return lines

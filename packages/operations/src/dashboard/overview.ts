@@ -4,15 +4,14 @@ import {
   deriveConditions,
   describeState,
   type EngineStatus,
-  FRESH_MS,
   type HealthCondition,
-  type HostEvidence,
   healthOf,
   problemsAmong,
 } from '@reknit/recovery';
-import type { HostView, IncidentRow, Overview, Streams } from './api.js';
+import type { IncidentRow, Overview, Streams } from './api.js';
 import { sharedFor } from './caching.js';
 import type { EventStream } from './event-stream.js';
+import { hostViews } from './host-views.js';
 import type { Incidents } from './incidents.js';
 
 /** The engine reviews its conditions as often. */
@@ -52,7 +51,7 @@ export class Overviews {
       conditions,
       problems: problems.map(({ id }) => id),
       since: Object.fromEntries(problems.flatMap((problem, at) => sinceOf(problem, onsets[at]!, open))),
-      hosts: evidence.hosts.map((host) => hostView(host, status, leader)),
+      hosts: hostViews(evidence.hosts, status.subjects, leader),
       open,
       pauses: status.pauses,
       rollout: rollout && { rollout, restraint, waitingFor },
@@ -105,26 +104,6 @@ function sinceOf({ id, name }: HealthCondition, noticedAt: number, open: readonl
   const own = open.filter(({ subject }) => subject === id || subject === name || subject.replace(/-\d+$/, '') === name);
   const known = [noticedAt, ...own.map(({ onset }) => onset)].filter(Number.isFinite);
   return known.length === 0 ? [] : [[id, Math.round(Math.min(...known))]];
-}
-
-function hostView(host: HostEvidence, { subjects }: EngineStatus, leader: string | undefined): HostView {
-  const { name, isLocal = false, ageMs, hasLeft, report } = host;
-  const here = (report?.subjects ?? []).filter(({ activity }) => activity !== 'elsewhere');
-  return {
-    name,
-    isLocal,
-    isReporting: report !== undefined && ageMs !== undefined && ageMs <= FRESH_MS && hasLeft !== true,
-    subjects: here.map(({ subject, component, activity, problem, maintenanceMs }) => ({
-      subject,
-      component,
-      activity,
-      problem: problem?.text,
-      next: problem?.next,
-      isPaused: Math.max(maintenanceMs ?? 0, report?.maintenanceMs ?? 0) > (ageMs ?? 0),
-      isLeader: component === undefined ? subject === leader : undefined,
-      status: isLocal ? subjects.find((each) => each.subject === subject) : undefined,
-    })),
-  };
 }
 
 function warningsOf({ killSwitch, undeliveredPage, unsharedRestraints, modes }: EngineStatus): readonly string[] {

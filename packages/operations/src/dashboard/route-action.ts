@@ -30,8 +30,24 @@ export const actionPreparer =
     // What another host has sent is never sent on, so two hosts that disagree on a place cannot form a loop.
     const isRouted = caller !== 'peer' && target !== undefined && sources.config.gossip !== undefined;
     const run = (actor: Actor): Promise<Progress> => (isRouted ? runOnHostsOf(target, action, actor) : runHere(action, actor));
-    return { name, work: (report) => run({ sources, cluster, by, isFollowed, report }) };
+    const refuse = (error: unknown): never => {
+      const { code, message } = refusalOf(error);
+      const reworded = withoutBareFlags(message, action);
+      throw reworded === message ? error : new Refused(code, reworded);
+    };
+    return { name, work: (report) => run({ sources, cluster, by, isFollowed, report }).catch(refuse) };
   };
+
+/** A page has no command line to which a flag could be added. Refusals come as text, also from older agents. */
+export function withoutBareFlags(message: string, action: Action): string {
+  const { command = action.kind, target = '' } = ENTRIES[action.kind]!.route?.(action) ?? {};
+  const forced = `in a terminal with  reknit ${command} ${target} --force`;
+  return message
+    .replace(/ with --force\b/, ` ${forced}`)
+    .replace(/ add --force\b/, ` force it ${forced}`)
+    .replace(/, or name that host with +--host\b/, '')
+    .replace('type the command on a host', 'use the dashboard of a host');
+}
 
 const runHere = (action: Action, actor: Actor): Promise<Progress> => ENTRIES[action.kind]!.run(action, actor);
 

@@ -11,15 +11,14 @@ import { listRevisions } from '../cluster/apply.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { orElse } from '../common/files.js';
-import { logSources } from '../logs/read-logs.js';
 import { ActionLog } from './action-log.js';
 import { NAME } from './actions.js';
 import type { ActionResult, ComponentDetail, RecordedAction, Routes, Streams } from './api.js';
 import { LazyResource, sharedFor } from './caching.js';
 import type { EventStream } from './event-stream.js';
+import { FleetLogs } from './fleet-logs.js';
 import { Incidents } from './incidents.js';
 import { followKeys, listKeys, logInToStore, readKeyHistory, type Viewer } from './keys.js';
-import { followLogs, linesNear } from './logs.js';
 import { Overviews } from './overview.js';
 import type { Redaction } from './redaction.js';
 import { checked, Refused, refusalOf } from './refusal.js';
@@ -42,6 +41,7 @@ export interface Api {
     readonly [Route in keyof Streams]: (call: Call, stream: EventStream<Streams[Route]['events']>) => Promise<void>;
   };
   readonly prepareAction: PrepareAction;
+  readonly readLogs: FleetLogs['read'];
   close(): void;
 }
 
@@ -73,6 +73,7 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
   const cluster: FoundCluster = { dataDir, endpoints, secretFile, tls };
   const incidents = new Incidents(sources, cluster);
   const overviews = new Overviews(sources, incidents);
+  const logs = new FleetLogs(sources, redaction);
   const actions = new ActionLog(dataDir, runtime.log);
   const shards = new LazyResource((closed) => {
     const client = connectTo(cluster, { timeoutMs: SHARDS.timeoutMs });
@@ -130,7 +131,7 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
       'GET /api/incidents': ({ input }) => incidents.page(checked(INPUTS.incidents, input)),
       'GET /api/incident': async ({ input }) => {
         const incident = await incidents.find(checked(INPUTS.incident, input).id);
-        return { incident, next: nextCommand(incident), logs: linesNear(dataDir, incident, await redaction.current()) };
+        return { incident, next: nextCommand(incident), logs: await logs.near(incident) };
       },
       'GET /api/component': ({ input }) => describeComponent(sources, checked(INPUTS.component, input).name),
       'GET /api/store/charts': ({ input }) => chartsOf(history, checked(INPUTS.charts, input).after),
@@ -154,11 +155,12 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
       'GET /api/events': (_call, stream) => overviews.follow(stream),
       'GET /api/logs': ({ input }, stream) => {
         const { name, lines } = checked(INPUTS.logs, input);
-        return followLogs(stream, () => logSources(dataDir, name), { lines, redactor: () => redaction.current() });
+        return logs.follow(stream, name, lines);
       },
       'GET /api/keys/watch': async (call, stream) => followKeys(stream, await viewerOf(call), checked(INPUTS.watch, call.input)),
     },
     prepareAction: actionPreparer(sources, cluster),
+    readLogs: logs.read,
     close: () => {
       detach();
       incidents.close();
@@ -168,7 +170,7 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
 }
 
 /** @throws Refused */
-function describeComponent({ config: { dataDir }, engine }: DashboardSources, name: string): ComponentDetail {
+function describeComponent({ config: { dataDir, gossip }, engine }: DashboardSources, name: string): ComponentDetail {
   const reported = (engine.evidence()?.hosts ?? []).flatMap(({ report }) => report?.subjects ?? []);
   const subject = reported.find((each) => each.subject === name);
   const isComponent =
@@ -181,6 +183,7 @@ function describeComponent({ config: { dataDir }, engine }: DashboardSources, na
     name,
     kind: subject === undefined ? 'component' : subject.component === undefined ? 'member' : 'instance',
     localSubjects: orElse(() => subjectsNamed(dataDir, name), []).filter((each) => here.some((own) => own.subject === each)),
+    reachesOtherHosts: gossip?.remoteCommands === true,
     revision: history?.current ?? 1,
     revisions: history?.revisions.toReversed() ?? [],
   };

@@ -48,6 +48,7 @@ class Server implements DashboardServer {
   }
 
   readonly prepareAction: PrepareAction = (request, caller) => this.#api.prepareAction(request, caller);
+  readonly readLogs: Api['readLogs'] = (query) => this.#api.readLogs(query);
 
   close(): void {
     this.#api.close();

@@ -68,7 +68,9 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
   // An instance that the store has not given to this host may run on one that has never reported.
   const mayRunElsewhere = ({ needs }: KnownSubject): boolean =>
     needs.includes(STORE_ID) && hosts.some(({ state }) => state === 'unknown');
-  const isUnknown = unwell.some((each) => each.activity === 'unknown' || mayRunElsewhere(each));
+  // A fence is first-hand knowledge that the service is down on this side of the fleet, as the store is.
+  const isUnknown =
+    !unwell.some(({ isFenced }) => isFenced) && unwell.some((each) => each.activity === 'unknown' || mayRunElsewhere(each));
   const causes = (unexpected.length > 0 ? unexpected : unwell).map(({ causedBy }) => causedBy);
   return {
     state:

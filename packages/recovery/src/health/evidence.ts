@@ -36,6 +36,10 @@ export interface SubjectReport {
   readonly activity: Activity;
   /** Why it is not simply serving. */
   readonly problem?: Problem | undefined;
+  /** It was killed because another host might start it, and has not been started since. */
+  readonly isFenced?: boolean | undefined;
+  /** This host did not have it last, and cannot ask the store who does. */
+  readonly isUnplaced?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob?: boolean | undefined;
   /** An alarm about this member makes the whole store refuse writes. */

@@ -11,7 +11,7 @@ import {
   type SubjectReport,
 } from './evidence.js';
 
-export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob' | 'refusesWrites'> {
+export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob' | 'isFenced' | 'refusesWrites'> {
   /** `unknown` means that no host with a fresh report has it. */
   readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
   readonly host: string | undefined;
@@ -33,6 +33,8 @@ interface Claim {
 
 /** During a move two hosts speak of one subject, and the one that has come further is right. */
 const PREFERENCE: readonly Activity[] = ['serving', 'impaired', 'finished', 'starting', 'failing', 'stopped'];
+const rankOf = ({ activity, isUnplaced }: SubjectReport): number =>
+  isUnplaced ? PREFERENCE.length : PREFERENCE.indexOf(activity);
 
 /** @param hosts the conditions of the hosts */
 export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCondition[]): readonly KnownSubject[] {
@@ -43,7 +45,7 @@ export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCo
   return [...claims.values()].map((all) => {
     const [fresh] = all
       .filter(({ host, report }) => isReporting(host) && report.activity !== 'elsewhere')
-      .sort((left, right) => PREFERENCE.indexOf(left.report.activity) - PREFERENCE.indexOf(right.report.activity));
+      .sort((left, right) => rankOf(left.report) - rankOf(right.report));
     return fresh === undefined ? missing(all, evidence, hosts) : reported(fresh, evidence);
   });
 }
@@ -56,6 +58,7 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     subject,
     component,
     isJob,
+    isFenced: report.isFenced,
     refusesWrites,
     activity,
     host: host.name,

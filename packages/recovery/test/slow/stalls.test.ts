@@ -155,6 +155,17 @@ describe('a fence', () => {
     expect(incidentsOf(all, 'a', 'n1').map((each) => [verdictOf(each), each.phase.kind])).toEqual([['fenced', 'resolved']]);
   });
 
+  it('makes its component down instead of unknown, and only its own host claims the instance', async () => {
+    const all = await new GossipingFleet().start();
+    all.stall();
+    all.world.loseHost(all.agents.get('c')!);
+    const { engine } = all.startAgent('a');
+    await all.world.clock.advance(20_000);
+    const condition = engine.conditions().find(({ id }) => id === 'component/web');
+    expect(condition).toMatchObject({ state: 'down', reason: expect.stringContaining('n2 on b') });
+    expect(all.agents.get('b')!.engine.hostReport()?.subjects[1]).toMatchObject({ isFenced: true });
+  });
+
   it.each([1000, 40_000])('by the watchdog is an incident of the agent that starts %i ms after the last', async (afterMs) => {
     const all = await new GossipingFleet().start();
     all.world.cutOff.add('a');

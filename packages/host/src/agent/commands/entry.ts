@@ -9,6 +9,7 @@ import type { ChannelResult } from '../channels/test-pages.js';
 import type { FleetReply } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import type { Specification } from '../desired/specification.js';
+import type { ReadLogs } from './log-lines.js';
 import type { LongOperations, Work } from './long-operations.js';
 import type { AgentStatus, DashboardLogin } from './results.js';
 
@@ -41,6 +42,7 @@ export interface Dashboard {
   logIn(user: string, access: 'act' | 'read'): DashboardLogin;
   giveWayTo(components: Declaration['components']): Promise<void>;
   readonly prepareAction: PrepareAction;
+  readonly readLogs: ReadLogs;
 }
 
 export interface FleetCommands {

@@ -15,6 +15,7 @@ import { DATABASE_BACKUP_COMMANDS } from './database-backup.js';
 import { type Context, command, type Dashboard, type FleetCommands } from './entry.js';
 import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
+import { LOG_LINES, LOG_QUERY } from './log-lines.js';
 import { OPERATION } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
@@ -298,6 +299,14 @@ export const COMMANDS = {
     runsOn: 'any-host',
     changes: false,
     handle: ({ by, access }, context) => dashboardOf(context).logIn(by, access),
+  }),
+  'log-lines': command({
+    input: v.object({ query: LOG_QUERY }),
+    result: LOG_LINES,
+    callers: ['peer'],
+    runsOn: 'any-host',
+    changes: false,
+    handle: ({ query }, context) => dashboardOf(context).readLogs(query),
   }),
   /** Starts an action of the dashboard as a long operation. */
   act: command({

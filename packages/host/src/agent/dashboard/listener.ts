@@ -9,6 +9,7 @@ import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { readAgentFile } from '../agent-files.js';
 import type { Dashboard, Dispatch, PrepareAction } from '../commands/entry.js';
+import type { ReadLogs } from '../commands/log-lines.js';
 import type { DashboardLogin } from '../commands/results.js';
 import type { Declaration } from '../desired/rollout.js';
 import type { Specification } from '../desired/specification.js';
@@ -33,6 +34,7 @@ export interface DashboardServer {
   /** Takes over a socket, which may be paused, and whose TLS handshake is done. */
   serve(socket: Socket): void;
   readonly prepareAction: PrepareAction;
+  readonly readLogs: ReadLogs;
   close(): void;
 }
 
@@ -101,6 +103,7 @@ export class DashboardListener implements Dashboard {
   }
 
   readonly prepareAction: PrepareAction = async (request, caller) => (await this.#loaded()).prepareAction(request, caller);
+  readonly readLogs: ReadLogs = async (query) => (await this.#loaded()).readLogs(query);
 
   close(): void {
     this.#unbind();

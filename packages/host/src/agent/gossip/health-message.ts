@@ -36,6 +36,8 @@ const SUBJECT: Fields<SubjectReport> = {
   component: v.optional(text),
   activity: v.picklist(ACTIVITIES),
   problem: v.optional(v.object(PROBLEM)),
+  isFenced: v.optional(v.boolean()),
+  isUnplaced: v.optional(v.boolean()),
   isJob: v.optional(v.boolean()),
   refusesWrites: v.optional(v.boolean()),
   fullKeyspaces: v.optional(v.array(v.string())),

@@ -4,7 +4,7 @@ import { badAmong, describeSignal, type Signal, type StoreSignal } from '../../d
 import { classOf } from '../../faults/catalogue.js';
 import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
-import type { Incident } from '../../incidents/incident.js';
+import { type Incident, isFence } from '../../incidents/incident.js';
 import { EVERYTHING } from '../../journal/entries.js';
 import { commandAfterStop } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
@@ -46,9 +46,16 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
     component: view.role.condition === 'member' ? undefined : view.policy.group,
     isJob: view.policy.oneShot,
     ...finding,
+    ...(state.kind === 'held' && whileUnconfirmed(sources)),
     problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
     maintenanceMs: maintenanceLeft(host, scopes),
   };
+}
+
+function whileUnconfirmed({ host, supervisor: { subject, incident }, view }: SubjectSources): Partial<SubjectReport> {
+  if (host.places.objectionTo(subject) === undefined) return {};
+  if (view.memory.isHere !== true) return { isUnplaced: true };
+  return incident !== undefined && isFence(incident) ? { isFenced: true } : {};
 }
 
 export function maintenanceLeft(host: HostContext, scopes: readonly string[]): Millis | undefined {
