@@ -117,7 +117,16 @@ test('without remote commands, a component of another host is said to be there',
   const names = { '127.0.0.1:1': 'a', '127.0.0.1:2': 'b' };
   const report = { subjects: [{ subject: 'web-1', component: 'web', activity: 'serving' }], canPage: false, alarms: [] } as const;
   await scriptedAgent(join(home, 'a'), {
-    settings: { host: { gossip: { host: 'a', listen: '127.0.0.1:1', seeds: Object.keys(names), names } } },
+    settings: {
+      host: {
+        secretFile: join(home, 'a/secret'),
+        seat: { host: 'a', address: '127.0.0.1' },
+        spares: [],
+        replaceAfterMs: 0,
+        joins: false,
+        gossip: { host: 'a', listen: '127.0.0.1:1', seeds: Object.keys(names), names },
+      },
+    },
     status: { evidence: { now: 0, hosts: [{ name: 'b', ageMs: 0, report }] } },
   });
   for (const command of ['restart', 'stop', 'logs'])
