@@ -10,3 +10,4 @@ components:
     envFile: example.env             # the passwords
     settings: { shared_buffers: 32MB }
     replication: { proxy: 7490 }     # for clients that know only one address; the route is on 7491
+    backup: { to: var/backup }       # needs pgBackRest; a real one belongs on another disk, or in S3

@@ -14,7 +14,7 @@ test('the two files of the example differ only in the user', () => {
 });
 
 test('a commit survives the kill of the primary, and clients find the next one by a list of hosts and by the proxy', async () => {
-  const { command, declare, sql, condition, up } = await openSite();
+  const { command, declare, sql, condition, up } = await openSite({ hasBackup: true });
   declare();
   const running = await up();
   await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });

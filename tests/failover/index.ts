@@ -3,10 +3,11 @@
 import { createInterface } from 'node:readline';
 import { measure } from './measure.js';
 import { measureProxy, runPgbench } from './pgbench.js';
+import { runRestores } from './restores.js';
 import { runRound } from './round.js';
 import { Site } from './site.js';
 
-const REQUESTS = { round: runRound, measure, pgbench: runPgbench, proxy: measureProxy };
+const REQUESTS = { round: runRound, measure, pgbench: runPgbench, proxy: measureProxy, restores: runRestores };
 
 let site: Site;
 

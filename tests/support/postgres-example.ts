@@ -16,7 +16,9 @@ export const PASSWORD = 'example-password';
 export const PATIENCE = { timeout: 120_000, interval: 200 };
 export const DATA = ['--data', '.reknit/postgres'];
 
-export async function openSite() {
+/** The backup costs each start a trial restore, so only a test of it asks for it. */
+export async function openSite({ hasBackup = false } = {}) {
+  const example = hasBackup ? EXAMPLE : EXAMPLE.replace(/^ +backup:.*\n/m, '');
   const site = new Workbench();
   const first = await freePortBlock();
   const data = fs.mkdtempSync(join(scratch(), 'reknit-pg-'));
@@ -35,7 +37,7 @@ export async function openSite() {
   const declare = (from: string = '', to: string = ''): void =>
     site.write(
       'reknit.yaml',
-      EXAMPLE.replace(from, to).replace(/\b74\d\d\b/g, (each) => `${port(Number(each))}`),
+      example.replace(from, to).replace(/\b74\d\d\b/g, (each) => `${port(Number(each))}`),
     );
   /** Runs one of PostgreSQL's programs as the user of the servers. */
   const tool = async (name: string, ...args: readonly string[]): Promise<string> => {

@@ -2,7 +2,7 @@
 
 import { printable } from '@reknit/base';
 import { closestWord } from '@reknit/config/closest-word';
-import { ALL_DISKS_LOST, DATABASE_KINDS, DRILL_WORDS, parseSubject, SHARD_LOST } from '@reknit/drill/subjects';
+import { ALL_DISKS_LOST, DATABASE_KINDS, DRILL_WORDS, DROPPED_TABLE, parseSubject, SHARD_LOST } from '@reknit/drill/subjects';
 import { PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
 import { invalidError, warnings } from '@reknit/operations/common';
 import { type Command, CommanderError, Option } from 'commander';
@@ -362,11 +362,11 @@ function addDrill(program: ReknitCommand): void {
     )
     .argument(
       '<fault>',
-      `${DRILL_WORDS.join(', ')}; separate several with commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost. Or ${SHARD_LOST} alone: it kills the majority of a shard among five nodes, and recovers it from the survivor. Or postgres or redis alone: it kills, freezes and switches over the primary of a test database, whose programs must be installed, and reports the pause and the lost writes; only a failover of Redis may lose some`,
+      `${DRILL_WORDS.join(', ')}; separate several with commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost. Or ${SHARD_LOST} alone: it kills the majority of a shard among five nodes, and recovers it from the survivor. Or postgres or redis alone: it kills, freezes and switches over the primary of a test database, whose programs must be installed, and reports the pause and the lost writes; only a failover of Redis may lose some. Or ${DROPPED_TABLE} alone: it drops a table of a test PostgreSQL, and restores an earlier moment with pgBackRest`,
     )
     .option(
       '--rounds <n>',
-      `rounds per fault, in random order (default: 5; 1 for all, ${ALL_DISKS_LOST}, ${SHARD_LOST}, postgres and redis)`,
+      `rounds per fault, in random order (default: 5; 1 for all, ${ALL_DISKS_LOST}, ${SHARD_LOST}, ${DROPPED_TABLE}, postgres and redis)`,
       whole('--rounds', 1, 10_000),
     )
     .option(
@@ -390,12 +390,12 @@ function addDrill(program: ReknitCommand): void {
       'drill postgres',
     )
     .runs(async (fault, options) => {
-      const separate = [ALL_DISKS_LOST, SHARD_LOST, ...DATABASE_KINDS];
+      const separate = [ALL_DISKS_LOST, SHARD_LOST, DROPPED_TABLE, ...DATABASE_KINDS];
       if (options.shards !== undefined && separate.includes(fault))
         throw invalidError(`${fault} has a load of its own`, 'leave out --shards');
       if (fault === ALL_DISKS_LOST) return (await import('./drill/all-disks-lost.js')).runAllDisksLost(options);
       if (fault === SHARD_LOST) return (await import('./drill/shard-lost.js')).runShardLost(options);
-      const database = DATABASE_KINDS.find((kind) => kind === fault);
+      const database = ([...DATABASE_KINDS, DROPPED_TABLE] as const).find((kind) => kind === fault);
       if (database !== undefined) return (await import('./drill/database.js')).runDatabaseDrill(database, options);
       const parsed = parseSubject(fault);
       const joined = separate.find((word) => fault.split(',').includes(word));

@@ -23,6 +23,8 @@ export interface ReknitOptions {
   readonly mode: ReplicationMode;
   readonly store: 'members' | 'etcd';
   readonly hasProxy: boolean;
+  /** It goes to the folder `backup` of the site. */
+  readonly hasBackup?: boolean;
 }
 
 interface Status {
@@ -44,7 +46,7 @@ export class Reknit implements System {
     this.isSynchronous = options.mode !== 'async';
     const passwords = ['POSTGRES', 'REPLICATION', 'REDIS'].map((name) => `${name}_PASSWORD=${PASSWORD}\n`);
     writeFileSync(machines.path('db.env'), passwords.join(''), { mode: 0o600 });
-    writeFileSync(machines.path('secret'), randomBytes(32), { mode: 0o600 });
+    for (const name of ['secret', 'db.key']) writeFileSync(machines.path(name), randomBytes(32), { mode: 0o600 });
     writeFileSync(machines.path('reknit.yaml'), JSON.stringify(this.#declaration(database), null, 2));
   }
 
@@ -62,7 +64,7 @@ export class Reknit implements System {
   }
 
   async switchover(from: Host, to: Host): Promise<string | undefined> {
-    const { code, output, errors } = await this.#run(from, ['switchover', 'db', '--to', to]);
+    const { code, output, errors } = await this.run(from, ['switchover', 'db', '--to', to]);
     return code === 0 ? undefined : `${output}${errors}`.trim();
   }
 
@@ -84,7 +86,7 @@ export class Reknit implements System {
   }
 
   async #status(host: Host): Promise<Status> {
-    const { output, errors } = await this.#run(host, ['status', '--json']);
+    const { output, errors } = await this.run(host, ['status', '--json']);
     if (output === '') throw new Error(`status on ${host} printed nothing: ${errors}`);
     writeFileSync(this.#machines.path(`${host}-status.json`), output);
     return JSON.parse(output);
@@ -101,16 +103,16 @@ export class Reknit implements System {
 
   /** The database's incidents that wait for an approval. */
   async pendingApprovals(host: Host): Promise<Incident[]> {
-    const { incidents = [] } = JSON.parse((await this.#run(host, ['incidents', '--json'])).output || '{}');
+    const { incidents = [] } = JSON.parse((await this.run(host, ['incidents', '--json'])).output || '{}');
     return (incidents as Incident[]).filter(({ subject, phase }) => /^db\b/.test(subject) && phase.kind === 'awaiting-approval');
   }
 
   async approve(host: Host, { id, phase }: Incident): Promise<boolean> {
     if (phase.kind !== 'awaiting-approval') return false;
-    return (await this.#run(host, ['approve', id, '--plan', phase.fingerprint, '--no-wait'])).code === 0;
+    return (await this.run(host, ['approve', id, '--plan', phase.fingerprint, '--no-wait'])).code === 0;
   }
 
-  #run(host: Host, words: readonly string[]): Promise<Ended> {
+  run(host: Host, words: readonly string[]): Promise<Ended> {
     return this.#machines.run(host, this.#command(host, words));
   }
 
@@ -119,7 +121,7 @@ export class Reknit implements System {
   }
 
   #declaration({ name, port }: Database): object {
-    const { mode, store, hasProxy } = this.options;
+    const { mode, store, hasProxy, hasBackup } = this.options;
     const hosts = Object.fromEntries(HOSTS.map((host) => [host, `${this.#machines.addressOf(host)}:${AGENT_PORT}`]));
     const fleet = { name: 'shop', hosts, secret: 'secret', insecure: true };
     const db = {
@@ -130,6 +132,7 @@ export class Reknit implements System {
       user: name,
       envFile: 'db.env',
       settings: SETTINGS[name],
+      ...(hasBackup && { backup: { to: 'backup', keyFile: 'db.key' } }),
       replication: { mode, budget: 10_000, ...(hasProxy ? { proxy: PROXY_PORT } : {}) },
     };
     return store === 'members'

@@ -113,6 +113,13 @@ const DRILL = v.variant('kind', [
     acknowledged: integer(),
     lost: integer('the acknowledged writes that the primary lacks at the end'),
   }),
+  line('table-restored', {
+    ...ROUND,
+    moment: number('the time that was restored'),
+    acknowledged: integer('the rows that were written before the table was dropped'),
+    restored: integer('those that it has again'),
+    restoreMs: number('from the command until the database took a write'),
+  }),
   line('failover-report', { ...VERDICT, lost: integer() }),
   NOTE,
   line('round', {
@@ -184,7 +191,7 @@ export const RUN_OUTPUTS = {
   demo: titled('A line of reknit demo --json', '', DEMO),
   drill: titled(
     'A line of reknit drill --json',
-    'First `begin`, then a `round` for each fault, last the `report`; for all-disks-lost `restored` and `restore-report` instead, for shard-lost `recovered` and `recovery-report`, and for a database `failover` and `failover-report`. Times are milliseconds from the fault, moments wall-clock milliseconds.',
+    'First `begin`, then a `round` for each fault, last the `report`; for all-disks-lost `restored` and `restore-report` instead, for shard-lost `recovered` and `recovery-report`, for dropped-table `table-restored` and `restore-report`, and for a database `failover` and `failover-report`. Times are milliseconds from the fault, moments wall-clock milliseconds.',
     DRILL,
   ),
   simulate: v.pipe(

@@ -38,6 +38,11 @@ export const DATABASE_KINDS = ['postgres', 'redis'] as const;
 
 export type DatabaseKind = (typeof DATABASE_KINDS)[number];
 
+/** This drill needs PostgreSQL and pgBackRest. */
+export const DROPPED_TABLE = 'dropped-table';
+
+export type DatabaseSubject = DatabaseKind | typeof DROPPED_TABLE;
+
 export const DRILL_WORDS: readonly string[] = [...FAULT_KINDS, 'all'];
 
 const isKind = (word: string): word is FaultKind => (FAULT_KINDS as readonly string[]).includes(word);

@@ -67,3 +67,22 @@ export function longestPauseMs(writes: readonly Pick<Write, 'acknowledgedAt'>[],
     return acknowledgedAt > from ? Math.max(longest, acknowledgedAt - previous) : longest;
   }, 0);
 }
+
+/**
+ * A restore to a moment must hold every write that was acknowledged before it, and none that was sent after it.
+ * @param moment a wall-clock time. The writes have another clock, so those within 2 ms of it may fall on either side.
+ */
+export function objectionsToRestore(writes: readonly Write[], kept: ReadonlySet<number>, moment: number): string[] {
+  const at = performance.now() - (Date.now() - moment);
+  const lost = writes.filter(({ id, acknowledgedAt }) => acknowledgedAt < at - 2 && !kept.has(id));
+  // The numbers rise with the time of sending, so this also finds later writes that got no answer.
+  const firstLater = writes.reduce(
+    (first, { id, sentAt }) => (sentAt > at + 2 ? Math.min(first, id) : first),
+    Number.POSITIVE_INFINITY,
+  );
+  const later = [...kept].filter((id) => id >= firstLater);
+  return [
+    ...(lost.length > 0 ? [`it lacks ${lost.length} of the writes that were acknowledged before the moment`] : []),
+    ...(later.length > 0 ? [`it holds ${later.length} of the writes that were sent after the moment`] : []),
+  ];
+}

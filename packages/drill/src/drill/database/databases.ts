@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { findPostgresBinaries, PostgresSession, RedisConnection } from '@reknit/drivers';
 import { invalidError, orElse } from '@reknit/operations/common';
-import type { DatabaseKind } from '../subjects.js';
+import { type DatabaseKind, type DatabaseSubject, DROPPED_TABLE } from '../subjects.js';
 
 /** One connection to one instance. It is closed after its first error. */
 export interface DatabaseClient {
@@ -14,10 +14,14 @@ export interface DatabaseClient {
   write(id: number): Promise<void>;
   /** Returns the numbers from `firstId` on, and perhaps earlier ones. */
   read(firstId: number): Promise<readonly number[]>;
+  /** Removes all that was written. */
+  drop(): Promise<void>;
   close(): void;
 }
 
 export interface Database {
+  readonly driver: DatabaseKind;
+  readonly hasBackup?: boolean;
   /** A failover must lose no acknowledged write. */
   readonly isSynchronous: boolean;
   /** The server refuses to run as root. */
@@ -32,7 +36,11 @@ const ADDRESS = '127.0.0.1';
 /** A statement to a frozen server is given up after this time. */
 const ANSWER_WITHIN_MS: Millis = 10_000;
 
+const isOnPath = (name: string): boolean =>
+  (process.env.PATH ?? '').split(delimiter).some((place) => existsSync(join(place, name)));
+
 const postgres: Database = {
+  driver: 'postgres',
   isSynchronous: true,
   needsUser: true,
   passwordVariables: ['POSTGRES_PASSWORD', 'REPLICATION_PASSWORD'],
@@ -57,18 +65,32 @@ const postgres: Database = {
       write: (id) => commit(`insert into public.drill values (${id})`),
       read: async (firstId) =>
         (await session.query<{ id: number }>(`select id from public.drill where id >= ${firstId}`, limit)).map(({ id }) => id),
+      drop: () => commit('drop table public.drill'),
       close: () => session.close(),
     };
   },
 };
 
+const backedUpPostgres: Database = {
+  ...postgres,
+  hasBackup: true,
+  requirePrograms() {
+    postgres.requirePrograms();
+    if (isOnPath('pgbackrest')) return;
+    throw invalidError(
+      'this drill needs pgBackRest, which is not on the PATH',
+      'install it, for example with  apt install pgbackrest',
+    );
+  },
+};
+
 const redis: Database = {
+  driver: 'redis',
   isSynchronous: false,
   needsUser: false,
   passwordVariables: ['REDIS_PASSWORD'],
   requirePrograms() {
-    const places = (process.env.PATH ?? '').split(delimiter);
-    if (places.some((place) => ['redis-server', 'valkey-server'].some((name) => existsSync(join(place, name))))) return;
+    if (['redis-server', 'valkey-server'].some(isOnPath)) return;
     throw invalidError(
       'this drill needs redis-server or valkey-server, and neither is on the PATH',
       'install one, for example with  apt install redis-server',
@@ -84,9 +106,10 @@ const redis: Database = {
       prepare: () => Promise.resolve(),
       write: async (id) => void (await send(['ZADD', 'drill', `${id}`, `${id}`])),
       read: async (firstId) => ((await send(['ZRANGEBYSCORE', 'drill', `${firstId}`, '+inf'])) as string[]).map(Number),
+      drop: async () => void (await send(['DEL', 'drill'])),
       close: () => connection.close(),
     });
   },
 };
 
-export const DATABASES: Readonly<Record<DatabaseKind, Database>> = { postgres, redis };
+export const DATABASES: Readonly<Record<DatabaseSubject, Database>> = { postgres, redis, [DROPPED_TABLE]: backedUpPostgres };

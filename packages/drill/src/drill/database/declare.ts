@@ -6,8 +6,8 @@ import type { ProcessComponent } from '@reknit/drivers';
 import { readSettingsFile } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { freePortBlock } from '../../kit/index.js';
-import type { DatabaseKind } from '../subjects.js';
-import { DATABASES } from './databases.js';
+import type { DatabaseSubject } from '../subjects.js';
+import { DATABASES, type Database } from './databases.js';
 
 export const COMPONENT = 'db';
 
@@ -21,7 +21,7 @@ export interface Declared {
 }
 
 /** @throws OperationError */
-export async function declareDatabase(kind: DatabaseKind, dataDir: string): Promise<Declared> {
+export async function declareDatabase(kind: DatabaseSubject, dataDir: string): Promise<Declared> {
   const { needsUser, passwordVariables } = DATABASES[kind];
   const user = needsUser && process.geteuid?.() === 0 ? serverUser() : undefined;
   const directory = join(dataDir, 'database');
@@ -32,16 +32,16 @@ export async function declareDatabase(kind: DatabaseKind, dataDir: string): Prom
   if (user !== undefined) for (const each of [dataDir, directory]) chmodSync(each, 0o711);
   writeFileSync(join(directory, 'db.env'), passwordVariables.map((name) => `${name}=${password}\n`).join(''), { mode: 0o600 });
   const file = join(directory, 'reknit.yaml');
-  writeFileSync(file, fileOf(kind, port, user));
+  writeFileSync(file, fileOf(DATABASES[kind], port, user));
   const ports = new Map(Array.from({ length: INSTANCES }, (_, at) => [`${COMPONENT}-${at + 1}`, port + at]));
   return { components: (await readSettingsFile(file)).components, ports, password };
 }
 
 /** The budget lets all rounds run without an approval, and the short soak keeps them short. */
-const fileOf = (kind: DatabaseKind, port: number, user: string | undefined): string => `cluster: {}
+const fileOf = ({ driver, hasBackup }: Database, port: number, user: string | undefined): string => `cluster: {}
 components:
   ${COMPONENT}:
-    driver: ${kind}
+    driver: ${driver}
     instances: ${INSTANCES}
     ports: ${port}
     data: \${subject}
@@ -49,7 +49,7 @@ components:
     replication: { budget: 10000 }
     verify:
       - { soak: 1s }
-${user === undefined ? '' : `    user: ${user}\n`}`;
+${hasBackup ? '    backup: backup\n' : ''}${user === undefined ? '' : `    user: ${user}\n`}`;
 
 const serverUser = (): string => (/^postgres:/m.test(readFileSync('/etc/passwd', 'utf8')) ? 'postgres' : 'nobody');
 

@@ -1,20 +1,28 @@
-// The cluster of the drills `postgres` and `redis`. Each round strikes the primary under checked writes, and waits until the database
-// could fail over again.
+// The cluster of the drills `postgres`, `redis` and `dropped-table`. Each round strikes the database under checked writes, and waits
+// until it could fail over again.
 import type { Millis } from '@reknit/base';
 import { childrenOf } from '@reknit/drivers';
-import { askAgent, clusterIn, type Protocol, type SupervisedCluster, switchOver } from '@reknit/operations/cluster';
+import {
+  askAgent,
+  backUpDatabase,
+  clusterIn,
+  type Protocol,
+  restoreDatabase,
+  type SupervisedCluster,
+  switchOver,
+} from '@reknit/operations/cluster';
 import { OperationError, poll, reasonOf, sleep } from '@reknit/operations/common';
 import { type EngineEvent, isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { CheckedWriter } from '../../kit/index.js';
+import { CheckedWriter, objectionsToRestore } from '../../kit/index.js';
 import { IncidentWatch } from '../../load/incident-watch.js';
 import { kill, processOf } from '../../load/kill.js';
 import { openScratchCluster } from '../../load/scratch-cluster.js';
 import type { Watcher } from '../all-disks-lost/restored-cluster.js';
-import type { DatabaseKind } from '../subjects.js';
+import type { DatabaseSubject } from '../subjects.js';
 import { DATABASES, type Database, type DatabaseClient } from './databases.js';
 import { COMPONENT, type Declared, declareDatabase } from './declare.js';
-import { type DatabaseFault, type DatabaseRound, judgeRound } from './judge.js';
+import { type DatabaseFault, type DatabaseRound, judgeRound, type TableRound } from './judge.js';
 
 const WITHIN_MS: Millis = 120_000;
 const LOOK_EVERY_MS: Millis = 250;
@@ -42,6 +50,7 @@ export class DrilledDatabase {
   readonly cluster: SupervisedCluster;
   readonly #parts: Parts;
   #nextId = 1;
+  #hasWritten = false;
 
   private constructor(parts: Parts) {
     this.cluster = parts.cluster;
@@ -49,7 +58,7 @@ export class DrilledDatabase {
   }
 
   /** @throws OperationError */
-  static async open(kind: DatabaseKind, dataDir: string, protocol: Protocol, watcher: Watcher): Promise<DrilledDatabase> {
+  static async open(kind: DatabaseSubject, dataDir: string, protocol: Protocol, watcher: Watcher): Promise<DrilledDatabase> {
     const declared = await declareDatabase(kind, dataDir);
     const incidents = new IncidentWatch();
     const onEvent = (event: EngineEvent): void => incidents.note(event);
@@ -59,14 +68,11 @@ export class DrilledDatabase {
 
   /** @param calmMs how long the writes go on before the fault @throws OperationError */
   async round(fault: DatabaseFault, calmMs: Millis): Promise<DatabaseRound> {
-    const { database, declared, incidents, watcher } = this.#parts;
-    if (this.#nextId === 1) watcher.onActivity('starting three nodes and the database');
+    const { database, incidents, watcher } = this.#parts;
     const victim = await this.#untilHealthy();
     const [firstId, past] = [this.#nextId, incidents.past];
     const recorded = () => incidents.all.filter(({ id }) => !past.has(id));
-    await this.#on(victim, (client) => client.prepare());
-    const connect = async (subject: string) => ({ ...(await this.#connect(subject)), isRefusal });
-    const writer = new CheckedWriter({ targets: [...declared.ports.keys()], connect, firstId, ...PACE }).start();
+    const writer = await this.#startWriter(victim);
     let frozen: readonly ProcessIdentity[] = [];
     try {
       await this.#untilWritten(writer);
@@ -87,6 +93,50 @@ export class DrilledDatabase {
     return judgeRound({ fault, victim, isSynchronous: database.isSynchronous, acknowledged, kept, incidents: recorded() });
   }
 
+  /** Drops the table, and restores a moment in the middle of the writes. @throws OperationError */
+  async dropTable(calmMs: Millis): Promise<TableRound> {
+    const { declared, watcher } = this.#parts;
+    const [cluster, firstId] = [clusterIn(this.cluster.dataDir), this.#nextId];
+    const onProgress = (text: string): void => {
+      watcher.signal.throwIfAborted();
+      watcher.onActivity(text);
+    };
+    const primary = await this.#untilHealthy();
+    await backUpDatabase(COMPONENT, 'now', { onProgress }, cluster);
+    const writer = await this.#startWriter(primary);
+    const writeOn = (): Promise<number> =>
+      sleep(calmMs)
+        .then(() => this.#untilWritten(writer))
+        .then(Date.now);
+    const moment = await writeOn()
+      .finally(writeOn)
+      .finally(() => writer.stop());
+    this.#nextId = writer.takeId();
+    await this.#on(primary, (client) => client.drop());
+    const { tookMs } = await restoreDatabase(COMPONENT, { to: moment, confirm: COMPONENT, by: 'the drill', onProgress }, cluster);
+    watcher.onActivity('copying the restored database to the replicas');
+    await this.#untilHealthy();
+    const objections: string[] = [];
+    let kept: readonly number[] = [];
+    for (const subject of declared.ports.keys()) {
+      kept = await this.#on(subject, (client) => client.read(firstId));
+      objections.push(...objectionsToRestore(writer.writes, new Set(kept), moment).map((text) => `${subject}: ${text}`));
+    }
+    return { moment, acknowledged: writer.writes.length, restored: kept.length, restoreMs: tookMs, objections };
+  }
+
+  async #startWriter(primary: string): Promise<CheckedWriter> {
+    await this.#on(primary, (client) => client.prepare());
+    this.#hasWritten = true;
+    const connect = async (subject: string) => ({ ...(await this.#connect(subject)), isRefusal });
+    return new CheckedWriter({
+      targets: [...this.#parts.declared.ports.keys()],
+      connect,
+      firstId: this.#nextId,
+      ...PACE,
+    }).start();
+  }
+
   /** @returns the processes that are frozen */
   async #strike(fault: DatabaseFault, victim: string): Promise<readonly ProcessIdentity[]> {
     const { cluster } = this;
@@ -101,7 +151,8 @@ export class DrilledDatabase {
 
   /** @returns the primary, once its replicas stream and every incident is closed */
   async #untilHealthy(): Promise<string> {
-    const { incidents } = this.#parts;
+    const { incidents, watcher } = this.#parts;
+    if (!this.#hasWritten) watcher.onActivity('starting three nodes and the database');
     let reason = '';
     const look = async (): Promise<string | undefined> => {
       const { conditions = [] } = await askAgent(clusterIn(this.cluster.dataDir), undefined, (agent) => agent.why(COMPONENT));
@@ -138,7 +189,7 @@ export class DrilledDatabase {
       const client = await this.#connect(subject);
       return await use(client).finally(() => client.close());
     } catch (error) {
-      throw this.#failure(`the primary ${subject} does not serve the drill: ${reasonOf(error)}`);
+      throw this.#failure(`${subject} does not serve the drill: ${reasonOf(error)}`);
     }
   }
 

@@ -34,6 +34,16 @@ export interface DatabaseRound {
   readonly objections: readonly string[];
 }
 
+export interface TableRound {
+  /** The wall-clock time that was restored. */
+  readonly moment: number;
+  readonly acknowledged: number;
+  /** The rows that the table has again. */
+  readonly restored: number;
+  readonly restoreMs: Millis;
+  readonly objections: readonly string[];
+}
+
 export function judgeRound(witnessed: Witnessed): DatabaseRound {
   const { fault, victim, isSynchronous, acknowledged, kept, incidents } = witnessed;
   const primary = acknowledged.at(-1)?.target ?? victim;

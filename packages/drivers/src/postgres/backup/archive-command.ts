@@ -43,7 +43,14 @@ export const archivesTo = (layout: Layout, place: Place): boolean =>
   layout.readText(layout.inOwn(FILES.options)) === optionsText(layout, place);
 
 export function pointArchiveAt(layout: Layout, place: Place): void {
-  const push = [place.program, `--config=${layout.inOwn(FILES.options)}`, `--stanza=${ownStanza(layout)}`, 'archive-push'];
+  // PostgreSQL repeats a failed push anyway, and only a failure tells the cause.
+  const push = [
+    place.program,
+    `--config=${layout.inOwn(FILES.options)}`,
+    `--stanza=${ownStanza(layout)}`,
+    '--io-timeout=15',
+    'archive-push',
+  ];
   const script = [
     '# No recovery reads a partial segment, and two promotions can leave different ones of the same name.',
     'case $1 in *.partial) exit 0; esac',
