@@ -91,6 +91,17 @@ test('a changed file of a backup fails the trial, and a missing one leads to a f
   expect(await db.backUp()).toMatch(/F$/);
 });
 
+test('in a large repository new segments are found, also if another folder sorts last', async () => {
+  const [wal] = filesIn(share, /reknit-\d+\/\d+-1$/) as [string];
+  const [first, last] = [join(wal, '0'.repeat(16)), join(wal, '0000000100000FFF')];
+  fs.mkdirSync(first);
+  for (let at = 0; at < 2001; at++) fs.writeFileSync(join(first, `${at}`), '');
+  for (const _ of [1, 2, 3]) await db.expectStored();
+  fs.renameSync(first, last);
+  for (const _ of [1, 2]) await db.expectStored();
+  fs.rmSync(last, { recursive: true });
+});
+
 test('a host with a folder of its own fails the trial', async () => {
   const to = join(db.directory, 'unshared');
   db.other.reopen({ backup: { ...db.settings, to } });

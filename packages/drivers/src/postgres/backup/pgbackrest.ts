@@ -65,6 +65,7 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
   ],
   [/\[045\]/, 'competing', 'another server archives there, so stop it, and name a new place in  to:'],
   [/\[0(44|51)\]/, 'other-cluster', 'give each database a place of its own'],
+  [/\.info exists but|directory not empty/, 'missing', 'put its files back, or empty it, or name a new place in  to:'],
   [/missing file .*\.info'/, 'storage-away', 'mount the place, or put its files back'],
   [/missing file|\[055\]/, 'missing', 'put the file back, or take a new backup'],
   [

@@ -15,7 +15,7 @@ import { forgetGapsBefore } from './backlog.js';
 import { discardReplaced, discardScratch } from './directories.js';
 import type { PlaceJob } from './pgbackrest.js';
 import { openPlace } from './place.js';
-import { identify, otherDatabase, type PlaceIdentity, type Repository, RepositoryReader } from './repository.js';
+import { type Extent, identify, otherDatabase, type PlaceIdentity, type Repository, RepositoryReader } from './repository.js';
 import { restore } from './restore.js';
 import { type Examined, StoredWal } from './stored-wal.js';
 import { assess, restorable, rivalError } from './survey.js';
@@ -39,19 +39,9 @@ export class PostgresBackup implements BackupDriver {
 
   survey(call: Call): Promise<Survey> {
     return this.#run(call, async (job) => {
-      // A server that does not answer must not hide what can be restored.
-      const archiver = await readArchiver(job).catch(() => undefined);
-      const { id: place, origin } = await identify(job);
-      if (origin === undefined) return { place, backups: [], ranges: [] };
-      const repository = await this.#wal.examine(job, await this.#read(job, origin, 'recent'));
-      const found = { place, origin, ...restorable(repository) };
-      if (origin !== ownOrigin(job)) return found;
-      attempt(() => this.#pointArchive(job));
-      forgetGapsBefore(job.site.layout, found.backups.at(-1)?.time ?? 0);
-      if (archiver === undefined) return found;
-      this.#surveyed = repository;
-      if (archiver.failing !== null) wakeArchiver(job.site.layout);
-      return { ...found, ...assess(job, archiver, repository) };
+      const survey = await this.#survey(job, 'recent');
+      // A file may only seem to be missing, because it has arrived late in an older folder.
+      return survey.needsBackup === true && this.#reader.isLarge ? this.#survey(job, 'all') : survey;
     });
   }
 
@@ -123,7 +113,23 @@ export class PostgresBackup implements BackupDriver {
     return work({ site, call, place, server }).finally(() => server.close());
   }
 
-  async #read(job: PlaceJob, origin: string | undefined, extent: 'all' | 'recent'): Promise<Repository> {
+  async #survey(job: ServerJob, extent: Extent): Promise<Survey> {
+    // A server that does not answer must not hide what can be restored.
+    const archiver = await readArchiver(job).catch(() => undefined);
+    const { id: place, origin } = await identify(job);
+    if (origin === undefined) return { place, backups: [], ranges: [] };
+    const repository = await this.#wal.examine(job, await this.#read(job, origin, extent));
+    const found = { place, origin, ...restorable(repository) };
+    if (origin !== ownOrigin(job)) return found;
+    attempt(() => this.#pointArchive(job));
+    forgetGapsBefore(job.site.layout, found.backups.at(-1)?.time ?? 0);
+    if (archiver === undefined) return found;
+    this.#surveyed = repository;
+    if (archiver.failing !== null) wakeArchiver(job.site.layout);
+    return { ...found, ...assess(job, archiver, repository) };
+  }
+
+  async #read(job: PlaceJob, origin: string | undefined, extent: Extent): Promise<Repository> {
     const { layout, instance } = job.site;
     if (origin === undefined)
       throw new BackupError(

@@ -23,6 +23,9 @@ const IMPATIENT = '--io-timeout=10';
 /** These codes of `info` mean "ok" and "no backup yet". */
 const READABLE = [0, 2];
 
+/** With `recent`, what is known about the older files of a large repository may be some minutes old. */
+export type Extent = 'all' | 'recent';
+
 export interface PlaceIdentity {
   readonly id: string | undefined;
   /** The system identifier of the database that it holds. */
@@ -116,8 +119,11 @@ export class RepositoryReader {
   /** By the stamp of the file. */
   #histories: ReadonlyMap<string, string> = new Map();
 
-  /** @param extent with `recent`, what it says about the older files of a large repository may be some minutes old */
-  async read(job: PlaceJob, origin: string, extent: 'all' | 'recent'): Promise<Repository> {
+  get isLarge(): boolean {
+    return (this.#listing?.files.length ?? 0) > SMALL_FILES_MAX;
+  }
+
+  async read(job: PlaceJob, origin: string, extent: Extent): Promise<Repository> {
     const stanza = stanzaOf(origin);
     const [info] = JSON.parse(await pgBackRest(job, ['info', IMPATIENT, `--stanza=${stanza}`, '--output=json'])) as [Info];
     const { code, message } = info.repo[0]!.status;
@@ -154,11 +160,11 @@ export class RepositoryReader {
     job: PlaceJob,
     { wal, backups }: Record<'wal' | 'backups', string>,
     info: Info,
-    extent: 'all' | 'recent',
+    extent: Extent,
   ): Promise<readonly StoredFile[]> {
     const [last, at] = [this.#listing, performance.now()];
     // A new backup, timeline or folder of segments ends the use of the last listing.
-    const names = (last?.files.length ?? 0) > SMALL_FILES_MAX ? await listNames(job, wal) : undefined;
+    const names = this.isLarge ? await listNames(job, wal) : undefined;
     const of = JSON.stringify([job.place.to, info.backup.map(({ label }) => label), names]);
     if (extent === 'all' || names === undefined || last?.of !== of || at - last.at > LIST_ALL_EVERY_MS) {
       this.#listing = { of, at, files: [...(await listFiles(job, wal)), ...(await listFiles(job, backups))] };
