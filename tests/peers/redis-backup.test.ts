@@ -90,6 +90,9 @@ test('a wrong key, a foreign place, a used directory, a full disk and damage are
   await expect(backupOf(other).expire(everything, call())).rejects.toMatchObject(refusal('other-cluster', /another place/));
   await expect(backupOf(a, { to: other.data }).prepare(call())).rejects.toMatchObject(refusal('foreign', /empty place/));
   await expect(backup.restore({ target: { into: place } }, call())).rejects.toThrow('not an empty directory');
+  backupOf(other, { to: beside(a, 'own') });
+  other.backup = { ...other.backup!, to: place };
+  await expect(other.reload({})).rejects.toThrow('another database');
   expect(readdirSync(place)).toEqual(before);
 
   const disk = beside(a, 'small');

@@ -1,4 +1,5 @@
 // The backup of Redis under `reknit up`, with real servers and the commands that a user types.
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,8 +7,9 @@ import { attempt } from '@reknit/base';
 import { childrenOf } from '@reknit/drivers';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
-import { expectFailure, type Status, Workbench } from '../support/reknit-command.js';
+import { expectFailure, type Status, useBench, Workbench } from '../support/reknit-command.js';
 import { BackupChecker } from '../truth/database-backup.js';
 
 const PATIENCE = { timeout: 90_000, interval: 1000 };
@@ -157,3 +159,27 @@ test('status promises no more than a restore returns when the place is damaged, 
   await checker.awaitVerified();
   for (const how of ['damage', 'remove', 'fill'] as const) await checker.round(how);
 }, 900_000);
+
+test('a host without an instance adds and takes a backup, and a side copy needs neither the store nor a server', async () => {
+  const [fleet, port] = [useBench(new Fleet()), await freePortBlock()];
+  const section = { ...fleet.section(['a', 'b'], port + 3), store: `127.0.0.1:${port}`, remoteCommands: true };
+  const idle = { driver: 'process', command: ['sleep', '1000'], hosts: ['a'] };
+  const db = { driver: 'redis', hosts: ['b'], ports: port + 5, data: fleet.path('var'), verify: [{ soak: '1s' }] };
+  const declare = (fields: object) =>
+    fleet.write('reknit.yaml', { fleet: section, components: { idle, db: { ...db, ...fields } } });
+  declare({});
+  const store = await fleet.startStore(port);
+  await fleet.startHosts(['a', 'b']);
+  await fleet.upOf('b').said(/is the primary/);
+  expectFailure(await fleet.on('a', 'backup', 'now', ...DB), 1, 'db has no backup');
+  declare({ backup: PLACE });
+  expect(await fleet.on('a', 'apply', '-f', 'reknit.yaml', '--fleet')).toMatchObject({ code: 0 });
+  expect(await fleet.on('a', 'backup', 'now', ...DB)).toMatchObject({ code: 0, output: expect.stringContaining('db is stored') });
+  await fleet.upOf('b').kill('SIGINT');
+  await store.kill('SIGINT');
+  rmSync(fleet.path('var'), { recursive: true });
+  await fleet.startHost('b');
+  expect(await fleet.on('b', 'stop', 'db')).toMatchObject({ output: expect.stringContaining('db-1') });
+  expect(await fleet.on('a', 'restore', ...DB, '--into', fleet.path('copy'))).toMatchObject({ code: 0 });
+  expect(readdirSync(fleet.path('copy'))).toEqual(['dump.rdb']);
+}, 300_000);

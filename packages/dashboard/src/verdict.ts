@@ -28,7 +28,8 @@ const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {
   unknown: '{what} is in an unknown state',
 };
 
-export const nameOf = ({ kind, name }: HealthCondition): string => t(NAMES[kind], { name });
+export const nameOf = ({ kind, name, backup }: HealthCondition): string =>
+  t(backup ? 'The backup of {name}' : NAMES[kind], { name });
 
 const sentenceOf = (condition: HealthCondition): string =>
   condition.refusesWrites

@@ -5,8 +5,8 @@ import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Notice } from '../parts/basics.js';
 import { componentLink } from '../route.js';
-import { size } from '../text/format.js';
-import type { Look } from '../text/states.js';
+import { ago, duration, size } from '../text/format.js';
+import { CONDITIONS, type Look } from '../text/states.js';
 import { t } from '../text/translate.js';
 
 type Role = NonNullable<HealthCondition['roles']>[number];
@@ -43,8 +43,33 @@ export function Database({
         {roles.map((role) => (
           <Instance key={role.subject} {...role} />
         ))}
+        <Backup name={name} />
       </ul>
     </Card>
+  );
+}
+
+function Backup({ name }: { name: string }): JSX.Element | null {
+  const condition = useFleet().overview.conditions.find(({ id }) => id === `backup/${name}`);
+  if (condition?.backup === undefined) return null;
+  const { lostSeconds, verifiedAt, restoreSeconds } = condition.backup;
+  return (
+    <li>
+      <div class="grow row" title={condition.reason}>
+        <strong>{t('Backup')}</strong>
+        <span class="muted">
+          {lostSeconds === null
+            ? t('No restore is known to work.')
+            : t('At most {time} of writes are at risk.', { time: duration(lostSeconds * 1000) })}{' '}
+          {verifiedAt !== null &&
+            t('Verified {when}; the restore took {time}.', {
+              when: ago(verifiedAt),
+              time: duration((restoreSeconds ?? 0) * 1000),
+            })}
+        </span>
+      </div>
+      <Badge look={CONDITIONS[condition.state]} />
+    </li>
   );
 }
 

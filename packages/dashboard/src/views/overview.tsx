@@ -80,8 +80,12 @@ function Tile({ title, kinds, none }: { title: Text; kinds: readonly HealthCondi
   const conditions = useFleet().overview.conditions.filter(({ kind }) => kinds.includes(kind));
   const [worst] = conditions.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
   const good = conditions.filter(({ state }) => state === 'ok').length;
-  const describe = ({ kind, reason }: HealthCondition): string =>
-    kind === 'component' ? t('{good} of {all} OK', { good, all: conditions.length }) : capitalised(withoutCommand(reason));
+  const describe = ({ kind, name, reason, backup }: HealthCondition): string =>
+    kind === 'component'
+      ? t('{good} of {all} OK', { good, all: conditions.length })
+      : backup
+        ? `${name}: ${reason}`
+        : capitalised(withoutCommand(reason));
   return (
     <Card title={t(title)} aside={<Badge look={worst ? CONDITIONS[worst.state] : ['plain', 'None']} />}>
       <p class="muted clamped" title={worst?.reason}>

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import type { BackupDriver, Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type { Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
@@ -125,7 +125,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     return this.#whileStopped(call, () => this.#directory.installRestored(dataset, this.#instance.launch().ids));
   }
 
-  get backup(): BackupDriver | undefined {
+  get backup(): RedisBackup | undefined {
     const instance = this.#instance;
     const { backup } = instance.settings;
     return backup && new RedisBackup(backup, { instance, directory: () => this.#directory, logins: () => this.#logins() });
@@ -217,13 +217,14 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   /** The configuration file is written before the next start. A server that accepts a setting has applied it. */
-  reload(previous: RedisSettings, call: Call): Promise<'done' | 'needs-restart'> {
+  async reload(previous: RedisSettings, call: Call): Promise<'done' | 'needs-restart'> {
     const { settings } = this.#instance;
     const { commands, removedUsers, needsRestart } = planReload(previous, settings);
     // A user that a failed reload was to declare may have existed before, and its clients must not be locked out.
     const removals = previous === this.#unapplied ? [] : removedUsers.map((name): Command => ['ACL', 'DELUSER', name]);
     this.#unapplied = previous === this.#unapplied ? undefined : settings;
-    return this.#within<'done' | 'needs-restart'>(CHANGE_MS_MAX, call, async (changes) => {
+    if (this.#unapplied !== undefined) await this.backup?.checkChange(previous.backup, call);
+    return await this.#within<'done' | 'needs-restart'>(CHANGE_MS_MAX, call, async (changes) => {
       await this.#ownInfo();
       for (const command of [...commands, ...removals]) await changes.send(command);
       if (needsRestart) return 'needs-restart';

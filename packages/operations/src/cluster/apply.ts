@@ -108,6 +108,9 @@ export async function checkBackupAndPages(
     const { tryBackupPlace } = await import('../backup/try-backup-place.js');
     await tryBackupPlace(dataDir, { next: backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }
+  for (const { name, backup: next } of declaration.components)
+    if (next !== undefined && !isDeepStrictEqual(next, config.components?.find((each) => each.name === name)?.backup))
+      await checkBackupFiles(next);
   if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
 }
 

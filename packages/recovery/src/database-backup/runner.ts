@@ -14,8 +14,10 @@ import {
   isBackupDue,
   isTrialDue,
   isVerified,
+  keptSince,
   neededRepair,
   objectionToPlace,
+  objectionToTimes,
   refutes,
   whyOld,
 } from './schedule.js';
@@ -93,10 +95,13 @@ export class BackupRunner {
     const { at, survey, failure } = this.#surveyed;
     const { doubt, to } = this.#memory;
     const ofTasks = [...this.#failed.values()].map((each) => each.failure).filter(({ fault }) => fault !== 'cluster-away');
-    const failures = [failure, doubt?.failure, ...(survey?.failures ?? []), ...ofTasks].filter((each) => each !== undefined);
+    const ofTimes = survey && objectionToTimes(survey, clock.wall());
+    const failures = [failure, ofTimes, doubt?.failure, ...(survey?.failures ?? []), ...ofTasks].filter(
+      (each) => each !== undefined,
+    );
     const old = survey && whyOld(this.#factsOf(survey), clock.now() - this.#beganAt);
     if (old !== undefined) failures.push({ fault: 'old', message: `${old}; check that ${to} and this host are fast enough` });
-    const storedUntil = doubt === undefined ? survey?.storedUntil : undefined;
+    const storedUntil = (doubt ?? ofTimes) === undefined ? survey?.storedUntil : undefined;
     const runner = {
       atRiskMs: storedUntil === undefined ? undefined : Math.max(0, Math.ceil(clock.wall() - storedUntil)),
       confirmedAgoMs: survey && Math.round(clock.now() - at),
@@ -152,6 +157,7 @@ export class BackupRunner {
           if (failure.fault === this.#surveyed.failure?.fault) this.#failed.delete(task);
         this.#remember(afterSurvey(this.#memory, survey));
         this.#surveyed = { at, survey };
+        if (isVerified(this.#factsOf(survey)) && neededRepair(this.#factsOf(survey)) === undefined) this.#repairs = 0;
         return survey;
       } catch (error) {
         this.#surveyed = { at, failure: failureOf(error) };
@@ -207,7 +213,7 @@ export class BackupRunner {
 
   async #carryOut(task: Task, facts: Facts, call: Call): Promise<void> {
     const driver = this.#options.driver();
-    const { memory, wall, settings } = facts;
+    const { memory } = facts;
     if (task === 'verify') return await this.#verify(facts, call);
     if (task === 'back-up') return await this.#backUp(facts, call);
     if (task === 'prepare') {
@@ -215,7 +221,7 @@ export class BackupRunner {
       await this.#survey();
       this.#isPrepared = true;
     } else if (memory.verified !== undefined && isVerified(facts))
-      await driver.expire({ before: wall - settings.keepMs, verified: memory.verified.backup }, call);
+      await driver.expire({ before: keptSince(facts), verified: memory.verified.backup }, call);
   }
 
   async #backUp(facts: Facts, call: Call): Promise<void> {
@@ -248,7 +254,7 @@ export class BackupRunner {
     const { stamp } = survey.backups.find(({ id }) => id === backup) ?? {};
     const [at, tookMs] = [Math.floor(ports.clock.wall()), Math.round(ports.clock.now() - begunAt)];
     this.#remember({ verified: { backup, stamp, dataset, at, tookMs }, doubt: undefined });
-    if (neededRepair(this.#factsOf(await this.#survey())) === undefined) this.#repairs = 0;
+    await this.#survey();
   }
 
   /** A replica spares the primary the load, and proves that another host can restore. After a failure the next one tries. */

@@ -1,5 +1,5 @@
 // Decides from a survey of the place what may be believed, and what is due. Pure.
-import { formatDuration, type Millis } from '@reknit/base';
+import { formatDuration, isoTime, type Millis } from '@reknit/base';
 import { generationOf } from '../replication/generation.js';
 import type { BackupDriver, BackupFailure, Survey } from './driver.js';
 import { problemKindOf } from './problem-kinds.js';
@@ -9,6 +9,9 @@ import type { BackupMemory } from './report.js';
 const LOG_LAG_MS_MAX: Millis = 300_000;
 /** A backup or a restore of several gigabytes fits into this time. */
 const WORK_MS: Millis = 15 * 60_000;
+
+/** Hosts whose clocks are set agree far better than this. */
+const CLOCKS_DIFFER_MS_MAX: Millis = 60_000;
 
 /** Returns why nothing may be written to the place, or removed from it. */
 export function objectionToPlace(
@@ -90,4 +93,24 @@ export function whyOld({ survey, memory, settings, isContinuous, wall }: Facts, 
   if (isOverdue(memory.verified?.at, verifyEveryMs))
     return `a trial restore is due every ${formatDuration(verifyEveryMs)}, but two were missed`;
   return undefined;
+}
+
+/** Returns the moment that `keep` reaches back to. A long pause between backups hardly counts, because it may be a jump of the clock. */
+export function keptSince({ survey, settings, wall }: Pick<Facts, 'survey' | 'settings' | 'wall'>): number {
+  let [since, leftMs] = [wall, settings.keepMs];
+  for (const { time } of survey.backups.filter((each) => each.time < wall).reverse()) {
+    const countedMs = Math.min(since - time, 2 * settings.everyMs);
+    if (countedMs >= leftMs) break;
+    [since, leftMs] = [time, leftMs - countedMs];
+  }
+  return since - leftMs;
+}
+
+/** A backup from the future passes for the newest, so a restore would lack what was stored after it. */
+export function objectionToTimes({ backups }: Survey, wall: number): BackupFailure | undefined {
+  const early = backups.findLast(({ time }) => time > wall + CLOCKS_DIFFER_MS_MAX);
+  const cure = 'correct the clock, or move that backup out of the place';
+  return (
+    early && { fault: 'bad-setting', message: `the backup ${early.id} is dated ${isoTime(early.time)}, in the future: ${cure}` }
+  );
 }

@@ -11,7 +11,7 @@ type Owner = Pick<DumpLabel, 'origin' | 'generation'>;
 
 export type PlaceTask =
   | { readonly kind: 'list' }
-  | ({ readonly kind: 'claim' } & Owner)
+  | ({ readonly kind: 'claim' | 'check' } & Owner)
   | ({ readonly kind: 'store'; readonly source: SnapshotSource } & Omit<DumpLabel, 'time'>)
   | ({ readonly kind: 'expire'; readonly before: number; readonly verified: string } & Owner)
   /** It writes to its standard output, which is a file in `directory`. */

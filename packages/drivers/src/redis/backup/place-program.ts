@@ -61,7 +61,7 @@ async function fetchDump(repository: Repository, { dump, directory }: Extract<Pl
 function requireOwn(to: string, { place, origin, dumps }: DumpListing, task: Extract<PlaceTask, { origin: string }>): void {
   if ((origin ?? task.origin) !== task.origin)
     throw new BackupError('other-cluster', `${to} holds the backup of another database. Choose another place.`);
-  if (place === undefined && task.kind !== 'claim')
+  if (place === undefined && (task.kind === 'store' || task.kind === 'expire'))
     throw new BackupError('other-place', `${to} was unmounted or emptied. Mount it, or put its files back.`);
   if (dumps.some(({ generation }) => generation > task.generation))
     throw new BackupError('competing', `A restored copy of this database writes to ${to}. Give one of the two a new place.`);
@@ -70,6 +70,7 @@ function requireOwn(to: string, { place, origin, dumps }: DumpListing, task: Ext
 async function change(repository: Repository, listing: DumpListing, task: Extract<PlaceTask, { origin: string }>): Promise<void> {
   const { storage } = repository;
   requireOwn(storage.place, listing, task);
+  if (task.kind === 'check') return;
   const abandoned = listing.parts.filter(({ changedAt = 0 }) => Date.now() - changedAt > PART_ABANDONED_AFTER_MS);
   const expired = task.kind === 'expire' ? expiredDumps(listing.dumps, task) : [];
   for (const { name } of [...abandoned, ...expired]) await storage.remove(name, signal);

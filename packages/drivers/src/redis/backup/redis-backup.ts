@@ -1,5 +1,6 @@
 // The backup of Redis: snapshots from a replica, in the storage that the store's backup uses.
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { BackupError, type Dump, type DumpLabel, type DumpListing, explainLocal, isFileFault } from '@reknit/backup/files';
 import { attempt, isoTime, shellWord } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
@@ -58,6 +59,14 @@ export class RedisBackup implements BackupDriver {
       storedUntil: isOwn ? newest?.completeUntil : undefined,
       needsBackup: !isOwn,
     };
+  }
+
+  /** Refuses a changed place or key that cannot be used, so that the working one stays declared. It writes nothing. */
+  async checkChange(previous: DatabaseBackupSettings | undefined, call: Call): Promise<void> {
+    const accessOf = (settings: object | undefined): object => ({ ...settings, everyMs: 0, keepMs: 0, verifyEveryMs: 0 });
+    if (isDeepStrictEqual(accessOf(previous), accessOf(this.settings))) return;
+    const owner = await this.#owner().catch(() => undefined);
+    await this.#run(owner === undefined ? { kind: 'list' } : { kind: 'check', ...owner }, call);
   }
 
   async prepare(call: Call): Promise<void> {
