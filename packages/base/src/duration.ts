@@ -44,7 +44,3 @@ export function parseLenientDuration(text: string): Millis | undefined {
   }
   return sum;
 }
-
-/** A wall-clock time as commands take it, such as `2030-01-31T14:05:00.000Z`. */
-// biome-ignore lint/style/noRestrictedGlobals: it formats a given time, and reads no clock.
-export const isoTime = (wall: number): string => new Date(wall).toISOString();

@@ -40,10 +40,11 @@ export {
 export { copyOf, sharedCopyOf } from './copy.js';
 export { crc32c, crc32cOf, endsWithCrc32c, reseededCrc32c, useNativeCrc32c } from './crc32c.js';
 export { deferred } from './deferred.js';
-export { formatDuration, isoTime, parseDuration, parseLenientDuration } from './duration.js';
+export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export { type Assignment, EnvFileError, type EnvFileMode, parseCredentials, parseEnvFile, type Variables } from './env-file.js';
 export { attempt, messageOf, parseJson } from './errors.js';
 export { Fifo } from './fifo.js';
+export { isoTime } from './iso-time.js';
 export {
   FEATURES,
   type Feature,
