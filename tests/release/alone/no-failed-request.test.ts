@@ -120,41 +120,44 @@ async function stallStore(): Promise<void> {
   await untilHealthy('a');
 }
 
-test('deploys, broken versions, a drain, shutdowns, a new host and a stalled store fail no request', {
-  timeout: 1_500_000,
-}, async () => {
-  if (!canHaveMachines()) return;
-  onTestFailed(async () => {
-    for (const host of ALL) console.error(host, (await site.start('ssh', host, 'reknit logs agent -n 150').ended()).output);
-  });
-  await site.open(...ALL);
-  await makeTarballs(site, {
-    light: (await site.type(`ln -s ${LAUNCHER} /usr/local/bin/reknit; reknit --version`)).match(/\d\S+/)![0],
-  });
-  await install(FIRST, FIRST);
-  await deploy('v0');
-  writeFronts(FIRST);
-  load = site.start('node', REQUESTS);
-  await load.said(/begun/);
+test.skipIf(!canHaveMachines())(
+  'deploys, broken versions, a drain, shutdowns, a new host and a stalled store fail no request',
+  {
+    timeout: 1_500_000,
+  },
+  async () => {
+    onTestFailed(async () => {
+      for (const host of ALL) console.error(host, (await site.start('ssh', host, 'reknit logs agent -n 150').ended()).output);
+    });
+    await site.open(...ALL);
+    await makeTarballs(site, {
+      light: (await site.type(`ln -s ${LAUNCHER} /usr/local/bin/reknit; reknit --version`)).match(/\d\S+/)![0],
+    });
+    await install(FIRST, FIRST);
+    await deploy('v0');
+    writeFronts(FIRST);
+    load = site.start('node', REQUESTS);
+    await load.said(/begun/);
 
-  for (const version of ['v1', 'v2']) await phase('a good deploy', version, () => deploy(version));
-  await phase('a rollback', 'v1', () => site.type('reknit rollback --fleet'));
-  for (const version of BROKEN) await phase(`a version that ${version}`, 'v1', () => deploy(version));
-  await phase('a good deploy', 'v3', () => deploy('v3'));
+    for (const version of ['v1', 'v2']) await phase('a good deploy', version, () => deploy(version));
+    await phase('a rollback', 'v1', () => site.type('reknit rollback --fleet'));
+    for (const version of BROKEN) await phase(`a version that ${version}`, 'v1', () => deploy(version));
+    await phase('a good deploy', 'v3', () => deploy('v3'));
 
-  const [drained] = placesAt('a');
-  await phase('a drain', 'v3', () => site.type(`ssh a reknit host drain ${drained}`));
-  expect(placesAt('a').filter((host) => host !== drained)).toHaveLength(2);
-  await site.type(`ssh a reknit host undrain ${drained}`);
-  await reboot('b', 'v3');
-  // From here on an instance must stop before it starts elsewhere, and needs the store or the promises of all other agents.
-  await phase('a good deploy', 'v4', () => deploy('v4', 'stop'));
-  for (const host of ['c', 'a'] as const) await reboot(host, 'v4');
+    const [drained] = placesAt('a');
+    await phase('a drain', 'v3', () => site.type(`ssh a reknit host drain ${drained}`));
+    expect(placesAt('a').filter((host) => host !== drained)).toHaveLength(2);
+    await site.type(`ssh a reknit host undrain ${drained}`);
+    await reboot('b', 'v3');
+    // From here on an instance must stop before it starts elsewhere, and needs the store or the promises of all other agents.
+    await phase('a good deploy', 'v4', () => deploy('v4', 'stop'));
+    for (const host of ['c', 'a'] as const) await reboot(host, 'v4');
 
-  await phase('a fourth host', 'v4', () => install(ALL, ['d']));
-  await untilHealthy('d');
-  await sendTo(ALL);
-  await phase('a rebalance', 'v4', () => site.type('ssh d reknit rebalance'));
-  await phase('a good deploy', 'v5', () => deploy('v5', 'stop'));
-  await phase('a stall of the store', 'v5', stallStore);
-});
+    await phase('a fourth host', 'v4', () => install(ALL, ['d']));
+    await untilHealthy('d');
+    await sendTo(ALL);
+    await phase('a rebalance', 'v4', () => site.type('ssh d reknit rebalance'));
+    await phase('a good deploy', 'v5', () => deploy('v5', 'stop'));
+    await phase('a stall of the store', 'v5', stallStore);
+  },
+);
