@@ -44,10 +44,14 @@ test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no 
   // The second instance listens only on the loopback of IPv6.
   site.write('server.cjs', site.read('server.cjs').replace("'127.0.0.1'", "process.argv[2] === 'web-2' ? '::1' : '127.0.0.1'"));
   site.declare(componentsOf(site, 'v1'));
+  // A reboot has left a pid file that names another process.
+  const bystander = site.startProgram('sleep', '1d').child;
+  site.write('nginx.pid', `${bystander.pid}\n`);
   await site.begin();
   await expect
     .poll(proxyCondition, { interval: 500 })
     .toMatchObject({ state: 'degraded', reason: expect.stringMatching(/nginx\.pid/) });
+  expect(bystander.signalCode).toBeNull();
   startNginx(site);
   site.startProgram('prometheus', '--config.file=prometheus.yml', `--web.listen-address=127.0.0.1:${prometheus}`);
   await expect.poll(proxyCondition, { interval: 1000 }).toMatchObject({ state: 'ok' });

@@ -127,7 +127,8 @@ test.skipIf(!canHaveMachines())(
   },
   async () => {
     onTestFailed(async () => {
-      for (const host of ALL) console.error(host, (await site.start('ssh', host, 'reknit logs agent -n 150').ended()).output);
+      for (const host of ALL)
+        console.error(host, (await site.start('ssh', host, 'tail -n 30 journal; reknit logs agent -n 100').ended()).output);
     });
     await site.open(...ALL);
     await makeTarballs(site, {

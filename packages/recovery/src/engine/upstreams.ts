@@ -76,6 +76,9 @@ async function reloadProxy(host: HostContext, driver: UpstreamsDriver, file: Ups
     return (await Promise.all(reloads)).find((failure) => failure !== undefined);
   }
   const progress = pidFile === undefined ? undefined : driver.watchWorkers({ pidFile });
+  // After a reboot an old pid file names some other process, which the command would signal.
+  if (pidFile !== undefined && progress === undefined)
+    return `${pidFile} names no running nginx or HAProxy; start the proxy, or correct  pidFile:`;
   const failure = await driver.run(reload);
   return failure === undefined ? await confirmReload(host.runtime.clock, progress, settleMs) : `its reload failed: ${failure}`;
 }
