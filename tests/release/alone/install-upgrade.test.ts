@@ -1,5 +1,5 @@
 // `reknit install` upgrades a fleet that the last release has set up by hand, while its programs keep running.
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { canHaveMachines, Site } from '../../support/machines/site.js';
@@ -18,7 +18,7 @@ test.skipIf(RELEASED === undefined || !canHaveMachines())(
     const site = new Site();
     onTestFinished(() => site.close());
     await site.open(...HOSTS);
-    await makeTarballs(site, { old: '0.2.0' }, resolve(RELEASED!, '../../../..'));
+    await makeTarballs(site, { old: '0.2.0' }, resolve(realpathSync(RELEASED!), '../../../..'));
     await makeTarballs(site, { new: '0.3.0' });
     await site.type(`tar -xzf new.tar.gz; node ${RELEASED} init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3`);
     const files = HOSTS.map((host) => site.atDesk('fleet/machines', host, 'reknit.yaml'));

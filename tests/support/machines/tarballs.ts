@@ -20,7 +20,10 @@ export async function makeTarballs(site: Site, versions: Readonly<Record<string,
   writeFileSync(join(home, 'bin/reknit'), launcher, { mode: 0o755 });
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const [name, version] of Object.entries(versions)) {
-    writeFileSync(join(home, 'package.json'), JSON.stringify({ name: 'reknit', version, type: 'module', dependencies }));
+    writeFileSync(
+      join(home, 'package.json'),
+      `${JSON.stringify({ name: 'reknit', version, type: 'module', dependencies }, null, 2)}\n`,
+    );
     execFileSync('tar', ['-czf', site.atDesk(`${name}.tar.gz`), '-C', scratch, 'reknit']);
   }
 }

@@ -75,7 +75,7 @@ patterns="$data/agent/config.json
 --data-dir=$data/${name}"
 grep -qszxFe "$patterns" /proc/[0-9]*/cmdline && echo processes
 ls -A "$data" | grep -qvx lost+found && echo data
-[ -e "$data/${name}/identity.json" ] && echo member
+ls -A "$data/${name}" | grep -q . && echo member
 [ -e "$pending" ] && echo pending
 [ -e "$etc/${YAML}" ] && grep -qs "outlived.: *.$(digest < "$etc/${YAML}")" "$data/agent/config.json" && echo outlived
 [ ! -e ${LOCKS.run} ] || flock -n ${LOCKS.run} true || echo locked

@@ -7,7 +7,15 @@ import { invalidError, OperationError, reasonOf } from '../common/operation-erro
 import type { OnStep } from '../common/progress.js';
 import { checkNetwork, type PlannedHost, type Problem, problemOf } from './check-network.js';
 import { type ExecuteOptions, Executor } from './executor.js';
-import { areEquivalent, type FleetFolder, readFleetFolder, readLogin, saveLogin, YAML } from './fleet-folder.js';
+import {
+  areEquivalent,
+  type FleetFolder,
+  readFleetFolder,
+  readLogin,
+  saveLogin,
+  withDeclarationOf,
+  YAML,
+} from './fleet-folder.js';
 import { isOfThisCluster } from './inspect.js';
 import { type Member, planHost, problemsOf, problemsOfFleet } from './plan.js';
 import { openRelease, type Release } from './release.js';
@@ -199,5 +207,5 @@ function adviceOn(
       : `set  fleet.remoteCommands: true , and run this again and  ${apply}`;
   if (hosts.some(({ host, plan }) => !areEquivalent(plan.yaml ?? host.machine.facts.yaml ?? '', text)))
     return [`The components, pages or backup in ${file} are not deployed yet: ${how}`];
-  return hosts.every(({ plan }) => plan.program === 'install') ? [`To deploy a program, declare it in ${file}, and ${how}`] : [];
+  return withDeclarationOf('', text) === text ? [`To deploy a program, declare it in ${file}, and ${how}`] : [];
 }

@@ -187,7 +187,7 @@ export class RemoteShell {
 
 /** The last lines of a failed script, as one. */
 export const failureOf = ({ code, errors, output }: Ended, lines: number = 6): string =>
-  (errors.trim() || output.trim() || `exit code ${code}`)
+  (errors.replace(/^warning: .*$/gm, '').trim() || output.trim() || `exit code ${code}`)
     .replace(/^reknit: /gm, '')
     .split(/\s*\n\s*/)
     .slice(-lines)
