@@ -21,9 +21,11 @@ test('a running database gets a backup, moves it, comes back from it after the l
   await up();
   await untilHealthy();
   await sql(ALL, "create table notes as select 'hello' as note");
-  change('backup: first');
+  change('backup: { to: first, verifyQuery: select pg_sleep(600) }');
   await succeed(...apply);
-  await succeed('backup', 'now', ...ofDatabase);
+  // The latest moment can be restored while a trial is under way.
+  await expect.poll(() => fs.readdirSync(data).join(), PATIENCE).toContain('reknit-trial');
+  await succeed('restore', '--to', new Date().toISOString(), '--into', 'copy', ...ofDatabase);
 
   const started = await sql(ALL, 'select pg_postmaster_start_time()');
   site.write('db.key', 'k'.repeat(32));

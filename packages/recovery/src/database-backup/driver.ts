@@ -2,7 +2,7 @@
 //
 // The contract:
 //  1. No call blocks the agent or its thread pool, even if the place hangs, so only child processes touch the place.
-//  2. Calls run beside those of the role. `survey` may run beside any other call, and so may one `restore`.
+//  2. Calls run beside those of the role. `survey` may run beside any other call, and so may one `restore`, and a log's `mark`.
 //  3. Each call ends soon after its signal is aborted. The agent may be killed during any of them.
 //  4. A failure is an exception with cause and cure, and without secrets. Its `fault` is one of those of the store's backup.
 //  5. Nothing is written to or removed from a place that holds another database, or that the key does not open.

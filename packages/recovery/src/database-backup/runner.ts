@@ -80,13 +80,17 @@ export class BackupRunner {
   /** Does an operator's job, whatever the back-off says. */
   perform({ kind }: BackupJob, { signal, onProgress }: Call): Promise<void> {
     const { turns, schedule, driver } = this.#options;
+    const storesLog = kind === 'flush' && schedule.isContinuous;
+    const mark = async (): Promise<void> =>
+      void (await this.#calls.run(SILENT_MS_MAX.work, (call) => driver().mark(call), onProgress));
+    // A restore waits for this, and a backup or a trial may take hours.
+    if (storesLog && this.#isPrepared) return mark();
     if (this.#activity !== undefined) onProgress(`waiting for other work (${this.#activity})`);
     return turns.take(async () => {
       if (signal.aborted) return;
       if (kind === 'new-place') await this.#forgetPlace();
       if (!this.#isPrepared) await this.#run('prepare', onProgress);
-      if (kind !== 'flush' || !schedule.isContinuous) return await this.#run(kind === 'verify' ? kind : 'back-up', onProgress);
-      await this.#calls.run(SILENT_MS_MAX.work, (call) => driver().mark(call), onProgress);
+      await (storesLog ? mark() : this.#run(kind === 'verify' ? kind : 'back-up', onProgress));
     });
   }
 
