@@ -144,7 +144,7 @@ export class HostMachine {
     return this.#marked(LAUNCH_VARIABLE).get(token)?.[0]?.pid;
   }
 
-  /** A program has no children and writes no log, and every signal ends it. */
+  /** A program has no children and writes no log, and every signal but SIGCONT ends it. */
   processPlatform(): ProcessPlatform {
     return {
       groups: {
@@ -155,7 +155,7 @@ export class HostMachine {
           if (running !== undefined && signal === 'SIGTERM' && this.stopMs > 0) {
             running.listens = false;
             this.#world.after(this.stopMs, end);
-          } else end();
+          } else if (signal !== 'SIGCONT') end();
           return running !== undefined;
         },
         marked: (name) => this.#marked(name),
