@@ -34,7 +34,7 @@ export class PlacementStore {
   readonly #call: CallOptions;
   readonly #hold: HostHold;
   readonly #known: Map<string, KnownPlace> = new Map();
-  /** By subject, the revision that an unanswered write may yet replace with a record that gives the instance up. */
+  /** By subject, the revision that an unanswered write may yet replace with a record that moves the instance. */
   readonly #inDoubt: Map<string, number> = new Map();
   /** The revisions of the keys at the last poll. */
   #revisions: ReadonlyMap<string, number> = new Map();
@@ -127,10 +127,12 @@ export class PlacementStore {
   ): Promise<boolean> {
     const key = placeKey(place.subject);
     const { session } = this.#hold;
+    const before = this.get(place.subject)?.place.where;
+    const stays = place.where.kind === 'at' && before?.kind === 'at' && before.host === place.where.host;
     const put: Write = { kind: 'put', key, value: encodePlace(place) };
     const transaction = { when: [{ key, modRevision }, ...when], writes: [put, ...writes] };
     const outcome = await this.#options.store.transact('_system', transaction, this.#call).catch((error: unknown) => {
-      if (place.where.kind !== 'at') this.#inDoubt.set(place.subject, modRevision);
+      if (!stays) this.#inDoubt.set(place.subject, modRevision);
       throw error;
     });
     if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });

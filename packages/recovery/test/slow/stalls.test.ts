@@ -6,6 +6,7 @@ import { hostKey, leaseKey, placeKey } from '../../src/placement/place.js';
 import { controllerOf, hostsOf } from '../support/fleet.js';
 import { answered } from '../support/incidents.js';
 import { bearKilledAgents } from '../support/killed-rejections.js';
+import { movable, placementHosts } from '../support/placement-hosts.js';
 import { GossipingFleet, walkThroughStalls } from '../support/stalls.js';
 
 bearKilledAgents();
@@ -87,6 +88,16 @@ describe('during a stall of the store', () => {
     expect(world.collisions).toBe(0);
   });
 
+  it('an instance may not start where its handover to another host was not answered', async () => {
+    const all = await placementHosts({ a: [movable('n1')], b: [movable('n1')] });
+    const { places } = all.on('a');
+    const { place, modRevision } = places.book.get('n1')!;
+    loseAnswerOnA(all, placeKey('n1'));
+    places.book.write({ ...place, where: { kind: 'at', host: 'b', since: 0 } }, modRevision).catch(() => undefined);
+    await all.world.clock.advance(10);
+    expect(places.objectionTo('n1')).toContain('no quorum');
+  });
+
   it('below level 6 the record of a host goes with its lease, and its instances end', async () => {
     const all = await new GossipingFleet().start(undefined, 5);
     expect(all.world.store.has(`_system/${leaseKey('a')}`)).toBe(false);
@@ -98,7 +109,7 @@ describe('during a stall of the store', () => {
 });
 
 /** The next write of this key commits, and host a is cut off before it gets the answer. */
-function loseAnswerOnA({ world }: GossipingFleet, key: string): void {
+function loseAnswerOnA({ world }: Pick<GossipingFleet, 'world'>, key: string): void {
   world.onCommit = ({ writes }) => {
     if (writes[0]?.key !== key) return;
     world.onCommit = undefined;
