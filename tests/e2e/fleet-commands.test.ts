@@ -133,6 +133,8 @@ test('a host is stopped from another, and takes no command while it is down or h
   declare('v3', { remoteCommands: false });
   await site.startHost('b');
   expectFailure(await onA('history', '--host', 'b'), 1, /fleet.remoteCommands/);
-  await expect.poll(async () => (await apply()).output).toMatch(/changed by itself.*host a\n.*host b\n/s);
+  await expect
+    .poll(async () => (await onA('scale', 'web', '2', '--fleet', '--dry-run')).output)
+    .toMatch(/changed by itself.*host a\n.*host b\n/s);
   expect(await site.command('history', '--host', 'a', '--data', 'b')).toMatchObject({ code: 2 });
 });

@@ -134,7 +134,8 @@ export class FleetRollouts {
     if (specification.record.fleet === undefined) {
       const level = await store.level?.(STORE_CALL).catch(() => undefined);
       if (level === undefined) return undefined;
-      if (!speaks(level, 'fleet-rollouts')) return { loop: 'the upgrade is not finished; see  reknit upgrade status' };
+      if (!speaks(level, 'fleet-rollouts'))
+        return { loop: 'the upgrade is not finished; once all hosts are upgraded, run  reknit upgrade finish' };
     }
     return await this.#controller.request(request);
   }
