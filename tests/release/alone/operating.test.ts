@@ -80,7 +80,7 @@ async function expire(name: MachineName, address: string): Promise<void> {
 async function setUp(): Promise<void> {
   await getVersion('old');
   await follow('Install');
-  await follow('Deploy');
+  expect(await follow('Deploy')).not.toContain('--cancel --data');
   expect(await follow('Deploy')).toContain('web-2');
   const answers = await site.type(`curl -sI http://10.0.0.{1,2,3}:{8000,8001} || true`);
   expect(answers.match(/200 OK/g)).toHaveLength(2);
