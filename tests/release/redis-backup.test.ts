@@ -72,8 +72,6 @@ test('a FLUSHALL is undone, and the file and the key bring the database back aft
     .not.toMatch(/reknit-(replaced|scratch)/);
   const metrics = await (await fetch((await json('status')).agent.metricsUrl)).text();
   expect(metrics).toMatch(/^reknit_database_backup_restore_duration_seconds\{name="db"\} \d/m);
-  if (process.env.SHOW)
-    console.log(plan.output, running.output, site.run('status').output, site.run('backup', 'list', ...DB).output); // SHOW
 
   await running.kill('SIGINT');
   for (const name of ['.reknit', 'var']) rmSync(site.path(name), { recursive: true });
@@ -105,7 +103,6 @@ test('no process of Reknit grows with the size of a snapshot, and a trial finds 
   await send(1, 'FLUSHALL');
   await json('restore', ...DB, '--confirm', 'db');
   await expect.poll(() => send(1, 'DBSIZE'), PATIENCE).toBe(5000);
-  if (process.env.SHOW) console.log(peakOf(site.agent()), before, Math.max(...ofJobs)); // SHOW
   expect(peakOf(site.agent()) - before).toBeLessThan(50);
   expect(ofJobs).not.toEqual([]);
   expect(Math.max(...ofJobs)).toBeLessThan(200);
