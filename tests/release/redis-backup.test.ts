@@ -95,7 +95,9 @@ test('no process of Reknit grows with the size of a snapshot, and a trial finds 
   await verified();
   await send(1, 'DEBUG', 'POPULATE', '5000', 'key', '100000');
   const [before, ofJobs] = [peakOf(site.agent()), [] as number[]];
-  const sampling = setInterval(() => ofJobs.push(...childrenOf(site.agent()).filter(isJob).map(peakOf)), 200);
+  const { process: agent } = JSON.parse(site.read('.reknit/agent/agent.json'));
+  const children = () => childrenOf(agent).map(({ pid }) => pid);
+  const sampling = setInterval(() => ofJobs.push(...children().filter(isJob).map(peakOf)), 200);
   onTestFinished(() => clearInterval(sampling));
   const { time, id } = (await json('backup', 'now', ...DB)).backups.at(-1);
   await sleep(Math.max(0, time + 11_000 - Date.now()));
