@@ -267,7 +267,16 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
   if (/(waits for|needs) an approval/.test(page.text) && (deserved.length > 0 || deservesPage(timeline, 'store', at))) return [];
   const { pages } = timeline.history;
   // An outage is news beside the page of something that was only degraded.
-  const isMilder = ({ text }: ReceivedPage): boolean => text.includes(' is degraded: ') && page.text.includes(' is down: ');
+  const was = (state: string, time: number): boolean =>
+    deserved.every(
+      (id) =>
+        kindOf(id) === 'component' &&
+        timeline.ids.includes(id) &&
+        timeline.stateOf(id, timeline.moments.findLast(({ from }) => from <= time)!) === state,
+    );
+  const isMilder = ({ text, receivedAt, outage }: ReceivedPage): boolean =>
+    (text.includes(' is degraded: ') && page.text.includes(' is down: ')) ||
+    (outage !== true && was('degraded', receivedAt) && was('down', at));
   const earlier = openPages(pages.slice(0, pages.indexOf(page)), at).filter((each) => !isMilder(each));
   const first = earlier.find((each) => deserved.length > 0 && deserved.every((id) => hasSameCause(timeline, id, each, at)));
   if (first !== undefined)

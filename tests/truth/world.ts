@@ -258,6 +258,7 @@ export interface ReceivedPage {
   /** The fleet's name of the host that sent it. */
   readonly host?: string;
   readonly resolved?: boolean;
+  readonly outage?: boolean;
   readonly conditions?: readonly string[];
 }
 

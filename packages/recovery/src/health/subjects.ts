@@ -42,11 +42,24 @@ export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCo
   for (const host of evidence.hosts)
     for (const report of host.report?.subjects ?? [])
       claims.set(report.subject, [...(claims.get(report.subject) ?? []), { host, report }]);
-  return [...claims.values()].map((all) => {
+  const declared = [...claims.values()].filter((all) => !all.every((claim) => isScaledAway(claim, evidence)));
+  return declared.map((all) => {
     const [fresh] = all
       .filter(({ host, report }) => isReporting(host) && report.activity !== 'elsewhere')
       .sort((left, right) => rankOf(left.report) - rankOf(right.report));
     return fresh === undefined ? missing(all, evidence, hosts) : reported(fresh, evidence);
+  });
+}
+
+/** The last report of a lost host still lists an instance that a revision of the fleet has removed since. */
+function isScaledAway({ host, report: { component } }: Claim, { hosts }: HealthEvidence): boolean {
+  const { declaration: last, replicas = [] } = host.report ?? {};
+  // An instance of a database is listed by its own host only.
+  if (isReporting(host) || last === undefined || replicas.some((each) => each.component === component)) return false;
+  return hosts.filter(isReporting).some(({ report: { declaration } }) => {
+    const { revision = 0, stamp, components = [] } = declaration ?? {};
+    const isShared = components.some((each) => each.name === component && each.hosts.includes(host.name));
+    return isShared && revision === stamp?.revision && revision >= last.revision;
   });
 }
 

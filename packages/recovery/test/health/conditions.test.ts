@@ -108,6 +108,20 @@ describe('a component', () => {
     expect(seen['component/db'].outage).toBeUndefined();
   });
 
+  it('loses the instance of a lost host when the fleet is scaled down, but not when one host is', () => {
+    const declared = (revision: number, ofFleet: number) => ({
+      revision,
+      stamp: { revision: ofFleet, madeAt: 0, term: 1, sequence: 1 },
+      isChanging: false,
+      components: [{ name: 'web', mark: '', hosts: ['a', 'b'] }],
+    });
+    const lost = host('b', { subjects: [web(1, 'serving')], declaration: declared(2, 2) }, LOST);
+    const stateWith = (report: Partial<HostReport>) => derive([host('a', report), lost])['component/web']?.state;
+    expect(stateWith({ declaration: declared(3, 3) })).toBeUndefined();
+    expect(stateWith({ declaration: declared(3, 2) })).toBe('unknown');
+    expect(stateWith({ declaration: declared(3, 3), subjects: [web(1, 'elsewhere')] })).toBe('unknown');
+  });
+
   it('is not excused by a job on another host that was stopped in order', () => {
     const job = { subject: 'migrate-1', component: 'migrate', activity: 'stopped', isJob: true } as const;
     const seen = derive([
