@@ -5,7 +5,10 @@ import { Calls } from '../src/database-backup/ports.js';
 import { restoreDatabase } from '../src/database-backup/restore.js';
 import { decodeRoleRecord, formatOf } from '../src/replication/record.js';
 
-const RANGES = [{ from: 1000, to: 2000 }, { from: 5000, to: 6000 }];
+const RANGES = [
+  { from: 1000, to: 2000 },
+  { from: 5000, to: 6000 },
+];
 
 function plan(to: number | undefined, { level = 6, dataset = 'ours', ranges = RANGES, neverPromote = ['b'] } = {}) {
   const { clock } = createWorld({ seed: 1 }).machine('a').boot();

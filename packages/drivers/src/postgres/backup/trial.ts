@@ -36,12 +36,16 @@ export async function runTrial(
   const data = trialDirectory(layout);
   await removeTree(data);
   layout.makeDirectory(data);
-  await recover(job, { repository, chain, backup, data, purpose: 'a trial restore', target: { name } }, async (scratch) => {
-    if ((await runScript(scratch, READ_KNOWN_WRITE)) !== name)
-      throw new BackupError('damaged', `a restore of ${backup.id} lacks the known write: take a new backup`);
-    await checkStructure(scratch);
-    if (query !== undefined) await checkQuery(scratch, query);
-  }).finally(() => removeTree(data));
+  try {
+    await recover(job, { repository, chain, backup, data, purpose: 'a trial restore', target: { name } }, async (scratch) => {
+      if ((await runScript(scratch, READ_KNOWN_WRITE)) !== name)
+        throw new BackupError('damaged', `a restore of ${backup.id} lacks the known write: take a new backup`);
+      await checkStructure(scratch);
+      if (query !== undefined) await checkQuery(scratch, query);
+    });
+  } finally {
+    await removeTree(data);
+  }
   return backup.id;
 }
 
