@@ -108,9 +108,13 @@ export class DrilledDatabase {
       sleep(calmMs)
         .then(() => this.#untilWritten(writer))
         .then(Date.now);
-    const moment = await writeOn()
-      .finally(writeOn)
-      .finally(() => writer.stop());
+    let moment: number;
+    try {
+      moment = await writeOn();
+      await writeOn();
+    } finally {
+      await writer.stop();
+    }
     this.#nextId = writer.takeId();
     await this.#on(primary, (client) => client.drop());
     const { tookMs } = await restoreDatabase(COMPONENT, { to: moment, confirm: COMPONENT, by: 'the drill', onProgress }, cluster);
