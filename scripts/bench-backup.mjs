@@ -140,6 +140,8 @@ async function measureLoad(db) {
     return Math.round((await tool('psql', '-XAtc', count)) / (to - from));
   };
   try {
+    // The clients connect, and the caches fill.
+    await sleep(3000);
     const [before, during] = [await rateDuring(() => sleep(seconds * 1000)), await rateDuring(() => db.reknit('backup', 'now'))];
     console.log(`  pgbench with 4 clients: ${before} transactions a second, and ${during} during a backup`);
   } finally {
