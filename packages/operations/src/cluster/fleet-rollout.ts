@@ -1,5 +1,4 @@
 // Changes all hosts of a fleet in one revision: computes each host's share, hands them to the controller and follows the rollout.
-import { basename } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import { AgentError, agentConfigPath, type Declaration, type FleetReply, type Revision, readHistory } from '@reknit/host/agent';
 import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/rollout';
@@ -21,6 +20,7 @@ import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
 import { componentsOn, hostIn } from './fleet-host.js';
 import { withStore } from './layout.js';
+import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, requestRollout } from './rollout-client.js';
 import { warningsOfRestarts } from './rollout-warnings.js';
 import { areSameComponents } from './same-components.js';
@@ -165,6 +165,11 @@ async function change(
   const { by, dryRun = false } = options;
   const preview = await ask(dataDir, { ...wanted, kind: 'apply', by, dryRun: true });
   if ('loop' in preview) return preview;
+  if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0)) {
+    const present = await ask(dataDir, { kind: 'read' });
+    if ('loop' in present) return present;
+    refuseSplitRelease({ present: present.shares, wanted: preview.shares });
+  }
   const risks = [...warningsOf(dataDir, preview), ...warnings];
   const keyspaces = (await prepare?.()) ?? [];
   const created = keyspaces.length === 0 ? {} : { keyspaces };
@@ -187,14 +192,6 @@ function warningsOf(dataDir: string, { shares, subjects, changes }: Answer): rea
     ...warningsOfRestarts(components, changes, subjects),
     ...warningsOfDatabases({ components, subjects }, restarted, 'refuse', restartedInPlace(dataDir, components)),
   ];
-}
-
-function warningOfLinks(name: string, shares: readonly Share[]): readonly string[] {
-  const targets = shares.flatMap(({ host, components }) =>
-    components.filter((each) => each.name === name).map(({ release, cwd }) => ({ host, path: release ?? cwd })),
-  );
-  if (new Set(targets.map(({ path }) => basename(path))).size < 2) return [];
-  return [`warning: the cwd of ${name} leads to ${targets.map(({ host, path }) => `${path} on ${host}`).join(', ')}`];
 }
 
 const resultOf = (dataDir: string, { revision, changes, rollout, hosts, behind }: Answer): FleetResult => ({

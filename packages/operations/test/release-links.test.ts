@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { refuseSplitRelease } from '../src/cluster/release-links.js';
+
+const on = (...names: readonly (string | undefined)[]) =>
+  names.map((name, at) => ({
+    host: `h${at}`,
+    components: [{ name: 'web', cwd: '/current', ...(name && { release: `/${at}/${name}` }) }],
+  }));
+
+test('a deploy is refused if the link was forgotten on one host', () => {
+  expect(() => refuseSplitRelease({ present: on('v1', 'v1'), wanted: on('v2', 'v1') })).toThrow('/0/v2 on h0, /1/v1 on h1');
+});
+
+test.each([
+  ['all links have moved', on('v1', 'v1'), on('v2', 'v2')],
+  ['each host names its releases', on('1201', '1202'), on('1301', '1302')],
+  ['no release is recorded yet', on(undefined, undefined), on('1301', '1302')],
+])('a deploy goes ahead if %s', (_, present, wanted) => {
+  expect(() => refuseSplitRelease({ present, wanted })).not.toThrow();
+});
