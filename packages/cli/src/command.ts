@@ -1,6 +1,13 @@
 // The commands of the tree: commander's, with the parts that they share.
 
-import { checkingDefaultChoice, directoryOfFile, LAYOUT_DEFAULTS, PROTOCOLS, UnknownComponent } from '@reknit/operations/cluster';
+import {
+  checkingDefaultChoice,
+  directoryOfFile,
+  LAYOUT_DEFAULTS,
+  NoDeployment,
+  PROTOCOLS,
+  UnknownComponent,
+} from '@reknit/operations/cluster';
 import { Command, Option } from 'commander';
 import { ENDPOINTS, oneOf, whole } from './flag-values.js';
 import type { OutputName } from './schemas/outputs.js';
@@ -49,6 +56,7 @@ export class ReknitCommand extends Command {
       try {
         this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
       } catch (error) {
+        if (error instanceof NoDeployment) throw (await import('./fleet-advice.js')).withFleetAdvice(error, this);
         throw error instanceof UnknownComponent ? await (await import('@reknit/operations/fleet')).withItsHosts(error) : error;
       }
     });

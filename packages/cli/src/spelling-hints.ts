@@ -10,6 +10,8 @@ const LOGS_OPTIONS: Readonly<Record<string, string>> = {
 /** @param error what the parser has found wrong with the command's arguments */
 export function spellingHint(command: Command, error: string): string | undefined {
   const [, option = ''] = /unknown option '(-[^'=]+)/.exec(error) ?? [];
+  if (option === '--fleet' && command.options.some(({ long }) => long === '--data') && !['init', 'up'].includes(command.name()))
+    return 'type it without that flag on a host of the fleet';
   if (command.name() === 'logs') return LOGS_OPTIONS[option];
   if (command.name() !== 'scale') return undefined;
   const [first = ''] = command.args;

@@ -1,5 +1,5 @@
 // Which deployment a command addresses if several run, and what it says about a name that another host has.
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { directoryToStart } from '@reknit/operations/cluster';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -132,4 +132,32 @@ test('without remote commands, a component of another host is said to be there',
   for (const command of ['restart', 'stop', 'logs'])
     await expect(runProgram([command, 'web'])).rejects.toThrow(/web is on host b.*fleet\.remoteCommands/);
   await expect(runProgram(['restart', 'wbe'])).rejects.toThrow('there is no component "wbe"');
+});
+
+const type = (line: string): Promise<number> => runProgram(line.split(' '));
+const INIT = 'init --insecure --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3';
+
+test("on the operator's machine, a command for the fleet says where and how to type it", async () => {
+  enter('desk');
+  await expect(type('apply --fleet')).rejects.toThrow('where you ran  reknit init');
+  await type(INIT);
+  for (const line of ['status', 'history', 'logs web', 'host drain b', 'rebalance', 'restart web', 'rollback --host b'])
+    await expect(type(line), line).rejects.toThrow(`ssh HOST reknit ${line}`);
+  for (const line of ['apply', 'apply --cancel', 'rollback', 'scale web 2', 'down'])
+    await expect(type(line), line).rejects.toThrow(`reknit ${line} --fleet`);
+  await expect(type('history --data typo')).rejects.toThrow('nothing was started in');
+  await start('tutorial');
+  enter('desk');
+  await type('resume');
+  expect(notes.at(-1)).toContain('on this machine, not the fleet of');
+});
+
+test("the fleet's folder is found from beside it and from inside, and its file may end its lines with CR", async () => {
+  enter('desk');
+  await type(INIT);
+  writeFileSync('fleet/reknit.yaml', readFileSync('fleet/reknit.yaml', 'utf8').replaceAll('\n', '\r'));
+  expect([await type('config check --strict'), await type('ports')]).toEqual([0, 0]);
+  enter('desk/fleet');
+  await type(`${INIT},d=10.0.0.4`);
+  expect(['fleet', 'machines/d'].filter(existsSync)).toEqual(['machines/d']);
 });

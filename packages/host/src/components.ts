@@ -20,9 +20,9 @@ export const readReknitFile = (path: string): ReadFile => parseReknitFile(readRe
 
 export const readReknitText = (path: string): string => decodeYaml(readFileSync(path));
 
-/** YAML may be UTF-16, which is what Windows PowerShell writes. */
+/** YAML may be UTF-16, which is what Windows PowerShell writes. The YAML library does not take a lone CR for a line break. */
 export function decodeYaml(bytes: Buffer): string {
   const mark = bytes.toString('hex', 0, 2);
-  if (mark === 'fffe') return new TextDecoder('utf-16le').decode(bytes);
-  return new TextDecoder(mark === 'feff' ? 'utf-16be' : 'utf-8').decode(bytes);
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[mark] ?? 'utf-8';
+  return new TextDecoder(encoding).decode(bytes).replace(/\r(?!\n)/g, '\n');
 }

@@ -12,7 +12,7 @@ import {
   rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
-import { isApplied, isCancelled, readAgentConfig } from '@reknit/operations/cluster';
+import { isApplied, isCancelled, nearbyFleetFolder, readAgentConfig } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
@@ -34,7 +34,10 @@ export function apply({
   ...flags
 }: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
-  if (file === undefined) throw new OperationError('no file was given', 'use  reknit apply -f reknit.yaml', 'invalid');
+  if (file === undefined) {
+    const flag = nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
+    throw new OperationError('no file was given', `use  reknit apply ${flag}`, 'invalid');
+  }
   requireCallersFile(file);
   return show(flags, (options) => applyFile(file, options));
 }

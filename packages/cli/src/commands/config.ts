@@ -1,7 +1,7 @@
 // `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
 import { formatDuration } from '@reknit/base';
 import type { ReknitFile } from '@reknit/host/components';
-import { lineOf } from '@reknit/operations/cluster';
+import { lineOf, nearbyFile } from '@reknit/operations/cluster';
 import { plural } from '@reknit/operations/common';
 import { checkFile } from '@reknit/operations/preflight';
 import { EXIT } from '../exit-codes.js';
@@ -23,7 +23,7 @@ interface CheckOptions {
 
 export async function configCheck(
   named: string | undefined,
-  { json = false, strict = false, file = named ?? FILE_DEFAULT, ...where }: CheckOptions,
+  { json = false, strict = false, file = named ?? nearbyFile() ?? FILE_DEFAULT, ...where }: CheckOptions,
 ): Promise<number> {
   const { file: read, problems, warnings: doubts, obstacles, remarks } = await checkFile(file, where);
   const ok = read !== undefined && !(strict && doubts.length > 0);

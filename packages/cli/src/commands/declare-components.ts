@@ -60,7 +60,7 @@ export function addConfig(program: ReknitCommand): void {
     .description(
       'Reads a file as "reknit up -f" does, and starts nothing. Warns about ambiguous settings, and about what is missing on this machine. Exit code 0: the file is valid; 2: it is invalid or missing.',
     )
-    .argument('[file]', 'the file to check (default: reknit.yaml)')
+    .argument('[file]', 'the file to check (default: reknit.yaml, else fleet/reknit.yaml)')
     .option('--strict', 'exit with 2 if there are warnings')
     .option('--host <name>', 'the name of this machine in the fleet')
     .option('--data <dir>', 'the data directory that "reknit up" will be given')

@@ -1,5 +1,6 @@
 // Declares `reknit init`, `install`, `unit` and `ports`. What they do is loaded when they run.
 import { existsSync } from 'node:fs';
+import { nearbyFile, nearbyFleetFolder } from '@reknit/operations/cluster';
 import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit/operations/machines';
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
@@ -45,7 +46,7 @@ export function addMachines(program: ReknitCommand): void {
       'init --remote-commands --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3',
       'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4',
     )
-    .runs(async (dir, options) => (await import('./init.js')).init(dir, options));
+    .runs(async (dir, options) => (await import('./init.js')).init(folderOf(dir), options));
   addInstall(program);
   program
     .command('unit')
@@ -65,13 +66,14 @@ export function addMachines(program: ReknitCommand): void {
     .command('ports')
     .summary('List the ports to open in a firewall')
     .description('Lists the ports on which the machines of a reknit.yaml listen, and who must reach them. Nothing needs to run.')
-    .option('-f, --file <file>', `the reknit.yaml (default: ./reknit.yaml, else ${installed})`)
+    .option('-f, --file <file>', `the reknit.yaml (default: ./reknit.yaml, else fleet/reknit.yaml, else ${installed})`)
     .json('ports')
     .examples('ports', 'ports -f fleet/reknit.yaml --json')
-    .runs(async ({ file = existsSync('reknit.yaml') ? 'reknit.yaml' : installed, json }) =>
-      (await import('./ports.js')).ports({ file, json }),
-    );
+    .runs(async ({ file = nearbyFile() ?? installed, json }) => (await import('./ports.js')).ports({ file, json }));
 }
+
+/** Inside the folder, its default name must not make a second cluster below it. */
+const folderOf = (dir: string): string => (dir === 'fleet' && !existsSync(dir) ? (nearbyFleetFolder() ?? dir) : dir);
 
 function addInstall(program: ReknitCommand): void {
   program
@@ -105,5 +107,5 @@ function addInstall(program: ReknitCommand): void {
       'after',
       '\nExit codes: 0 done, or a dry run; 1 a check or a host has failed; 2 wrong usage, or a mistake in the directory.',
     )
-    .runs(async (dir, options) => (await import('./install.js')).install(dir, options));
+    .runs(async (dir, options) => (await import('./install.js')).install(folderOf(dir), options));
 }

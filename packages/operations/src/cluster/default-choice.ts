@@ -6,7 +6,9 @@ import { shellWord } from '@reknit/base';
 import { orElse, textOf } from '../common/files.js';
 import { invalidError, type OperationError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
+import { readAgentConfig } from './agent-config.js';
 import { hasLivingAgent, type LastUp, readLastUp, readStarts } from './last-up.js';
+import { nearbyFleetFolder } from './nearby-fleet.js';
 
 export const DATA_DEFAULT = '.reknit';
 
@@ -45,6 +47,9 @@ function check(choice: string, intent: Intent): OperationError | undefined {
       'nothing was done, because the deployment that runs in this folder is not the one that was started last',
       `add  --data ${shellWord(nearby)}  for this folder's, or  --data ${shellWord(choice)}  for the last`,
     );
+  const fleet = nearbyFleetFolder();
+  if (fleet !== undefined && orElse(() => readAgentConfig(choice)?.gossip, undefined) === undefined)
+    warnings.publish(`reknit: using ${choice} on this machine, not the fleet of ${resolve(fleet)}`);
   const other = nearby ?? readStarts().find(({ dataDir }) => real(dataDir) !== choice && hasLivingAgent(dataDir))?.dataDir;
   if (other !== undefined)
     warnings.publish(

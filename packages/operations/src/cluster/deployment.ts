@@ -2,12 +2,12 @@
 // was last started elsewhere.
 import { resolve } from 'node:path';
 import type { AgentConfig } from '@reknit/host/agent';
-import { unreachableError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
 import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
 import { chooseLastUp, DATA_DEFAULT } from './default-choice.js';
 import { type Layout, readLayout } from './layout.js';
+import { NoDeployment } from './nearby-fleet.js';
 import { readSettingsFile } from './settings.js';
 
 export { DATA_DEFAULT };
@@ -51,8 +51,9 @@ export function deploymentIn(directory: string): Deployment {
   const dataDir = resolve(directory);
   const [layout, config] = [readLayout(dataDir), readAgentConfig(dataDir)];
   if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
-  throw unreachableError(
+  throw new NoDeployment(
     `nothing was started in ${dataDir}`,
     'name the data directory with --data, or start one with  reknit up -f FILE',
+    'unreachable',
   );
 }

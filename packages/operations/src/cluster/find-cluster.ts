@@ -2,13 +2,14 @@
 // up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
 // endpoints.
 import { resolve } from 'node:path';
-import { invalidError, unreachableError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
 import { configuredSecret, readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
 import { chooseLastUp } from './default-choice.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
+import { NoDeployment } from './nearby-fleet.js';
 
 export interface FoundCluster extends ClusterAccess {
   readonly dataDir: string | undefined;
@@ -31,7 +32,11 @@ export function findCluster(given: ClusterChoice): FoundCluster {
     return withAccess({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
   }
   if (last !== undefined) return withAccess(last);
-  throw unreachableError('no cluster is known here', 'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379');
+  throw new NoDeployment(
+    'no cluster is known here',
+    'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
+    'unreachable',
+  );
 }
 
 /** The layout in the directory gives the endpoints, even if it is not that of the last `up`. */

@@ -8,6 +8,7 @@ import { pauseOf } from '@reknit/recovery/rollout';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import type { UnknownComponent } from './agent-request.js';
+import { NoDeployment } from './nearby-fleet.js';
 import { queryAgent } from './query-agent.js';
 
 export interface Addressee {
@@ -32,7 +33,7 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
   const { host: own, names = {}, remoteCommands = false } = config?.gossip ?? {};
   const isAsked = host !== undefined || fleet === true;
   if (isAsked && own === undefined)
-    throw invalidError('this host is in no fleet', `leave ${host === undefined ? '--fleet' : '--host'} out`);
+    throw new NoDeployment('this host is in no fleet', `leave ${host === undefined ? '--fleet' : '--host'} out`, 'invalid');
   if (config === undefined || own === undefined || host === own || (!isAsked && (target === undefined || !remoteCommands)))
     return undefined;
   const addresses = new Map(Object.entries(names).map(([address, name]) => [name, address]));

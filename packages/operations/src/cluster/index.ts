@@ -34,6 +34,7 @@ export {
   secretPath,
 } from './layout.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
+export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
 export type { OrderKind } from './order-outcome.js';
 export { placementFlagsOf } from './placement-flags.js';
 export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';

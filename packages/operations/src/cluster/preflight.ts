@@ -25,6 +25,7 @@ import { expressionWarnings } from './expression-warnings.js';
 import { fileWarnings } from './file-warnings.js';
 import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './keyspace-ports.js';
 import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from './layout.js';
+import { isFleetFolder } from './nearby-fleet.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
 import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { lineOf, readReknit } from './settings.js';
@@ -47,7 +48,9 @@ export async function checkFile(path: string, options: Pick<PlanOptions, 'data' 
   const read = await readReknit(path);
   if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [], remarks: [] };
   const { file } = read;
-  const obstacles = await preflightProblems(file, options);
+  // The file in the folder of `reknit init` runs elsewhere, and `install` and `apply` check it there.
+  const runsElsewhere = file.fleet !== undefined && options.host === undefined && isFleetFolder(dirname(path));
+  const obstacles = runsElsewhere ? [] : await preflightProblems(file, options);
   const doubts = (read.warnings ?? []).map((each) => lineOf(path, each));
   const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
   return { file, problems: [], warnings, obstacles, remarks: fileWarnings(file.components) };
