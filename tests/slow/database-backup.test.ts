@@ -19,11 +19,9 @@ test('a restore needs an approval, keeps the old data until a trial passes, and 
     expect(primary()).toBe('a');
 
     place.hanging.add('trial');
-    expect(await restore('b', { to: time, confirm: 'db' })).toMatchObject({ outcome: 'restored', time, warnings: [] });
-    expect(
-      place.folder.snapshots.some(({ log }) => log.includes(mistake!)),
-      'another restore could undo this one',
-    ).toBe(true);
+    const restored = await restore('b', { to: time, confirm: 'db' });
+    expect(restored).toMatchObject({ outcome: 'restored', time, warnings: [] });
+    expect(place.folder.snapshots.findLast((each) => each.time <= restored.undoTo!)?.log).toContain(mistake);
     await world.apply({ kind: 'start-hosts', hosts: ['c'] });
     await world.wait(20_000);
     expect(databases.all.map(({ hasDataAside, log }) => hasDataAside && log.length > 0 && !log.includes(mistake!))).toEqual([

@@ -1,14 +1,19 @@
 // What reknit.yaml may say about a Redis component, and the components that each host gets from it.
 import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { instantiate, KINDS } from '@reknit/drivers';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
 import type { ReplicatedKind } from '../../drivers/src/kinds/replicated-kind.js';
+import { findPlace } from '../src/backup/operations.js';
 import { componentsOn, hostIn } from '../src/cluster/fleet-host.js';
 import { requireFreeForComponents } from '../src/cluster/ports.js';
 import { portUsesIn } from '../src/machines/port-uses.js';
+import { restoreFromBackup } from '../src/restore/from-backup.js';
 
 const DB = { driver: 'redis', instances: 3, data: `var/\${subject}`, replication: { proxy: 6400 } };
 const HOSTS = { a: '127.0.0.1:7946', b: '127.0.0.2:7946', c: '127.0.0.3:7946' };
@@ -39,6 +44,8 @@ describe('reknit.yaml', () => {
     [{ settings: { user: ['app on #00', 'default on nopass'] } }, 'a user other than default'],
     [{ settings: { maxmemory: { of: 1 } } }, 'settings.maxmemory is invalid'],
     [{ settings: ['maxmemory'] }, 'expected a map'],
+    [{ backup: 'var/db-2/backup' }, 'expected a path outside /srv/var/db-2'],
+    [{ cwd: 'a', backup: { to: '/mnt', keyFile: 'a/var/db-3/key' } }, 'expected a path outside /srv/a/var/db-3'],
     [{ data: undefined }, 'data is missing'],
     [{ data: 'var' }, 'data is the same for all instances'],
     [{ command: 'redis-server' }, 'command cannot be set'],
@@ -64,9 +71,28 @@ describe('reknit.yaml', () => {
     );
   });
 
+  test('refuses places that overlap, however they are spelled', () => {
+    const other = { driver: 'redis', ports: 7000, data: 'other', backup: 's3://b/db' };
+    const beside = (backup: string) => () => fileOf({ cluster: {}, components: { other, db: { ...DB, backup } } });
+    for (const to of ['s3://b/db', 's3://b//db/', 's3://b', 's3://b/db/archive'])
+      expect(beside(to)).toThrow('overlaps the place of other');
+    for (const to of ['s3://b/db2', 'var/db-1-backup']) expect(beside(to)).not.toThrow();
+  });
+
   test('refuses a proxy on hosts that share an address', () => {
     expect(() => fleetOf({}, { ...HOSTS, c: '127.0.0.2:7947' })).toThrow('hosts that share an address');
   });
+});
+
+test('a backup or a restore without --component names the database that has a backup', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const options = { file: join(directory, 'reknit.yaml'), onProgress: () => undefined };
+  writeFileSync(options.file, JSON.stringify({ cluster: {}, components: { db: { ...DB, backup: 'backup' } } }));
+  await expect(findPlace(options)).rejects.toThrow('add  --component db');
+  await expect(restoreFromBackup(options, options.onProgress, new AbortController().signal)).rejects.toThrow(
+    'add  --component db',
+  );
 });
 
 test('an instance that other machines can reach is not started without a password', async () => {

@@ -27,6 +27,7 @@ function plan(to: number | undefined, { level = 6, dataset = 'ours', ranges = RA
 test.each([
   ['a moment in a gap', 3000, {}, /gap .* up to 1970-01-01T00:00:02.000Z, or from 1970-01-01T00:00:05.000Z/],
   ['a moment before the backup', 999, {}, /choose 1970-01-01T00:00:01.000Z or a later/],
+  ['a moment after the backup', 6001, {}, /choose 1970-01-01T00:00:06.000Z or earlier/],
   ['an empty place', 1500, { ranges: [] }, /holds no backup/],
   ['a fleet that may have older agents', 1500, { level: 5 }, /reknit upgrade finish/],
   ['an instance with foreign data', 1500, { dataset: 'theirs' }, /db-1 holds the data of another database/],

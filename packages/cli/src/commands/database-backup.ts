@@ -71,7 +71,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
   const options = { ...flags, to: flags.to?.time, by: userName(), onProgress };
   const result = await restoreDatabase(component, options).finally(terminal.endProgress);
-  const { outcome, time, tookMs, warnings, startCommand } = result;
+  const { outcome, time, tookMs, warnings, startCommand, undoTo } = result;
   const next = outcome === 'planned' ? approvalOf(flags, result) : undefined;
   if (flags.json === true) jsonDocument<'database-restore'>({ format: 1, component, ...result, next });
   for (const warning of warnings) terminal.line(`  warning: ${warning}`);
@@ -86,6 +86,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   succeed(terminal, `${done} (${formatElapsed(tookMs)})`);
   if (into === undefined) terminal.line('  Its replicas are being copied. The old data stay until a new backup is verified.');
   else if (startCommand !== undefined) terminal.line(`  Start a server on it with:  ${startCommand}`);
+  if (undoTo !== undefined) terminal.line(`  To undo this, restore again with  --to ${isoTime(undoTo)}`);
   return EXIT.ok;
 }
 

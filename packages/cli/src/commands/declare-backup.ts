@@ -32,7 +32,7 @@ const addKeys = (command: ReknitCommand): ReknitCommand =>
 
 const timeOption = (): Option =>
   new Option('--to <time>', 'restore to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)').argParser(
-    (text) => ({ time: moment('--to')(text), isRelative: !/^\d{4}-/.test(text) }),
+    (text) => ({ time: moment('--to')(text), isRelative: !/^\d{4}-/.test(text.trim()) }),
   );
 
 const addPlace = (command: ReknitCommand): ReknitCommand =>

@@ -126,6 +126,7 @@ export const BACKUP_OUTPUTS = {
     isOtherDatabase: flag('The backup is not that of the database that ran.'),
     warnings: texts(),
     tookMs: integer(),
+    undoTo: v.optional(TIME),
     next: v.optional(text('The command that approves the plan.')),
     startCommand: v.optional(text('The command that starts a server on the side copy.')),
   }),

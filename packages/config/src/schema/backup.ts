@@ -1,5 +1,5 @@
 // `backup:` says where the continuous backup goes, and when. No message quotes a URL, because it may hold a password.
-import { resolve } from 'node:path';
+import { normalize, resolve } from 'node:path';
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
 import { BACKUP_DEFAULTS, isInS3 } from '../rules.js';
@@ -123,3 +123,6 @@ const ofDatabase = convert(
 export const databaseBackup = shorthand('to', place, ofDatabase);
 
 export type DatabaseBackupSettings = Output<typeof databaseBackup>;
+
+/** Whether a path or a place in S3 is `outer`, or lies below it. */
+export const liesIn = (inner: string, outer: string): boolean => normalize(`${inner}/`).startsWith(normalize(`${outer}/`));

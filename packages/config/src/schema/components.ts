@@ -1,9 +1,12 @@
 // `components:`, and the rules that hold between components.
 import { scryptSync } from 'node:crypto';
+import { resolve } from 'node:path';
 import type { Policy, ReplicationSettings } from '@reknit/recovery';
 import * as v from 'valibot';
 import { frontsOf } from '../fronts.js';
+import { fillIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
+import { type DatabaseBackupSettings, liesIn } from './backup.js';
 import { anyMap, notEmpty, type Schema } from './schema.js';
 import { checkUpstreams, type WithUpstreams } from './upstreams.js';
 
@@ -14,7 +17,8 @@ export interface Component extends WithUpstreams {
   readonly ports: readonly number[];
   readonly policy: Policy;
   readonly replication?: ReplicationSettings;
-  readonly backup?: { readonly to: string };
+  readonly cwd: string;
+  readonly backup?: DatabaseBackupSettings;
 }
 
 const COMPONENTS_MAX = 100;
@@ -37,6 +41,7 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
     });
     refuseSharedPorts(all, given);
     refuseSharedPlaces(all, given);
+    refuseBackupsInData(all, given);
     refuseNamesOfFronts(all, given);
     refuseUnknownDependencies(all, given);
     refuseCycles(all, given);
@@ -62,11 +67,29 @@ function refuseSharedPorts(all: readonly Component[], given: Field): void {
 }
 
 function refuseSharedPlaces(all: readonly Component[], given: Field): void {
-  for (const { name, backup } of all) {
-    const owner = backup && all.find((each) => each.backup?.to === backup.to)?.name;
-    if ((owner ?? name) !== name) given.get(name).get('backup').fail(`has the place of ${owner}: expected a place of its own`);
+  const places = all.flatMap(({ name, backup }) => (backup === undefined ? [] : { name, to: backup.to }));
+  for (const { name, to } of places) {
+    const owner = places.find((each) => liesIn(to, each.to) || liesIn(each.to, to))?.name;
+    if (owner !== name) given.get(name).get('backup').fail(`overlaps the place of ${owner}: expected a place of its own`);
   }
 }
+
+/** A restore or a new copy of the primary may replace a data directory with all that is in it. */
+function refuseBackupsInData(all: readonly Component[], given: Field): void {
+  const directories = all.flatMap((each) => dataDirectoriesOf(each, given.get(each.name)));
+  for (const { name, backup } of all) {
+    for (const path of [backup?.to, backup?.keyFile, backup?.envFile, ...(backup?.oldKeyFiles ?? [])]) {
+      const data = path && directories.find((each) => liesIn(path, each));
+      if (data)
+        given.get(name).get('backup').fail(`has ${path}, which would be lost with the data: expected a path outside ${data}`);
+    }
+  }
+}
+
+const dataDirectoriesOf = ({ name, cwd, replication }: Component, given: Field): readonly string[] =>
+  (replication?.peers ?? []).map(({ subject, port }, at) =>
+    fillIn(resolve(cwd, given.get('data').source ?? ''), { component: name, subject, instance: `${at + 1}`, port: `${port}` }),
+  );
 
 function refuseNamesOfFronts(all: readonly Component[], given: Field): void {
   for (const { name, kind } of all.flatMap(frontsOf).filter((each) => given.has(each.name)))

@@ -12,7 +12,7 @@ import {
   readKeyFiles,
 } from '@reknit/backup';
 import { utf8Encode } from '@reknit/base';
-import type { BackupSettings } from '@reknit/host/agent';
+import type { AgentConfig, BackupSettings } from '@reknit/host/agent';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -37,16 +37,20 @@ export interface TargetFlags {
 /** What reknit.yaml says about the place. */
 export type DeclaredPlace = Pick<BackupSettings, 'to'> & Partial<BackupSettings>;
 
-export async function declaredIn(file: string): Promise<DeclaredPlace | undefined> {
+type Declaration = Pick<AgentConfig, 'backup' | 'components'>;
+
+export async function declaredIn(file: string): Promise<Declaration> {
   const read = await readReknit(file);
-  if (read.ok) return read.file.backup;
+  if (read.ok) return read.file;
   throw invalidError(`${file} cannot be used`, `see  reknit config check ${file}`);
 }
 
 /** A flag that names the declared place keeps the rest of the declaration, so that it does not switch the encryption off. */
-export function choosePlace(named: string | undefined, declared: DeclaredPlace | undefined): DeclaredPlace | undefined {
-  if (named === undefined) return declared;
-  return declared !== undefined && [named, resolve(named)].includes(declared.to) ? declared : { to: named };
+export function choosePlace(named: string | undefined, { backup, components = [] }: Declaration = {}): DeclaredPlace | undefined {
+  if (named !== undefined) return backup !== undefined && [named, resolve(named)].includes(backup.to) ? backup : { to: named };
+  const flags = components.filter((each) => each.backup !== undefined).map(({ name }) => `--component ${name}`);
+  if (backup !== undefined || flags.length === 0) return backup;
+  throw invalidError("Reknit's own store has no backup", `for that of a database, add  ${flags.join('  or  ')}`);
 }
 
 /** Flags win over the declaration. */

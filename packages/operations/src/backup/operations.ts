@@ -56,7 +56,7 @@ function knownCluster({ endpoints }: BackupOptions): FoundCluster | undefined {
 export async function findPlace(options: BackupOptions): Promise<DeclaredPlace> {
   const { storage, file } = options;
   const dataDir = file === undefined ? knownCluster(options)?.dataDir : undefined;
-  const running = dataDir === undefined ? undefined : readAgentConfig(dataDir)?.backup;
+  const running = dataDir === undefined ? undefined : readAgentConfig(dataDir);
   const place = choosePlace(storage, file === undefined ? running : await declaredIn(file));
   if (place !== undefined) return place;
   const cause = file === undefined ? 'no known cluster declares a backup' : `${file} declares no backup`;

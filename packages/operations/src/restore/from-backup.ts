@@ -42,7 +42,7 @@ export async function restoreFromBackup(
   if (place === undefined)
     throw invalidError(
       'nothing to restore was specified',
-      'name a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
+      'name a database with --component, a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
     );
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {

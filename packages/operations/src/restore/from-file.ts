@@ -117,7 +117,8 @@ function explained(error: unknown, file: string): unknown {
   if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
   if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
   if (error.name === 'FlagError') return invalidError(reasonOf(error), 'see  reknit restore --help');
-  if (path === file) return invalidError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file');
+  if (path === file)
+    return invalidError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file, or a database with --component');
   if (path === undefined) return error;
   return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'check the disk, or choose another directory');
 }

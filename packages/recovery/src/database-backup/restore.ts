@@ -33,6 +33,8 @@ export interface DatabaseRestore {
   readonly time: number;
   /** The value of `to` that repeats exactly this plan. It is absent for the end of a log. */
   readonly to?: number | undefined;
+  /** The value of `to` that undoes a restore in place. It is absent unless the newest writes were stored. */
+  readonly undoTo?: number | undefined;
   readonly isOtherDatabase: boolean;
   readonly loss: string;
   readonly warnings: readonly string[];
@@ -65,11 +67,19 @@ export async function restoreDatabase(request: RestoreRequest, context: Context)
   const target = into === undefined ? { generation: nextGeneration(ports) } : { into };
   const { time, dataset, startCommand } = await driver.restore({ to: plan.to, target }, call);
   if (into !== undefined) return { ...plan, outcome: 'copied', loss: 'nothing', time, startCommand, tookMs: tookMs() };
-  // With this, another restore can undo this one.
-  const warnings = plan.isOtherDatabase ? [] : await storeNewestWrites(context);
+  const { warnings, undoTo } = plan.isOtherDatabase ? plan : await prepareUndo(context);
   await requireReplaceable(ports);
   await install({ on: ports.name, dataset, time, by }, context).finally(() => ports.role.requestRestore(undefined));
-  return { ...plan, outcome: 'restored', time, warnings, tookMs: tookMs() };
+  return { ...plan, outcome: 'restored', time, warnings, undoTo, tookMs: tookMs() };
+}
+
+/** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
+async function prepareUndo(context: Context): Promise<Pick<DatabaseRestore, 'warnings' | 'undoTo'>> {
+  const { ports, driver } = context;
+  const before = Math.floor(ports.clock.wall());
+  const warnings = await storeNewestWrites(context);
+  if (warnings.length > 0) return { warnings };
+  return { warnings, undoTo: driver.isContinuous ? before : Math.ceil(ports.clock.wall()) };
 }
 
 async function planRestore({ to }: RestoreRequest, context: Context): Promise<DatabaseRestore> {
@@ -97,7 +107,12 @@ function momentOf({ ranges }: Survey, to: number | undefined, { isContinuous, se
   if (before === undefined)
     throw backupError('out-of-range', `the backup begins after ${isoTime(to)}: choose ${isoTime(first.from)} or a later moment`);
   if (!isContinuous) return before.to;
-  if (after === undefined || ranges.some((each) => each.from <= to && to <= each.to)) return to;
+  if (ranges.some((each) => each.from <= to && to <= each.to)) return to;
+  if (after === undefined)
+    throw backupError(
+      'out-of-range',
+      `the backup ends before ${isoTime(to)}: choose ${isoTime(last.to)} or earlier, or leave out  --to  to get all that is stored`,
+    );
   throw backupError(
     'out-of-range',
     `${isoTime(to)} lies in a gap of the backup: choose a moment up to ${isoTime(before.to)}, or from ${isoTime(after.from)}`,
