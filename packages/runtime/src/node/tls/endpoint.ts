@@ -1,6 +1,7 @@
 // TLS for the sockets that one endpoint accepts and dials. A socket is handed on only after the other side's certificate has
 // passed every check. A failure is logged here, and the other side is told the reason.
 import { isIP, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import type { CertificateUsage, Millis } from '@reknit/base';
 import type { Logger } from '../../logger.js';
@@ -185,12 +186,16 @@ class TlsEndpoint implements Tls {
         socket.unshift(first);
         return refuseHttp2(socket, NOT_TLS);
       }
-      socket.unshift(first);
+      // After a stall most clients in the backlog have given up. Their handshakes would take so long that the later ones give up
+      // too. The end of a connection shows one turn after its bytes, and only while those are not put back.
+      const abandon = (): void => void socket.destroy();
+      socket.once('end', abandon);
       let secured: TLSSocket | undefined;
       const leave = (): void => this.#queue.remove(paced);
       const paced: PacedHandshake = {
         start: () => {
           if (socket.destroyed) return;
+          socket.off('end', abandon).unshift(first);
           timer.run();
           secured = this.#shakeHands({ socket, protocol, reject, succeed }, leave);
         },
@@ -201,7 +206,7 @@ class TlsEndpoint implements Tls {
         },
       };
       timer.hold();
-      this.#queue.add(paced);
+      setImmediate(() => socket.destroyed || this.#queue.add(paced));
       socket.once('close', leave);
     });
   }

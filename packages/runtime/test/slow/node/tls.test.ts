@@ -1,9 +1,11 @@
+import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import http2 from 'node:http2';
 import net from 'node:net';
 import { join } from 'node:path';
 import tls from 'node:tls';
+import { promisify } from 'node:util';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type TestCertificate, testAuthority } from '../../../../../tests/support/certificates.js';
 import { freePorts } from '../../../../../tests/support/ports.js';
@@ -174,6 +176,21 @@ describe('accepting clients', () => {
     expect(await ask(old.port, undefined, { minVersion: 'TLSv1.3' })).toContain('alert protocol version');
   });
 
+  it('computes no handshake for clients that have given up while the server stood still', async () => {
+    const { port } = await serve(mutual);
+    // A client that ends only its own direction can still see whether it was answered.
+    const code = `const hello = await new Promise((write) => tls.connect({ socket: new stream.Duplex({ read() {}, write }) }));
+      const sockets = Array.from({ length: 20 }, () => net.connect(${port}, '127.0.0.1').resume());
+      await Promise.all(sockets.map((socket) => new Promise((sent) => socket.end(hello, sent))));
+      fs.writeFileSync('sent', '');
+      await Promise.all(sockets.map((socket) => events.once(socket, 'close')));
+      console.log(sockets.filter((socket) => socket.bytesRead > 0).length);`;
+    const clients = promisify(execFile)(process.execPath, ['-e', `(async () => { ${code} })()`], { cwd: directory });
+    execFileSync('sh', ['-c', 'until [ -e sent ]; do sleep 0.05; done'], { cwd: directory, timeout: 60_000 });
+    expect((await clients).stdout).toBe('0\n');
+    expect(await ask(port, alice)).toMatch(/hello alice$/);
+  });
+
   it('spreads both halves of a burst of handshakes over many turns', async () => {
     const { secure } = createTls({ ...server, handshakeTimeoutMs: 600_000 }, { log: recorder(), endpoint: 'client' });
     const accepted: net.Socket[] = [];
@@ -203,7 +220,7 @@ describe('accepting clients', () => {
       return most;
     };
     for (const socket of accepted) secure(socket, (secured) => secured.end(`hello ${++finished}`));
-    expect(await mostInOneTurn(() => accepted.filter((socket) => socket.readableLength === 0).length)).toBe(2);
+    expect(await mostInOneTurn(() => accepted.filter((socket) => socket.bytesWritten > 0).length)).toBe(2);
     await expect.poll(() => held.length).toBe(20);
     for (const deliver of held) deliver();
     expect(await mostInOneTurn(() => finished)).toBe(2);
