@@ -267,6 +267,10 @@ export class RealWorld implements World {
   async #startHosts(hosts: readonly Host[]): Promise<void> {
     if (!isFleet(this.#plan)) {
       this.#machines.start('a', ['up', '-f', 'reknit.yaml', '--data', 'a']);
+      // A pause outlasts the loss of its host, and keeps the member down.
+      const ofAgent = async () =>
+        (await this.status('a')).conditions?.find(({ id, state }) => id.startsWith('host/') && state === 'ok');
+      if (this.#faults.inMaintenance.length > 0) return void (await eventually('the agent', ofAgent));
       return void (await eventually('the member', () => answerOf(`${this.#site.clientUrl('a')}/version`)));
     }
     for (const host of hosts) this.#machines.start(host, ['up', '-f', 'reknit.yaml', '--host', host, '--data', host]);

@@ -79,7 +79,8 @@ export class Site {
   }
 
   addressOf(machine: Machine): string {
-    if (machine === 'a' && !isFleet(this.#deployment)) return '127.0.0.1';
+    // Only on this address do agents see that they share a port, and stop an instance before they start it elsewhere.
+    if (machine === 'services' || (machine === 'a' && !isFleet(this.#deployment))) return '127.0.0.1';
     return `${this.#network}.${MACHINES.indexOf(machine) + 1}`;
   }
 
