@@ -70,6 +70,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   const terminal = terminalFor(flags);
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
   const options = { ...flags, to: flags.to?.time, by: userName(), onProgress };
+  if (flags.confirm === component) terminal.line('  Once the agent has begun the restore, Ctrl-C does not cancel it.');
   const result = await restoreDatabase(component, options).finally(terminal.endProgress);
   const { outcome, time, tookMs, warnings, startCommand, undoTo } = result;
   const next = outcome === 'planned' ? approvalOf(flags, result) : undefined;
