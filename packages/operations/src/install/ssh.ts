@@ -180,10 +180,14 @@ export class RemoteShell {
     if (ended.code !== SSH_FAILED) return ended;
     throw unreachableError(
       `${this.#name}: ssh has failed (${failureOf({ ...ended, output: 'the connection was lost' }, 2)})`,
-      `make  ssh ${this.#words.at(-1)}  work, and run this again`,
+      `make  ${loginCommand(this.#words)}  work, and run this again`,
     );
   }
 }
+
+/** The same login as an operator would type it. */
+const loginCommand = (words: readonly string[]): string =>
+  ['ssh', ...words.filter((word) => !/^-[To]/.test(word))].map(shellWord).join(' ');
 
 /** The last lines of a failed script, as one. */
 export const failureOf = ({ code, errors, output }: Ended, lines: number = 6): string =>
