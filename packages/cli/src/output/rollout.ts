@@ -33,6 +33,7 @@ export function showChanges({ line, paint }: Terminal, changes: readonly Change[
 }
 
 function detailOf({ kind, component, subjects, causes, instances }: Change): string {
+  if (component === undefined && causes[0]?.startsWith('host ')) return 'once it can take the revision';
   if (kind === 'refreshed') return component === undefined ? 'in place' : `in place: ${causes.join(', ')}`;
   if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances`;
   return causes.length === 0 ? subjects.join(', ') : `${subjects.join(', ')}: ${causes.join(', ')}`;

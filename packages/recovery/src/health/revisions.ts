@@ -26,7 +26,7 @@ export function revisionConditions({ hosts, now }: HealthEvidence): readonly Hea
   const differing = differingComponents(declaring);
   const stuck = declaring.filter(({ problem }) => problem !== undefined);
   if (differing.length + stuck.length === 0) return [];
-  const revisions = declaring.map(({ host, revision }) => `revision ${revision} on ${host}`).join(', ');
+  const revisions = declaring.map((each) => describeRevision(each, differing)).join(', ');
   const reasons = [
     ...(differing.length === 0 ? [] : [`the hosts declare ${differing.join(', ')} differently (${revisions})`]),
     ...stuck.map(({ host, problem }) => `host ${host} is behind, because ${problem}`),
@@ -41,6 +41,13 @@ export function revisionConditions({ hosts, now }: HealthEvidence): readonly Hea
       expected: stuck.every(({ isPaused }) => isPaused),
     }),
   ];
+}
+
+/** Hosts with one revision may still differ in their releases. */
+function describeRevision({ host, revision, components }: Declaring, differing: readonly string[]): string {
+  const releases = components.filter(({ name }) => differing.includes(name)).map(({ mark }) => mark.replace(/^\S+ \d+ /, ''));
+  const named = [...new Set(releases)].filter(Boolean).join(' and ');
+  return `revision ${revision}${named && ` with release ${named}`} on ${host}`;
 }
 
 function differingComponents(declaring: readonly Declaring[]): readonly string[] {

@@ -46,7 +46,19 @@ export function whyNotTarget(place: Place, host: string, request: MoveRequest, f
   if (availability === 'changing' && request.cause !== 'stop')
     return { text: `a rollout is under way on ${host}`, isPassing: true };
   const [reason] = whyNotTake(place, { host, asker: 'controller' }, fleet);
-  return reason && { text: reason.text };
+  if (reason !== undefined) return { text: reason.text };
+  return request.cause === 'stop' ? undefined : whyOutdated(place, host, fleet);
+}
+
+/** A release behind a link is not part of the digest, so a host that has missed one still declares the instance alike. */
+function whyOutdated(place: Place, host: string, fleet: FleetView): Obstacle | undefined {
+  const [source, target] = [ownerOf(place), host].map(
+    (each) => fleet.hosts.find(({ name }) => name === each)?.report?.declaration,
+  );
+  if (target?.problem === undefined) return undefined;
+  const service = fleet.serviceOf(place.subject);
+  const [own, other] = [source, target].map((each) => each?.components.find(({ name }) => name === service)?.mark);
+  return own === other ? undefined : { text: `host ${host} is behind, because ${target.problem}` };
 }
 
 /** Instances that stop before they start elsewhere take turns, so that the others serve meanwhile. */
@@ -69,19 +81,20 @@ function loadOn(host: string, subject: string, layout: Layout, fleet: FleetView)
   return { siblings: others.filter(([each]) => fleet.serviceOf(each) === fleet.serviceOf(subject)).length, all: others.length };
 }
 
-/** Chooses the host with the fewest instances of its component, and then with the fewest of all. Silent hosts come last. */
+/** Chooses the host with the fewest instances of its component, and then with the fewest of all. Outdated and silent hosts come last. */
 export function chooseTarget(place: Place, request: MoveRequest, fleet: FleetView, layout: Layout): string | Obstacle {
   const others = place.hosts
     .filter((host) => host !== ownerOf(place))
     .map((host) => ({
       host,
       obstacle: whyNotTarget(place, host, request, fleet),
+      lag: Number(whyOutdated(place, host, fleet) !== undefined),
       silence: Number(fleet.reportOf(place.subject, host) === undefined),
       ...loadOn(host, place.subject, layout, fleet),
     }));
   const [best] = others
     .filter(({ obstacle }) => obstacle === undefined)
-    .sort((a, b) => a.silence - b.silence || a.siblings - b.siblings || a.all - b.all);
+    .sort((a, b) => a.silence - b.silence || a.lag - b.lag || a.siblings - b.siblings || a.all - b.all);
   if (best !== undefined) return best.host;
   const obstacles = others.flatMap(({ obstacle }) => obstacle ?? []);
   return { text: obstacles.map(({ text }) => text).join('; '), isPassing: obstacles.some(({ isPassing }) => isPassing) };
