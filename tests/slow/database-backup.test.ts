@@ -22,6 +22,7 @@ test('a restore needs an approval, keeps the old data until a trial passes, and 
     const restored = await restore('b', { to: time, confirm: 'db' });
     expect(restored).toMatchObject({ outcome: 'restored', time, warnings: [] });
     expect(place.folder.snapshots.findLast((each) => each.time <= restored.undoTo!)?.log).toContain(mistake);
+    expect(place.folder.snapshots.at(-1)!.log).not.toContain(mistake);
     await world.apply({ kind: 'start-hosts', hosts: ['c'] });
     await world.wait(20_000);
     expect(databases.all.map(({ hasDataAside, log }) => hasDataAside && log.length > 0 && !log.includes(mistake!))).toEqual([

@@ -70,7 +70,9 @@ export async function restoreDatabase(request: RestoreRequest, context: Context)
   const { warnings, undoTo } = plan.isOtherDatabase ? plan : await prepareUndo(context);
   await requireReplaceable(ports);
   await install({ on: ports.name, dataset, time, by }, context).finally(() => ports.role.requestRestore(undefined));
-  return { ...plan, outcome: 'restored', time, warnings, undoTo, tookMs: tookMs() };
+  // Until the place holds the restored data, a restore without a moment would bring the replaced ones back.
+  const unstored = await storeNewestWrites(context, 'the restored data');
+  return { ...plan, outcome: 'restored', time, warnings: [...warnings, ...unstored], undoTo, tookMs: tookMs() };
 }
 
 /** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
@@ -120,16 +122,16 @@ function momentOf({ ranges }: Survey, to: number | undefined, { isContinuous, se
 }
 
 /** Returns a warning if that fails. */
-function storeNewestWrites({ calls, flush, call }: Context): Promise<readonly string[]> {
+function storeNewestWrites({ calls, flush, call }: Context, what: string = 'the newest writes'): Promise<readonly string[]> {
   const flushInTime = (each: Call): Promise<unknown> =>
     new Promise((resolve, reject) => {
       each.signal.addEventListener('abort', () => reject(new Error('the primary has not stored them in time')));
       flush(each).then(resolve, reject);
     });
-  call.onProgress('storing the newest writes');
+  call.onProgress(`storing ${what}`);
   return calls.run(FLUSH_SILENT_MS_MAX, flushInTime, call.onProgress).then(
     () => [],
-    (error: unknown) => [`the backup may lack the newest writes: ${failureOf(error).message}`],
+    (error: unknown) => [`the backup may lack ${what}: ${failureOf(error).message}`],
   );
 }
 
