@@ -72,7 +72,8 @@ test.each([
   ['an archive_command', { settings: { Archive_Command: 'true' } }, {}, /does not replace yours/],
   ['no key file', { backup: { ...db.settings, keyFile: join(db.directory, 'absent') } }, {}, /openssl rand/],
   ['S3 without TLS', { backup: { ...db.settings, to: 's3://backups', endpoint: 'http://localhost' } }, {}, /https:/],
-])('a declaration with %s is refused before anything starts', (_, change, env, message) => {
+])('a declaration with %s is refused, but keeps no server from starting', (_, change, env, message) => {
   const options = { ...ACCOUNT, cwd: db.directory, env: { ...PASSWORDS, ...env } };
-  expect(() => postgresKind.replication.requireRunnable!({ ...db.primary.settings, ...change }, options)).toThrow(message);
+  expect(() => postgresKind.replication.requireBackup!({ ...db.primary.settings, ...change }, options)).toThrow(message);
+  expect(() => postgresKind.replication.requireRunnable!({ ...db.primary.settings, ...change }, options)).not.toThrow();
 });

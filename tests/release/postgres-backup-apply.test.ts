@@ -22,6 +22,9 @@ test('a running database gets a backup, moves it, comes back from it after the l
   await untilHealthy();
   await sql(ALL, "create table notes as select 'hello' as note");
   change('backup: { to: first, verifyQuery: select pg_sleep(600) }');
+  await sql([7481], "alter system set archive_command = 'true'", 'any');
+  expect(await command(...apply)).toMatchObject({ errors: expect.stringContaining('does not replace yours') });
+  await sql([7481], 'alter system reset archive_command', 'any');
   await succeed(...apply);
   // The latest moment can be restored while a trial is under way.
   await expect.poll(() => fs.readdirSync(data).join(), PATIENCE).toContain('reknit-trial');

@@ -10,7 +10,7 @@ export { UnsafePath } from './files/pinned-path.js';
 export { KINDS } from './kinds/built-in.js';
 export { type Expansion, expandKind } from './kinds/expand-kind.js';
 export { ADDRESS_VARIABLE } from './kinds/kind.js';
-export { kindObstacle } from './kinds/kind-obstacle.js';
+export { backupObstacle, kindObstacle } from './kinds/kind-obstacle.js';
 export { ReplicationDrivers } from './kinds/replication-drivers.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
 export { readRefusal, readRemoval } from './node/exit-files.js';

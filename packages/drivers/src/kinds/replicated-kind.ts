@@ -46,6 +46,8 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     directories(settings: Settings): readonly string[];
     /** Commands call it before anything starts. It changes nothing. @throws with cause and cure, if no instance could run on this machine */
     requireRunnable?(settings: Settings, options: Launch['options']): void;
+    /** Like `requireRunnable`, for the declared backup. It refuses a change, but never keeps a database from starting. */
+    requireBackup?(settings: Settings, options: Launch['options']): void;
     /** Says how running instances take up a change, by default with a `restart`. It is a pure function. */
     costOf?(before: Settings, after: Settings): DatabaseUpdate;
     /** It does no I/O. A new driver is opened whenever the declaration changes, except by a reload. */

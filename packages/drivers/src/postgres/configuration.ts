@@ -72,9 +72,13 @@ export const userSettings = (layout: Layout, file: string = layout.inData('postg
 
 const alterSystemFile = (layout: Layout): string => layout.inData('postgresql.auto.conf');
 
+/** Returns what the user has set in postgresql.conf and by ALTER SYSTEM. */
+export const settingsInFiles = (layout: Layout, base: Values = userSettings(layout)): Values =>
+  new Map([...inheritable(base), ...inheritable(readSettings(layout, alterSystemFile(layout)))]);
+
 /** Returns what the user has set in postgresql.conf, by ALTER SYSTEM and in `settings:`. */
-export const chosenSettings = ({ layout, instance }: Site, base: Values = userSettings(layout)): Values =>
-  new Map([...inheritable(base), ...inheritable(readSettings(layout, alterSystemFile(layout))), ...valuesOf(instance.settings)]);
+export const chosenSettings = ({ layout, instance }: Site, base?: Values): Values =>
+  new Map([...settingsInFiles(layout, base), ...valuesOf(instance.settings)]);
 
 export const configFile = (layout: Layout): string => layout.inOwn('postgresql.conf');
 export const passwordFile = (layout: Layout): string => layout.inOwn('pgpass');

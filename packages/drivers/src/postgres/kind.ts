@@ -1,14 +1,15 @@
 // `driver: postgres`. Its process is a script that the driver writes before each start, because only then are the version of the
 // data and the place of the binaries known. The script becomes the postmaster.
 
+import { attempt } from '@reknit/base';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
 import { notReplaced, usersArchiveSetting } from './backup/archive-command.js';
 import { requireUsable } from './backup/place.js';
-import { valuesOf } from './configuration.js';
+import { settingsInFiles, valuesOf } from './configuration.js';
 import { FIELDS, type PostgresSettings } from './fields.js';
 import { knock } from './knock.js';
-import { OWN_SUFFIX, START_SCRIPT } from './layout.js';
+import { Layout, OWN_SUFFIX, START_SCRIPT } from './layout.js';
 import { PostgresDriver } from './postgres-driver.js';
 import { costOf } from './reload.js';
 import { requireRunnable } from './site.js';
@@ -33,11 +34,13 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     hasContinuousBackup: true,
     scheme: 'postgresql',
     directories: ({ data }) => [`${data}/pg_wal`, data],
-    requireRunnable(settings, options) {
-      requireRunnable(settings, options);
+    requireRunnable,
+    requireBackup(settings, options) {
       if (settings.backup === undefined) return;
       requireUsable(settings.backup, options);
-      const setting = usersArchiveSetting(valuesOf(settings));
+      // The data may not exist yet, or may be closed to the user of this command.
+      const inFiles = attempt(() => settingsInFiles(new Layout(settings.data, options))) ?? [];
+      const setting = usersArchiveSetting(new Map([...inFiles, ...valuesOf(settings)]));
       if (setting !== undefined) throw new Error(notReplaced(setting));
     },
     costOf,

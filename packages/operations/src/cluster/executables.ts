@@ -1,6 +1,7 @@
 // Looks for each component's executable as the kernel will, so that a missing one is reported before anything starts.
 import { statSync } from 'node:fs';
 import {
+  backupObstacle,
   envFileEntries,
   findMissingProgram,
   instantiate,
@@ -13,8 +14,11 @@ import { orElse } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
 
-/** @throws OperationError for the first one that cannot be run */
-export function requireExecutables(components: readonly ProcessComponent[]): void {
+/**
+ * @param warn with it, a backup that cannot work is only a warning
+ * @throws OperationError for the first one that cannot be run
+ */
+export function requireExecutables(components: readonly ProcessComponent[], warn?: (text: string) => void): void {
   for (const component of components.filter((each) => each.observe === undefined && isFixed(each))) {
     const instance = instantiate(component, { instance: 1, port: component.ports[0] });
     if (!isDirectory(instance.cwd))
@@ -26,7 +30,15 @@ export function requireExecutables(components: readonly ProcessComponent[]): voi
     if (obstacle !== undefined) throw new OperationError(`cannot run ${component.name}: ${obstacle}`, 'then try again');
     // The hook may be what builds or fetches the program.
     if (instance.hooks?.['before-start'] === undefined) refuseMissing(component.name, withEnvFiles(instance));
+    checkBackup(component.name, instance, warn);
   }
+}
+
+function checkBackup(name: string, instance: ProcessInstance, warn: ((text: string) => void) | undefined): void {
+  const obstacle = backupObstacle(instance);
+  if (obstacle === undefined) return;
+  if (warn === undefined) throw new OperationError(`cannot back up ${name}: ${obstacle}`, 'then try again');
+  warn(`${name} starts without a working backup: ${obstacle}`);
 }
 
 /** An env file may set the PATH. */

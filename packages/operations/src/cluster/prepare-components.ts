@@ -33,7 +33,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   const obstacles: OperationError[] = [];
   for (const component of components) {
     try {
-      requireExecutables([component]);
+      requireExecutables([component], tell);
       await requireFreeForComponents([component], (pid) => ours.has(pid));
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;

@@ -1,7 +1,14 @@
 // Checks a declaration that was read on another machine against this one, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { instantiate, kindObstacle, type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
+import {
+  backupObstacle,
+  instantiate,
+  kindObstacle,
+  type ProcessComponent,
+  type ProcessDriver,
+  subjectsOf,
+} from '@reknit/drivers';
 import type { Instruments } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
@@ -31,11 +38,10 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
 
 /** Every instance counts, because each may move here. */
 function whyNotRunnable(component: ProcessComponent, driver: ProcessDriver): string | undefined {
-  const obstacles = subjectsOf(component).map(
-    (subject, at) =>
-      driver.whyNotStartable(subject, component) ??
-      kindObstacle(instantiate(component, { instance: at + 1, port: component.ports[at] })),
-  );
+  const obstacles = subjectsOf(component).map((subject, at) => {
+    const instance = instantiate(component, { instance: at + 1, port: component.ports[at] });
+    return driver.whyNotStartable(subject, component) ?? kindObstacle(instance) ?? backupObstacle(instance);
+  });
   return obstacles.find((obstacle) => obstacle !== undefined);
 }
 
