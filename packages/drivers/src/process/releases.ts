@@ -1,13 +1,13 @@
 // Records where a link in `cwd` points, so that a new target is a change of the component, and a rollback knows the old one.
-import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { attempt } from '@reknit/base';
+import { guardedFs } from '../files/guarded-fs.js';
 import type { ProcessComponent } from './component.js';
 
 /** A database does not run from its `cwd`, and must not restart with each release that reknit.yaml lies in. */
 export const withReleases = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
   components.map(({ release: _, ...component }) => {
     const { cwd, replication, observe } = component;
-    const release = (replication ?? observe) === undefined ? attempt(() => realpathSync(cwd)) : undefined;
+    const release = (replication ?? observe) === undefined ? attempt(() => guardedFs.realpathSync(cwd)) : undefined;
     return release === undefined || release === resolve(cwd) ? component : { ...component, release };
   });
