@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import {
   backupObstacle,
+  changedFields,
   instantiate,
   kindObstacle,
   type ProcessComponent,
@@ -26,7 +27,15 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
   const starts = preview.changes.filter(({ kind, instances }) =>
     instances === undefined ? kind === 'added' || kind === 'restarted' : instances.to > instances.from,
   );
-  for (const component of next.components.filter(({ name }) => starts.some((change) => change.component === name))) {
+  // A host without an instance restarts nothing, but may have to take one over.
+  const startsDifferently = (component: ProcessComponent): boolean =>
+    present.components.some(
+      (old) => old.name === component.name && changedFields(old, component).some(({ cost }) => cost === 'restart'),
+    );
+  const checked = next.components.filter(
+    (each) => starts.some(({ component }) => component === each.name) || startsDifferently(each),
+  );
+  for (const component of checked) {
     const obstacle = whyNotRunnable(component, driver) ?? (await findTakenPort(component, preview, machine));
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
