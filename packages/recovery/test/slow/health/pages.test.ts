@@ -1,5 +1,6 @@
 // Three engines that exchange their reports once a second, as gossip does.
 import { describe, expect, it } from 'vitest';
+import { isFence } from '../../../src/incidents/incident.js';
 import { type HostEvidence, type HumanPage, healthOf, type PageChannel, type Policy } from '../../../src/index.js';
 import { failing } from '../../support/components.js';
 import { fleet, HOSTS, hostsOf, stored } from '../../support/fleet.js';
@@ -277,9 +278,12 @@ it('the incident of a condition can be acknowledged, and stays the only one', as
   loseStore();
   await within(20_000);
   const { engine } = agents.get('a');
-  expect(engine.acknowledge(engine.status().open[0].id, 'ada').acknowledged).toMatchObject({ by: 'ada' });
+  expect(
+    engine.acknowledge(engine.status().open.find(({ subject }) => subject === 'store').id, 'ada').acknowledged,
+  ).toMatchObject({ by: 'ada' });
   expect(await within(60_000)).toEqual([]);
-  expect([...agents.values()].flatMap((agent) => agent.engine.status().open)).toHaveLength(1);
+  const open = [...agents.values()].flatMap((agent) => agent.engine.status().open);
+  expect(open.map((each) => (isFence(each) ? 'fence' : each.subject)).sort()).toEqual(['fence', 'fence', 'fence', 'store']);
 });
 
 async function pagedHost(options: object) {
