@@ -160,9 +160,12 @@ test("the loss of etcd's leader restarts nothing, and a lost host's instance sti
 });
 
 test('the fleet goes on after etcd is restored from an older snapshot', async () => {
+  const before = (await serving())!;
+  const printed = bench.upOf(before.host).output.length;
   await etcd.kill();
   await expectStore('c', 'down', /the etcd at .* does not serve/);
-  await expect.poll(serving, SLOWLY).toBeUndefined();
+  await bench.upOf(before.host).said(/the instances here keep running/, printed);
+  expect(await serving()).toEqual(before);
   for (const member of members) restoreEtcd(member, bench.path('snapshot.db'));
   await etcd.start();
   await expectHealthy();

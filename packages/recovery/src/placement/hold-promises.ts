@@ -2,7 +2,7 @@
 // hold, and is a guarantor of the others: it removes the record of a lost host, which lets the controller move its instances.
 import type { Millis } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
-import type { HoldReport, HostEvidence } from '../health/evidence.js';
+import type { Activity, HoldReport, HostEvidence, SubjectReport } from '../health/evidence.js';
 import { AGENT_KILLS_AT, type Ask, sameAsk } from '../promises.js';
 import type { KeyValue } from '../store-client.js';
 import { HOLD_MS, type HostHold, type HostHoldOptions } from './host-hold.js';
@@ -11,6 +11,7 @@ import type { Records } from './read-records.js';
 
 /** A request and its answer each wait for up to this time, and have almost seven seconds together. */
 const EXCHANGE_EVERY_MS: Millis = 500;
+const RUNNING: readonly Activity[] = ['serving', 'impaired'];
 
 export interface HoldPromisesOptions extends HostHoldOptions {
   /** The gossip between the agents. */
@@ -60,6 +61,16 @@ export class HoldPromises {
     const { ask } = this.#hold;
     const promised = [...this.#given.values()].map((given) => given.ask);
     return ask === undefined && promised.length === 0 ? undefined : { host: this.#options.host, ask, promised };
+  }
+
+  /** A store that was restored may place an instance here, while another host still runs it on this agent's promise. */
+  objectionTo(subject: string): string | undefined {
+    if (this.#given.size === 0) return undefined;
+    const runsIt = (each: SubjectReport): boolean => each.subject === subject && RUNNING.includes(each.activity);
+    const holder = this.#options.fleet
+      ?.hosts()
+      .find(({ name, report }) => this.#given.has(name) && report?.subjects.some(runsIt));
+    return holder && `it still runs on ${holder.name}, which does not reach the store`;
   }
 
   /** Returns whether there is a new request to send. */

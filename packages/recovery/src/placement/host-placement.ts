@@ -251,8 +251,10 @@ export class HostPlacement implements PlacementControl {
   }
 
   objectionTo(subject: string): string | undefined {
-    const isSingleton = this.#movables.get(subject)?.whenCutOff === 'stop';
-    return this.#whyUnconfirmed(subject) ?? (isSingleton ? this.#cover.objectionTo(subject) : undefined);
+    const unconfirmed = this.#whyUnconfirmed(subject);
+    if (unconfirmed !== undefined || this.#movables.get(subject)?.whenCutOff !== 'stop') return unconfirmed;
+    const isRunning = recall(this.#options.journal.memory, subject).process !== undefined;
+    return this.#cover.objectionTo(subject) ?? (isRunning ? undefined : this.promises.objectionTo(subject));
   }
 
   #whyUnconfirmed(subject: string): string | undefined {
@@ -447,10 +449,12 @@ export class HostPlacement implements PlacementControl {
     if (isValid) this.#cover.update(once, endsAt, () => this.#callbacks.onHold(once, watchdogFencesAt));
   }
 
+  /** Only a restored store takes a running singleton away, and the other host does not wait for an orderly stop. */
   #leave(subject: string): void {
-    this.#here.delete(subject);
+    const isRunning = this.#here.delete(subject) && recall(this.#options.journal.memory, subject).process !== undefined;
+    const how = isRunning && this.#movables.get(subject)?.whenCutOff === 'stop' ? 'now' : 'in order';
     this.#remember(subject, false);
-    this.#callbacks.onAway(subject, `it ${this.elsewhere(subject) ?? 'runs elsewhere'}`, 'in order');
+    this.#callbacks.onAway(subject, `it ${this.elsewhere(subject) ?? 'runs elsewhere'}`, how);
   }
 
   /**

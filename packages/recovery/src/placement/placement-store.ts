@@ -75,6 +75,7 @@ export class PlacementStore {
   }
 
   async look(): Promise<void> {
+    const before = [...this.#known];
     const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
     const ofHosts = marks.filter(({ key }) => !key.startsWith(placeKey('')));
     this.records = await readRecords(this.#options, ofHosts, this.records);
@@ -83,6 +84,10 @@ export class PlacementStore {
     this.#left = new Map([...this.records].map(([key, { value }]) => [key, decodeHost(value)?.left]));
     this.#revisions = new Map(marks.map(({ key, modRevision }) => [key, modRevision]));
     for (const subject of this.#known.keys()) if (!this.#revisions.has(placeKey(subject))) this.#known.delete(subject);
+    // A store that was restored lists lower revisions than were known before the call. Those records are read again.
+    for (const [subject, known] of before)
+      if (this.#known.get(subject) === known && known.modRevision > this.#revisions.get(placeKey(subject))!)
+        this.#known.set(subject, { ...known, modRevision: 0 });
   }
 
   /** The subjects that had a placement record at the last poll. */

@@ -36,6 +36,26 @@ describe('during a stall of the store', () => {
     expect(all.agents.get('a')!.engine.hostReport()?.hold).toBeUndefined();
   });
 
+  it('a store that returns with older records starts no second copy beside one that runs on promises', async () => {
+    const all = await new GossipingFleet().start();
+    const { world } = all;
+    const key = `_system/${placeKey('n1')}`;
+    const older = world.store.get(key)!;
+    void all.agents.get('a')!.engine.mend('n1', { action: 'replace', by: 'ada', force: true });
+    await moved(all, 10_000);
+    await world.clock.advance(30_000);
+    const holders = hostsOf(world, 'n1');
+    all.stall();
+    await world.clock.advance(20_000);
+    world.store.set(key, older);
+    world.cutOff.delete('a');
+    await world.clock.advance(30_000);
+    expect([hostsOf(world, 'n1'), world.collisions]).toEqual([holders, 0]);
+    world.cutOff.clear();
+    await world.clock.advance(10_000);
+    expect([hostsOf(world, 'n1'), world.collisions]).toEqual([['a'], 0]);
+  });
+
   it('a crashed instance is restarted', async () => {
     const all = await new GossipingFleet().start();
     all.stall();
