@@ -60,6 +60,7 @@ const samples = async (query: string): Promise<unknown[]> => (await api('query',
 /** These have samples only with a database, while something is wrong, or after it was. */
 const QUIET = [
   'reknit_condition',
+  'reknit_database_backup_problem',
   'reknit_database_role',
   'reknit_database_can_fail_over',
   'reknit_open_incidents',
