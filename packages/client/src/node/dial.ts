@@ -55,7 +55,11 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
       connected.add(session);
       attemptAfter(DIAL_EVERY_CONNECTED_MS);
     };
-    session.once('connect', onConnected);
+    session.once('connect', () => {
+      // A server that refuses the client resets the connection, which can overtake its alert.
+      if (session.encrypted === true) cause += ' before any answer; check that the server accepts the client certificate';
+      onConnected();
+    });
     session.once(HANDSHAKE_BEGUN, onConnected);
     // The server's first frame counts, not the connection: the kernel also accepts for a process that is stopped or hangs.
     session.once('remoteSettings', () => {
