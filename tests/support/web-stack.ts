@@ -50,6 +50,8 @@ export class WebStack {
     while (!this.#stopped) {
       const answer = await fetch(`${this.#url}/orders/${this.answers.length}`, {
         method: 'PUT',
+        // At each reload nginx closes its idle connections, and fetch does not repeat a request that meets that.
+        headers: { connection: 'close' },
         signal: AbortSignal.timeout(20_000),
       })
         .then(async (response): Promise<Answer> => {
