@@ -32,13 +32,20 @@ const mutant = (
   ...edits: Mutant['edits']
 ): Mutant => ({ name, why, reference, part: 'failover', search: { kind: 'failover', scenario }, edits });
 
+/** The guard against a restored store would also hide most of these faults. */
+const WITHOUT_SECOND_GUARD = {
+  file: 'packages/recovery/src/placement/hold-promises.ts',
+  find: "['serving', 'impaired']",
+  replace: '[]',
+};
+
 const ofHold = (name: string, why: string, { file, ...change }: Mutant['edits'][number]): Mutant => ({
   name,
   why,
   reference: FAILSAFE,
   part: 'failover',
   search: { kind: 'stalls' },
-  edits: [{ file: `packages/recovery/src/placement/${file}`, ...change }],
+  edits: [{ file: `packages/recovery/src/placement/${file}`, ...change }, WITHOUT_SECOND_GUARD],
 });
 
 export const FAILOVER_MUTANTS: readonly Mutant[] = [
