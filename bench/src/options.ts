@@ -25,8 +25,6 @@ export interface Options {
   /** A built checkout of another version, with which the suite `shards` compares `default`. */
   readonly baseline: string | undefined;
   readonly leases: number;
-  /** The suite `failover` starts no fault after this time. */
-  readonly minutes: number | undefined;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
   readonly zooKeeper: string | undefined;
@@ -64,7 +62,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   shards   sharded keyspaces on 3 to 9 members
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
 
-  --rounds N          rounds, or kills of each system (default: each suite's own)
+  --rounds N          rounds, kills of each system, or faults of each kind (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), reknit-tuned, zookeeper, h2load, or none
                       (default: each suite's own)
   --peers-only        not Reknit itself
@@ -82,7 +80,6 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --megabytes N       of keys and values that are saved and restored (default 2000), or that shards lose with a member (1000)
   --baseline DIR      a built checkout of another version; shards compares the cost of a put in default with it
   --leases N          that are kept alive (default 10000)
-  --minutes N         after which failover starts no more faults (default 17)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
@@ -114,7 +111,6 @@ export function readCommand(words: readonly string[]): Command {
       megabytes: { type: 'string' },
       baseline: { type: 'string' },
       leases: { type: 'string', default: '10000' },
-      minutes: { type: 'string' },
       data: { type: 'string', default: tmpdir() },
       'cpu-prof': { type: 'string' },
       zookeeper: { type: 'string' },
@@ -147,7 +143,6 @@ export function readCommand(words: readonly string[]): Command {
       baseline: values.baseline,
       megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),
-      minutes: values.minutes === undefined ? undefined : count(values.minutes),
       directory: values.data,
       zooKeeper: values.zookeeper,
       profiles: values['cpu-prof'],

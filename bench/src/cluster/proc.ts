@@ -1,5 +1,6 @@
 // These functions read processor times from Linux's /proc.
 import { readFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 
 /** USER_HZ: 100 on every architecture that Linux runs Node.js on. */
 const TICKS_PER_SECOND = 100;
@@ -31,6 +32,15 @@ export const stolenSeconds = (): number => parseStolenSeconds(readFileSync('/pro
 /** The fields are user, nice, system, idle, iowait, irq, softirq and steal. */
 export const parseStolenSeconds = (stat: string): number =>
   Number(stat.slice(0, stat.indexOf('\n')).split(/ +/)[8]) / TICKS_PER_SECOND;
+
+/** Returns a function that tells the share of all processors' time that was used since now, by any process. */
+export function busyMeter(): () => number {
+  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  const allMs = (): number =>
+    cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq + times.idle, 0);
+  const [idle, all] = [idleMs(), allMs()];
+  return () => 1 - (idleMs() - idle) / (allMs() - all);
+}
 
 export const residentMegabytes = (pid: number): number => megabytesOf(pid, /^VmRSS:\s+(\d+) kB/m);
 

@@ -19,10 +19,14 @@ const DATABASES = {
 } as const;
 
 export function renderFailover(result: FailoverResult): string {
-  const { loadBefore, cores } = result.machine;
+  const { busyShare, machine } = result;
+  const load =
+    busyShare === undefined
+      ? `The load average before the run was ${machine.loadBefore} on ${machine.cores} cores.`
+      : `The processors were ${whole(100 * busyShare)} % busy during the faults.`;
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
-    `The load average before the run was ${loadBefore} on ${cores} cores. Other work lengthens the pauses, the short ones most.`,
+    `${load} Other work lengthens the pauses, the short ones most.`,
     pauseTable(result, 'postgres'),
     pauseTable(result, 'redis'),
     proxyTable(result),

@@ -247,6 +247,8 @@ export interface FailoverResult extends Run {
   readonly kind: 'failover';
   /** The versions of the databases and of Patroni. */
   readonly programs: readonly string[];
+  /** The share of all processors' time that was used during the faults. */
+  readonly busyShare?: number;
   readonly series: readonly FailoverSeries[];
   readonly proxy: readonly ProxySample[];
   /** The faults that gave no sample, each with the reason. */

@@ -143,9 +143,9 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
   },
   failover: {
     peers: [],
-    rounds: 20,
-    quickRounds: 2,
-    measure: (common, { minutes, quick }) => measureFailovers({ ...common, minutes: minutes ?? (quick ? 3 : 17) }),
+    rounds: 5,
+    quickRounds: 1,
+    measure: measureFailovers,
   },
 };
 

@@ -1,7 +1,7 @@
 // Database failovers beside Patroni and Sentinel. Nearly all of it is waiting, so all contenders run side by side.
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import { busyMeter } from '../cluster/proc.js';
 import {
   type Body,
   type Contender,
@@ -23,16 +23,11 @@ interface Sites {
   close(): Promise<void>;
 }
 
-export interface FailoverOptions extends Common {
-  readonly minutes: number;
-}
-
-/** One site of each contender keeps about one core busy. More would measure the wait for a processor. */
-const SITES_EACH = Math.min(4, Math.ceil(availableParallelism() / 2));
-/** Reknit gets twice as many, because its times vary. The peers' times follow from their timeouts. */
-const sitesOf = ({ system }: Contender): number => (system === 'reknit' ? 2 : 1) * SITES_EACH;
-/** These take seconds, so they come twice as often as the others until they are complete. */
-const QUICK: readonly FailoverFault[] = ['killed', 'switchover'];
+/**
+ * A fault and the return of redundancy take from 15 s with Reknit to 55 s with Sentinel's defaults. With these numbers of sites all
+ * contenders end at about the same time. More sites would measure the wait for a processor.
+ */
+const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, default: 3, fastest: 2 };
 const PROXY_RUN = { rounds: 3, seconds: 3 };
 /** A contender whose sites fail this often is given up. */
 const FAILURES_MAX = 3;
@@ -40,7 +35,7 @@ const CONTENDERS: readonly Contender[] = (['postgres', 'redis'] as const).flatMa
   (['reknit', 'default', 'fastest'] as const).map((system) => ({ database, system })),
 );
 
-export async function measureFailovers(options: FailoverOptions): Promise<Body<'failover'>> {
+export async function measureFailovers(options: Common): Promise<Body<'failover'>> {
   const programs = [versionOf('PostgreSQL', 'pgbench'), versionOf('Patroni', 'patroni'), versionOf('Redis', 'redis-sentinel')];
   // The databases run as their own users.
   chmodSync(options.directory, 0o755);
@@ -54,15 +49,22 @@ export async function measureFailovers(options: FailoverOptions): Promise<Body<'
     };
     // No fault starts while another site is still being made, which takes much processor time.
     const opened = await Promise.all(
-      CONTENDERS.map((contender) => Promise.all(Array.from({ length: sitesOf(contender) }, () => open(contender, false)))),
+      CONTENDERS.map((contender) => Promise.all(Array.from({ length: SITES[contender.system] }, () => open(contender, false)))),
     );
-    const deadline = performance.now() + options.minutes * 60_000;
+    const busy = busyMeter();
     const runs = await Promise.all(
-      CONTENDERS.map((contender, at) => runContender(contender, opened[at]!, () => open(contender, false), deadline, options)),
+      CONTENDERS.map((contender, at) => runContender(contender, opened[at]!, () => open(contender, false), options)),
     );
+    const busyShare = busy();
     const proxied = await open({ database: 'postgres', system: 'reknit' }, true);
     const proxy = await proxied.ask<ProxySample[]>('proxy', PROXY_RUN);
-    return { programs, series: runs.flatMap(({ series }) => series), proxy, failures: runs.flatMap(({ failures }) => failures) };
+    return {
+      programs,
+      busyShare,
+      series: runs.flatMap(({ series }) => series),
+      proxy,
+      failures: runs.flatMap(({ failures }) => failures),
+    };
   } finally {
     await sites.close();
   }
@@ -72,21 +74,17 @@ async function runContender(
   contender: Contender,
   opened: readonly Site[],
   open: () => Promise<Site>,
-  deadline: number,
-  { rounds, report }: FailoverOptions,
+  { rounds, report }: Common,
 ): Promise<{ series: FailoverSeries[]; failures: string[] }> {
   const { database, system } = contender;
   const hasStore = database === 'postgres' || system === 'reknit';
   const faults = FAILOVER_FAULTS.filter((fault) => fault !== 'store' || hasStore);
   const pauses = new Map(faults.map((fault): [FailoverFault, number[]] => [fault, []]));
-  const queue = faults
-    .flatMap((fault) => Array.from({ length: rounds }, (_, at) => ({ fault, turn: QUICK.includes(fault) ? at / 2 : at })))
-    .sort((left, right) => left.turn - right.turn)
-    .map(({ fault }) => fault);
+  const queue = Array.from({ length: rounds }, () => faults).flat();
   const failures: string[] = [];
   const work = async (first: Site): Promise<void> => {
     let site: Site | undefined = first;
-    while (queue.length > 0 && performance.now() < deadline && failures.length < FAILURES_MAX) {
+    while (queue.length > 0 && failures.length < FAILURES_MAX) {
       const fault = queue.shift()!;
       const title = `${database}, ${system}, ${fault}`;
       try {
@@ -98,6 +96,7 @@ async function runContender(
         const { message } = error as Error;
         report(`${title}: ${message}`);
         failures.push(`${title}: ${message.replace(/; the logs are in .*/s, '')}`);
+        queue.push(fault);
         await site?.close('keep');
         site = undefined;
       }
