@@ -6,6 +6,8 @@ import { FleetView } from '../src/moves/fleet-view.js';
 import { chooseTarget } from '../src/moves/plan.js';
 import type { MoveRequest } from '../src/placement/move-record.js';
 import type { Place } from '../src/placement/place.js';
+import { planMoves } from '../src/placement/plan-moves.js';
+import { isUnfit } from '../src/placement/unfit-hosts.js';
 
 function hostWith(name: string, release: string, problem?: string): HostEvidence {
   const components = [{ name: 'web', hosts: [], mark: markOf({ instances: 1, policy: { digest: 'same' }, release }) }];
@@ -29,6 +31,16 @@ test.each([
   const place = { subject: 'web-1', hosts: allowed, where: { kind: 'at', host: allowed[0] } } as Place;
   const fleet = new OpenFleet({ records: new Map(), places: () => [place], hosts: () => hosts, policyOf: () => undefined });
   expect(chooseTarget(place, { id: 'move', cause } as MoveRequest, fleet, new Map())).toEqual(expected);
+});
+
+test.each([
+  [['a', 'c', 'b'], 'b'],
+  [['a', 'c'], 'c'],
+])('after the loss of the first of %j the controller chooses %s', (allowed, expected) => {
+  const place = { subject: 'web-1', hosts: allowed, moves: 'by itself', where: { kind: 'at', host: 'a', since: 0 } } as Place;
+  const open = new Set(allowed.slice(1));
+  const moves = planMoves({ places: [place], held: open, open, epoch: 1, isUnfit: (each, to) => isUnfit(each, to, [], hosts) });
+  expect(moves.map(({ to }) => to)).toEqual([expected]);
 });
 
 test('the status names the release of each host', () => {

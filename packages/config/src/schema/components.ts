@@ -48,8 +48,16 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
     checkUpstreams(all, given);
     // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
     if (scope.fleetHosts === undefined || given.isInWrongFile) return all;
-    return all.map((each) => ({ ...each, policy: { ...each.policy, digest: digestOf(each.name, given.get(each.name)) } }));
+    return all.map((each) => ({
+      ...each,
+      policy: { ...each.policy, digest: digestOf(each.name, given.get(each.name)), ...jobsNeededBy(each, all) },
+    }));
   });
+}
+
+function jobsNeededBy({ policy: { dependsOn } }: Component, all: readonly Component[]): Pick<Policy, 'jobs'> {
+  const jobs = dependsOn.filter((need) => all.some(({ name, policy }) => name === need && policy.oneShot === true));
+  return jobs.length === 0 ? {} : { jobs };
 }
 
 function refuseSharedPorts(all: readonly Component[], given: Field): void {

@@ -29,10 +29,12 @@ const POLICY_FIELDS = [
   ['state', 'state'],
 ] as const;
 
-/** The digest follows from the other fields. */
+/** The digest and the jobs follow from the other fields. */
 const recoverPartOf = (policy: ProcessComponent['policy']): object =>
   Object.fromEntries(
-    Object.entries(policy).filter(([key]) => key !== 'digest' && POLICY_FIELDS.every(([other]) => other !== key)),
+    Object.entries(policy).filter(
+      ([key]) => key !== 'digest' && key !== 'jobs' && POLICY_FIELDS.every(([other]) => other !== key),
+    ),
   );
 
 /** Returns how a database takes up the changes of its kind's fields, and undefined for any other component. */

@@ -13,17 +13,17 @@ export function areSameComponents(configured: readonly ProcessComponent[], decla
   const resolved = ({ release, ...each }: ProcessComponent): ProcessComponent =>
     release !== undefined && hasRelease(each.name) ? { ...each, cwd: release } : each;
   const comparable = (components: readonly ProcessComponent[]): unknown =>
-    JSON.parse(JSON.stringify((mayBeOld ? components.map(withoutChangedDefaults) : components).map(withoutDigest)));
+    JSON.parse(JSON.stringify((mayBeOld ? components.map(withoutChangedDefaults) : components).map(withoutDerived)));
   return isDeepStrictEqual(comparable(byName(configured).map(resolved)), comparable(byName(declared).map(resolved)));
 }
 
 const byName = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
   components.toSorted((a, b) => a.name.localeCompare(b.name));
 
-/** The digest is derived from the other fields, and older versions wrote none. */
-const withoutDigest = (component: Pick<ProcessComponent, 'policy'>): object => ({
+/** The digest and the jobs are derived from the other fields, and older versions wrote neither. */
+const withoutDerived = (component: Pick<ProcessComponent, 'policy'>): object => ({
   ...component,
-  policy: { ...component.policy, digest: undefined },
+  policy: { ...component.policy, digest: undefined, jobs: undefined },
 });
 
 const withoutChangedDefaults = (component: ProcessComponent): Pick<ProcessComponent, 'policy'> & Record<string, unknown> => ({

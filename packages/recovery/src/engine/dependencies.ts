@@ -1,5 +1,5 @@
 // The state of what a subject depends on. A dependency is a component or one instance; it serves while any of its instances does.
-// What runs on another host counts as up and well, because its state is not known here.
+// A service on another host counts as up and well. A job there is awaited before the first start.
 import type { Millis } from '@reknit/base';
 import { current } from '../faults/shared/current-signals.js';
 import { isAlive } from '../faults/shared/process.js';
@@ -17,8 +17,10 @@ const RECONNECT_MS: Millis = 15_000;
 const UNRELATED_AFTER_MS: Millis = 5 * 60_000;
 
 /** Returns the dependencies of which no instance is up. */
-export const missingDependencies = (host: HostContext, subject: string, kin: readonly Kin[]): readonly string[] =>
-  dependenciesWhere(host, subject, (instance) => !kin.some((each) => each.subject === instance && each.isUp));
+export const missingDependencies = (host: HostContext, subject: string, kin: readonly Kin[]): readonly string[] => [
+  ...dependenciesWhere(host, subject, (instance) => !kin.some((each) => each.subject === instance && each.isUp)),
+  ...(host.remoteJobs?.awaitedBy(subject) ?? []),
+];
 
 /** Returns the dependencies that may cause the subject's illness: each of their instances is ill, or was until a moment ago. */
 export const illDependencies = (host: HostContext, subject: string): readonly string[] =>

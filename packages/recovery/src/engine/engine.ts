@@ -26,6 +26,7 @@ import { agentView } from './host-view.js';
 import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
+import { RemoteJobs } from './remote-jobs.js';
 import type { ReadableReplica } from './replication/readable-replica.js';
 import { type Primary, Replication } from './replication/replication.js';
 import type { Switchover, SwitchoverOrder } from './replication/switchover-order.js';
@@ -84,12 +85,14 @@ export class Engine {
             election: this.#election,
             host: options.host,
             fleet: options.health?.fleet,
+            hosts: () => this.evidence()?.hosts ?? [],
             fencingWatchdog: options.fencingWatchdog ?? options.leash,
           });
     this.#replication =
       options.replication && new Replication({ ...options.replication, host, executor, reporter, fleet: options.health?.fleet });
     host.roles = this.#replication ?? host.roles;
     host.upstreams = createUpstreams(host, executor, name, options);
+    host.remoteJobs = options.health?.fleet && new RemoteJobs(host, options.health.fleet);
     this.moves = options.moves && this.#placement?.planMoves(options.moves, this);
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);

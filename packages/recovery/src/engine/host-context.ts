@@ -30,6 +30,7 @@ import type { Upstreams } from '../upstreams/upstreams.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import type { EngineOptions } from './options.js';
+import type { RemoteJobs } from './remote-jobs.js';
 import { type Role, roleOf } from './role.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
 import type { Supervisor } from './supervisor.js';
@@ -70,6 +71,8 @@ export class HostContext {
   roles: RoleControl = NO_ROLES;
   /** Tells the proxies where the instances are. */
   upstreams: Upstreams | undefined;
+  /** Knows the jobs of other hosts that subjects wait for. */
+  remoteJobs: RemoteJobs | undefined;
   hasEnded = false;
   /** The members that other agents supervise. */
   readonly otherMembers: readonly MemberEndpoint[];

@@ -3,6 +3,7 @@
 
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../controller/election.js';
+import type { HostEvidence } from '../health/evidence.js';
 import type { Incident } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident } from '../incidents/merge.js';
@@ -29,6 +30,8 @@ export interface PlacementOptions {
   readonly host: string;
   readonly fencingWatchdog: FencingWatchdog | undefined;
   readonly fleet: FleetLink | undefined;
+  /** Lists all hosts with their last reports, this one too. */
+  readonly hosts: () => readonly HostEvidence[];
   readonly executor: Executor;
   readonly reporter: Reporter;
 }
@@ -76,6 +79,7 @@ export class Placement {
       // Its times go only into incidents in the store.
       stamp: () => context.wall(),
       election,
+      hosts: options.hosts,
       answers: async (subject, endpoint) =>
         (await driver.identifyAt(subject, endpoint, settings.probeTimeoutMs).catch(() => undefined)) !== undefined,
       objectionTo: (subject) =>
@@ -89,9 +93,8 @@ export class Placement {
 
   /** Call it before `begin`. */
   planMoves(options: MoveOptions, engine: Mover['parts']['engine']): MoveRequests {
-    const { context, host, executor, reporter } = this.#options;
+    const { context, host, executor, reporter, hosts } = this.#options;
     const { book, hold } = this.places;
-    const hosts: Mover['parts']['hosts'] = () => engine.evidence()?.hosts ?? [];
     const mover = new Mover({ ...options, context, host, executor, reporter, book, hold, engine, hosts });
     this.places.planned = mover;
     return new MoveRequests(mover);

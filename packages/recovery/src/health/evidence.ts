@@ -42,6 +42,8 @@ export interface SubjectReport {
   readonly isUnplaced?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob?: boolean | undefined;
+  /** It is a job that has not finished since its host was started, so its dependants must not start yet. */
+  readonly isAwaited?: boolean | undefined;
   /** An alarm about this member makes the whole store refuse writes. */
   readonly refusesWrites?: boolean | undefined;
   /** An alarm about this member makes shards of these keyspaces refuse writes. */

@@ -3,6 +3,7 @@ import { EVERYTHING } from '../journal/entries.js';
 import { whyNotTake } from '../placement/host-restraint.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
+import { whyOutdated } from '../placement/unfit-hosts.js';
 import { type FleetView, isServing } from './fleet-view.js';
 
 export interface Obstacle {
@@ -47,18 +48,12 @@ export function whyNotTarget(place: Place, host: string, request: MoveRequest, f
     return { text: `a rollout is under way on ${host}`, isPassing: true };
   const [reason] = whyNotTake(place, { host, asker: 'controller' }, fleet);
   if (reason !== undefined) return { text: reason.text };
-  return request.cause === 'stop' ? undefined : whyOutdated(place, host, fleet);
+  return request.cause === 'stop' ? undefined : outdatedFor(place, host, fleet);
 }
 
-/** A release behind a link is not part of the digest, so a host that has missed one still declares the instance alike. */
-function whyOutdated(place: Place, host: string, fleet: FleetView): Obstacle | undefined {
-  const [source, target] = [ownerOf(place), host].map(
-    (each) => fleet.hosts.find(({ name }) => name === each)?.report?.declaration,
-  );
-  if (target?.problem === undefined) return undefined;
-  const service = fleet.serviceOf(place.subject);
-  const [own, other] = [source, target].map((each) => each?.components.find(({ name }) => name === service)?.mark);
-  return own === other ? undefined : { text: `host ${host} is behind, because ${target.problem}` };
+function outdatedFor(place: Place, to: string, fleet: FleetView): Obstacle | undefined {
+  const text = whyOutdated({ component: fleet.serviceOf(place.subject), from: ownerOf(place), to }, fleet.hosts);
+  return text === undefined ? undefined : { text };
 }
 
 /** Instances that stop before they start elsewhere take turns, so that the others serve meanwhile. */
@@ -88,7 +83,7 @@ export function chooseTarget(place: Place, request: MoveRequest, fleet: FleetVie
     .map((host) => ({
       host,
       obstacle: whyNotTarget(place, host, request, fleet),
-      lag: Number(whyOutdated(place, host, fleet) !== undefined),
+      lag: Number(outdatedFor(place, host, fleet) !== undefined),
       silence: Number(fleet.reportOf(place.subject, host) === undefined),
       ...loadOn(host, place.subject, layout, fleet),
     }));

@@ -8,6 +8,7 @@ import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import { Term } from '../controller/duty-loop.js';
 import type { ControllerElection } from '../controller/election.js';
+import type { HostEvidence } from '../health/evidence.js';
 import { enter, type Incident, isFinal } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';
@@ -20,12 +21,15 @@ import { restraintsAmong } from './host-restraint.js';
 import { decodeHost, decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
 import { ORDER_MS, type PlannedMove, planMoves, type Stranded, strandedAmong } from './plan-moves.js';
 import { type Records, readRecords } from './read-records.js';
+import { isUnfit } from './unfit-hosts.js';
 
 const ROUND_EVERY_MS: Millis = 1000;
 
 export interface DispatcherOptions {
   /** Returns undefined for a subject that is not declared on this host. */
   readonly policyOf: (subject: string) => Policy | undefined;
+  /** Lists all hosts with their last reports. */
+  readonly hosts?: () => readonly HostEvidence[];
   readonly clock: Clock;
   readonly stamp: () => number;
   readonly store: StoreClient;
@@ -88,7 +92,7 @@ export class Dispatcher {
     const hosts = new Set(places.flatMap((place) => place.hosts));
     const held = [...hosts].filter((host) => this.#read.has(hostKey(host)));
     const open = held.filter((host) => decodeHost(this.#read.get(hostKey(host))?.value ?? '')?.left === undefined);
-    const { clock, objectionTo } = this.#options;
+    const { clock, objectionTo, policyOf } = this.#options;
     this.#noteMissing(hosts, new Set(held));
     const missingMs = (host: string): Millis => clock.now() - (this.#missingSince.get(host) ?? clock.now());
     const ageMs = ({ subject }: Place): Millis => this.#ageOf(placeKey(subject));
@@ -99,6 +103,8 @@ export class Dispatcher {
       epoch: controllerEpoch,
       ageMs,
       missingMs,
+      isUnfit: (place: Place, host: string) =>
+        isUnfit(place, host, policyOf(place.subject)?.jobs ?? [], this.#options.hosts?.() ?? []),
       restraints: restraintsAmong(this.#read),
       declarations: declarationsAmong(this.#read),
     };

@@ -30,6 +30,8 @@ export interface MovesQuestion {
   readonly declarations?: Declarations;
   /** Returns how long the controller has seen nothing of the host. The default is long enough for anything. */
   readonly missingMs?: (host: string) => Millis;
+  /** Tells whether the host would run an old release of it, or hold its start back. By default none would. */
+  readonly isUnfit?: (place: Place, host: string) => boolean;
 }
 
 export interface PlannedMove {
@@ -54,9 +56,10 @@ export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
     if (isSettled(place, question)) return [];
     const open = hostsFor(place, askerOf(place), question);
     const from = hostToLeave(place, { ...question, open });
-    const to =
-      from === undefined ? undefined : choose(place, from, { open, unrestrained: hostsFor(place, 'controller', question), load });
-    if (from === undefined || to === undefined) return [];
+    if (from === undefined) return [];
+    const unfit = new Set([...open].filter((host) => question.isUnfit?.(place, host)));
+    const to = choose(place, from, { open, unrestrained: hostsFor(place, 'controller', question), unfit, load });
+    if (to === undefined) return [];
     carry(to);
     return [{ place, from, to, isHostGone: place.where.kind === 'at' }];
   });
@@ -120,18 +123,22 @@ function hostToLeave(
 interface Targets {
   readonly open: ReadonlySet<string>;
   readonly unrestrained: ReadonlySet<string>;
+  readonly unfit: ReadonlySet<string>;
   readonly load: ReadonlyMap<string, number>;
 }
 
 /**
- * Chooses the host with the fewest instances, outside maintenance if possible. Hosts that have refused it, and the one
- * that it comes from, are chosen only if there is no other.
+ * Chooses the host with the fewest instances, outside maintenance and fit for it if possible. Hosts that have refused it, and
+ * the one that it comes from, are chosen only if there is no other.
  */
-function choose({ hosts, refused = [] }: Place, from: string, { open, unrestrained, load }: Targets): string | undefined {
+function choose({ hosts, refused = [] }: Place, from: string, { open, unrestrained, unfit, load }: Targets): string | undefined {
   const there = hosts.filter((host) => open.has(host));
   const untried = there.filter((host) => !refused.includes(host) && host !== from);
   const candidates = untried.length > 0 ? untried : there;
   return [...candidates].sort(
-    (a, b) => Number(unrestrained.has(b)) - Number(unrestrained.has(a)) || (load.get(a) ?? 0) - (load.get(b) ?? 0),
+    (a, b) =>
+      Number(unrestrained.has(b)) - Number(unrestrained.has(a)) ||
+      Number(unfit.has(a)) - Number(unfit.has(b)) ||
+      (load.get(a) ?? 0) - (load.get(b) ?? 0),
   )[0];
 }

@@ -91,6 +91,8 @@ export interface Policy {
   readonly cooldownMs?: Millis;
   /** The groups that it depends on. If one of them is sick too, its repair comes first. */
   readonly dependsOn: readonly string[];
+  /** In a fleet, the jobs among them. A host does not know the components that only other hosts may run. */
+  readonly jobs?: readonly string[];
   /** The number of repairs that may run at the same time within its group. */
   readonly maxConcurrent: number;
   readonly soakMs?: Millis;

@@ -39,6 +39,7 @@ const SUBJECT: Fields<SubjectReport> = {
   isFenced: v.optional(v.boolean()),
   isUnplaced: v.optional(v.boolean()),
   isJob: v.optional(v.boolean()),
+  isAwaited: v.optional(v.boolean()),
   refusesWrites: v.optional(v.boolean()),
   fullKeyspaces: v.optional(v.array(v.string())),
   needs: v.optional(texts),

@@ -45,12 +45,17 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
     subject,
     component: view.role.condition === 'member' ? undefined : view.policy.group,
     isJob: view.policy.oneShot,
+    ...(isAwaitedJob(view, finding) && { isAwaited: true }),
     ...finding,
     ...(state.kind === 'held' && whileUnconfirmed(sources)),
     problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
     maintenanceMs: maintenanceLeft(host, scopes),
   };
 }
+
+/** An operator who stops a job does not want anything to wait for it. */
+const isAwaitedJob = ({ policy, memory }: SubjectView, { activity }: Finding): boolean =>
+  policy.oneShot === true && !memory.hasFinished && activity !== 'elsewhere' && activity !== 'stopped';
 
 function whileUnconfirmed({ host, supervisor: { subject, incident }, view }: SubjectSources): Partial<SubjectReport> {
   if (host.places.objectionTo(subject) === undefined) return {};
@@ -144,13 +149,19 @@ function whileNotLiving(sources: SubjectSources): Finding {
     return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
   }
   if (host.places.planned?.isEndingInOrder(subject)) return { activity: 'starting', problem: { text: 'it is moving' } };
-  const hold = state.kind === 'held' ? host.roles.describeHold(subject) : undefined;
+  const hold = state.kind === 'held' ? describeHold(host, subject) : undefined;
   if (hold !== undefined) return hold;
   if (isOrderlyStart(sources)) {
     const doing = view.policy.oneShot === true ? 'it is running' : 'it is starting';
     return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };
   }
   return afterFailure(sources, { reason, next });
+}
+
+function describeHold({ roles, remoteJobs }: HostContext, subject: string): Finding | undefined {
+  const [job] = remoteJobs?.unheardBy(subject) ?? [];
+  if (job === undefined) return roles.describeHold(subject);
+  return { activity: 'starting', problem: { text: `it waits for the host of the job ${job}` } };
 }
 
 function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSources): Finding {
