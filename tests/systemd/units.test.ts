@@ -26,6 +26,8 @@ components:
 `;
 const WORKER = `trap 'echo stopped >> /root/stops; exit' TERM; echo $$ > /run/worker.pid; sleep 1d & wait`;
 
+const UNINSTALL = 'rm -rf /opt/reknit /etc/reknit /var/lib/reknit /mnt/backup/reknit /root/fleet';
+
 /** A share that is mounted late in the boot. */
 const SLOW_MOUNT = '/srv/backup /mnt/backup none bind,_netdev,x-systemd.requires=slow-network.service';
 const SLOW_NETWORK = '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sleep 20';
@@ -75,7 +77,10 @@ beforeAll(async () => {
     touch /root/stops && ln -s /opt/reknit/bin/reknit /usr/local/bin/
     echo '${SLOW_MOUNT}' >> /etc/fstab
     echo '${SLOW_NETWORK}' > /etc/systemd/system/slow-network.service
-    mkdir -p /srv/backup /mnt/backup && mount --bind /srv/backup /mnt/backup && systemctl daemon-reload`);
+    mkdir -p /srv/backup /mnt/backup && mount --bind /srv/backup /mnt/backup && systemctl daemon-reload
+    cd /root && tar -xzf new.tar.gz && mkdir -p .ssh
+    ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cp .ssh/id_ed25519.pub .ssh/authorized_keys
+    echo "127.0.0.1 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > .ssh/known_hosts`);
   await install('new.tar.gz');
 }, 1_800_000);
 
@@ -148,15 +153,26 @@ test('reknit-node@ serves the same data without an agent, and comes back after a
   expect([await show('Result', 'reknit-node@a'), await running()]).toEqual(['success', '']);
 });
 
+test('init, install and apply --fleet take an empty machine to a deployed program', async () => {
+  await machine.run(`${UNINSTALL}
+    cat > /root/worker.sh <<'END'\n${WORKER}\nEND
+    cd /root && reknit/bin/reknit init --remote-commands --hosts a=127.0.0.1
+    reknit/bin/reknit install --timeout 6m --tarball new.tar.gz
+    echo '${COMPONENTS.replace('/etc/reknit', '/root')}' >> fleet/reknit.yaml
+    reknit/bin/reknit apply --fleet`);
+  expect([await show('UnitFileState'), await workerLimit()]).toEqual(['enabled', LIMIT]);
+  const before = await children();
+  await machine.run('cd /root && reknit/bin/reknit install --timeout 6m --tarball new.tar.gz');
+  expect(await children()).toBe(before);
+  await machine.run('systemctl disable --now reknit');
+  expect(await running()).toBe('');
+}, 1_800_000);
+
 test('reknit install upgrades the last release and goes back, under a program that keeps running with its limit', async () => {
-  await machine.run('rm -rf /opt/reknit /etc/reknit /var/lib/reknit /mnt/backup/reknit /root/fleet');
+  await machine.run(UNINSTALL);
   await install(`reknit-${RELEASE}.tar.gz`);
   await startsAndStores();
   const worker = await machine.run('cat /run/worker.pid');
-  await machine.run(`
-    cd /root && tar -xzf new.tar.gz && mkdir -p .ssh
-    ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cp .ssh/id_ed25519.pub .ssh/authorized_keys
-    echo "127.0.0.1 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > .ssh/known_hosts`);
   for (const [flag, level] of Object.entries({ '--tarball new.tar.gz': 6, '--back': 5 })) {
     await machine.run(`cd /root && reknit/bin/reknit install --timeout 6m ${flag}`);
     expect(await machine.run(VERSION)).toContain(`"knows":${level}`);
