@@ -36,6 +36,8 @@ export interface SubjectReport {
   readonly activity: Activity;
   /** Why it is not simply serving. */
   readonly problem?: Problem | undefined;
+  /** It has no process, and this host starts none until its place is confirmed. */
+  readonly isUnconfirmed?: boolean | undefined;
   /** It was killed because another host might start it, and has not been started since. */
   readonly isFenced?: boolean | undefined;
   /** This host did not have it last, and cannot ask the store who does. */

@@ -11,7 +11,8 @@ import type { Records } from './read-records.js';
 
 /** A request and its answer each wait for up to this time, and have almost seven seconds together. */
 const EXCHANGE_EVERY_MS: Millis = 500;
-const RUNNING: readonly Activity[] = ['serving', 'impaired'];
+/** An instance that is starting or failing may have a process too, or get one at any moment. */
+const MAY_RUN: readonly Activity[] = ['serving', 'impaired', 'starting', 'failing'];
 
 export interface HoldPromisesOptions extends HostHoldOptions {
   /** The gossip between the agents. */
@@ -66,7 +67,8 @@ export class HoldPromises {
   /** A store that was restored may place an instance here, while another host still runs it on this agent's promise. */
   objectionTo(subject: string): string | undefined {
     if (this.#given.size === 0) return undefined;
-    const runsIt = (each: SubjectReport): boolean => each.subject === subject && RUNNING.includes(each.activity);
+    const runsIt = (each: SubjectReport): boolean =>
+      each.subject === subject && MAY_RUN.includes(each.activity) && each.isUnconfirmed !== true;
     const holder = this.#options.fleet
       ?.hosts()
       .find(({ name, report }) => this.#given.has(name) && report?.subjects.some(runsIt));

@@ -36,7 +36,7 @@ describe('during a stall of the store', () => {
     expect(all.agents.get('a')!.engine.hostReport()?.hold).toBeUndefined();
   });
 
-  it('a store that returns with older records starts no second copy beside one that runs on promises', async () => {
+  it.each(['serves', 'hangs'])('a store with older records starts no second copy beside one that %s on promises', async (how) => {
     const all = await new GossipingFleet().start();
     const { world } = all;
     const key = `_system/${placeKey('n1')}`;
@@ -47,6 +47,11 @@ describe('during a stall of the store', () => {
     const holders = hostsOf(world, 'n1');
     all.stall();
     await world.clock.advance(20_000);
+    if (how === 'hangs') {
+      all.agents.get(holders[0]!)!.engine.setMode({ subject: 'n1', mode: 'passive', by: 'ada' });
+      world.living('n1')!.silent = true;
+      await world.clock.advance(20_000);
+    }
     world.store.set(key, older);
     world.cutOff.delete('a');
     await world.clock.advance(30_000);

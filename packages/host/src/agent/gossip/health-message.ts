@@ -36,6 +36,7 @@ const SUBJECT: Fields<SubjectReport> = {
   component: v.optional(text),
   activity: v.picklist(ACTIVITIES),
   problem: v.optional(v.object(PROBLEM)),
+  isUnconfirmed: v.optional(v.boolean()),
   isFenced: v.optional(v.boolean()),
   isUnplaced: v.optional(v.boolean()),
   isJob: v.optional(v.boolean()),

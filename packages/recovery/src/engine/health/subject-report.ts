@@ -10,7 +10,7 @@ import { commandAfterStop } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { HostContext } from '../host-context.js';
 import { subjectStatus } from '../status.js';
-import type { Living, SubjectView } from '../supervisor/contract.js';
+import { type Living, processOf, type SubjectView } from '../supervisor/contract.js';
 import type { Supervisor } from '../supervisor.js';
 import type { HealthOptions } from './options.js';
 import type { StoreProbe } from './store-probe.js';
@@ -47,7 +47,7 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
     isJob: view.policy.oneShot,
     ...(isAwaitedJob(view, finding) && { isAwaited: true }),
     ...finding,
-    ...(state.kind === 'held' && whileUnconfirmed(sources)),
+    ...(processOf(state) === undefined && finding.activity !== 'elsewhere' && whileUnconfirmed(sources)),
     problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
     maintenanceMs: maintenanceLeft(host, scopes),
   };
@@ -57,10 +57,11 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
 const isAwaitedJob = ({ policy, memory }: SubjectView, { activity }: Finding): boolean =>
   policy.oneShot === true && !memory.hasFinished && activity !== 'elsewhere' && activity !== 'stopped';
 
-function whileUnconfirmed({ host, supervisor: { subject, incident }, view }: SubjectSources): Partial<SubjectReport> {
+function whileUnconfirmed({ host, supervisor: { subject, state, incident }, view }: SubjectSources): Partial<SubjectReport> {
   if (host.places.objectionTo(subject) === undefined) return {};
-  if (view.memory.isHere !== true) return { isUnplaced: true };
-  return incident !== undefined && isFence(incident) ? { isFenced: true } : {};
+  if (state.kind !== 'held') return { isUnconfirmed: true };
+  if (view.memory.isHere !== true) return { isUnconfirmed: true, isUnplaced: true };
+  return { isUnconfirmed: true, ...(incident !== undefined && isFence(incident) && { isFenced: true }) };
 }
 
 export function maintenanceLeft(host: HostContext, scopes: readonly string[]): Millis | undefined {
