@@ -1,7 +1,7 @@
 // A start waits for a job on another host, with production agents in virtual time. The migration runs on c.
 import { expect, test } from 'vitest';
 import { inFleet, migrated, type VirtualFleet } from '../support/virtual-fleet.js';
-import { UNMIGRATED } from '../truth/world.js';
+import { HOSTS, UNMIGRATED } from '../truth/world.js';
 
 /** Stops the fleet, and starts a and b from a file with another version. */
 async function startWithoutJob(fleet: VirtualFleet, version: string): Promise<void> {
@@ -41,6 +41,22 @@ test('a job that fails on another host keeps its dependants down', () =>
     const { conditions } = await fleet.world.status('a');
     expect(conditions.find(({ id }) => id === 'component/web')).toMatchObject({ state: 'down', causedBy: 'component/migrate' });
   }));
+
+test.each(['c', 'a'])('after a loss of power, a changed file runs its job on %s before the new program', (host) => {
+  const components = (version: string) => {
+    const { migrate, web } = migrated(version);
+    return { migrate: { ...migrate, hosts: [host] }, web: web! };
+  };
+  return inFleet(components('v1'), async (fleet) => {
+    await fleet.world.apply({ kind: 'lose-hosts', hosts: HOSTS });
+    fleet.write('reknit.yaml', components('v2'));
+    for (const each of HOSTS) fleet.world.machineOn(each).jobMs = 5000;
+    await fleet.world.apply({ kind: 'start-hosts', hosts: HOSTS });
+    await untilServing(fleet);
+    await fleet.world.wait(1000);
+    expect([await fleet.versions(), [...fleet.early]]).toEqual([['v2', 'v2'], []]);
+  });
+});
 
 test("a job's host that never starts is awaited for a minute, and not at all after a loss of power", () =>
   inFleet(migrated('v1'), async (fleet) => {

@@ -7,6 +7,7 @@ import type { StartConditions } from './engine/shutdown.js';
 import { Journal } from './journal/journal.js';
 import { RolloutExecutor, type RolloutOptions } from './rollout/executor.js';
 import { reportingExits } from './rollout/exits.js';
+import { changedByStart } from './rollout/in-effect.js';
 
 interface AgentRolloutOptions extends Omit<RolloutOptions, 'runtime' | 'engine' | 'soakMs'> {
   /** A hook for simulations, which changes what the executor is given. */
@@ -53,7 +54,8 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
     journal,
     rollouts,
     start: async (conditions) => {
-      await engine.start(conditions);
+      const changed = rolloutOptions && changedByStart(rolloutOptions.rules, rolloutOptions.journal.record);
+      await engine.start({ ...conditions, changed });
       if (conditions?.stoppingFor === undefined) rollouts?.resume();
       else rollouts?.interrupt();
     },

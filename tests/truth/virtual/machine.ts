@@ -42,6 +42,8 @@ export class HostMachine {
   readonly migrated: string[] = [];
   /** The time that a program takes to exit after SIGTERM. */
   stopMs: Millis = 0;
+  /** The time that a job works. */
+  jobMs: Millis = 0;
   readonly #world: World;
   readonly #guests: Guests;
   readonly #running: Map<number, Running> = new Map();
@@ -197,13 +199,17 @@ export class HostMachine {
     const running = this.#running.get(runtime.processes.self.pid)!;
     const { subject, env } = running;
     if (subject === HOOK) return exit(running, 0);
-    if (subject.startsWith(JOB)) {
-      if (env.VERSION !== UNMIGRATED) this.migrated.push(env.VERSION!);
-      return exit(running, env.VERSION === UNMIGRATED ? 1 : 0);
-    }
+    if (subject.startsWith(JOB))
+      return this.jobMs === 0 ? this.#finishJob(running) : void runtime.clock.after(this.jobMs, () => this.#finishJob(running));
     if (this.#breakageOf(running) === 'crash') return exit(running, 1);
     running.listens = true;
     this.#guests.onListening(running, runtime);
+  }
+
+  #finishJob(running: Running): void {
+    const version = running.env.VERSION!;
+    if (version !== UNMIGRATED) this.migrated.push(version);
+    exit(running, version === UNMIGRATED ? 1 : 0);
   }
 
   #breakageOf({ subject, env, onHang, hangs }: Running): Breakage | undefined {

@@ -105,6 +105,7 @@ export class Engine {
     this.#reporter.noteStart();
     if (conditions.stoppingFor !== undefined) this.moves?.handover.noteInterruptedStop();
     this.#shutdown.prepare(conditions);
+    this.#host.remoteJobs?.begin(conditions.changed);
     this.#reporter.sendBacklog();
     this.#checkAgain();
     this.#election.begin();

@@ -22,12 +22,17 @@ export class RemoteJobs {
     this.#host = host;
     this.#fleet = fleet;
     this.#beganAt = host.runtime.clock.now();
+  }
+
+  /** @param changed the instances whose program this start has changed */
+  begin(changed: readonly string[] = []): void {
+    const host = this.#host;
     // What an orderly stop has not ended was running when the last agent or the machine went away.
-    for (const subject of host.driver.subjects) {
+    for (const subject of host.driver.subjects.filter((each) => !changed.includes(each))) {
       const { process, exits } = host.recall(subject);
       if (process !== undefined || exits.length > 0) for (const job of host.policy(subject).jobs ?? []) this.#over.add(job);
     }
-    fleet.onReport?.(() => {
+    this.#fleet.onReport?.(() => {
       for (const subject of host.driver.subjects) this.awaitedBy(subject);
     });
   }

@@ -14,6 +14,8 @@ export interface StartConditions {
   readonly afterGroupStop?: boolean;
   /** The operator who is waiting for everything to stop. The engine starts nothing, and `stopAll` is expected next. */
   readonly stoppingFor?: string | undefined;
+  /** The instances whose program this start has changed. An earlier run of a job says nothing about them. */
+  readonly changed?: readonly string[] | undefined;
 }
 
 /** A stop of everything has no end of its own: it ends when an agent starts again, or after a day. */
@@ -32,10 +34,13 @@ export class Shutdown {
   }
 
   /** Called before the supervisors begin. */
-  prepare({ afterGroupStop = false, stoppingFor }: StartConditions): void {
-    if (!afterGroupStop && stoppingFor === undefined) return;
+  prepare({ afterGroupStop = false, stoppingFor, changed = [] }: StartConditions): void {
     const host = this.#host;
     const { journal } = host;
+    for (const subject of changed)
+      if (host.policy(subject).oneShot === true && host.recall(subject).hasFinished)
+        journal.note({ kind: 'halt', subject, halt: null, hasFinished: false });
+    if (!afterGroupStop && stoppingFor === undefined) return;
     this.#areSignalled = afterGroupStop && stoppingFor !== undefined;
     for (const subject of host.supervisors.keys()) {
       const { process, hasFinished } = host.recall(subject);

@@ -32,3 +32,13 @@ export function componentsInEffect<Declared extends Declaration>(
     return old === undefined ? [] : [{ ...pinnedComponent(old, next), instances: Math.min(old.instances, next.instances) }];
   });
 }
+
+/** `reknit up` puts its whole file in effect before the rollout is planned. Returns the instances that it gives another program. */
+export function changedByStart(rules: ComponentRules, { declaration, previous, rollout }: RolloutRecord): readonly string[] {
+  if (rollout?.phase !== 'applying' || rollout.steps !== undefined) return [];
+  const isChanged = (next: Component): boolean =>
+    previous?.components.some(
+      (old) => old.name === next.name && rules.changedFields(old, next).some(({ cost }) => cost === 'restart'),
+    ) === true;
+  return declaration.components.filter(isChanged).flatMap((each) => rules.subjectsOf(each));
+}
