@@ -104,6 +104,16 @@ export class RolloutExecutor {
     while (this.#machine.isChanging) await new Promise<void>((resolve) => void this.#waiting.push(resolve));
   }
 
+  /** Sends the instance's probes once. Returns undefined if all pass. */
+  async probe(subject: string): Promise<Results['probe']> {
+    const driver = this.#options.driver();
+    const isReady = (await driver.identify(subject, PROBE_TIMEOUT_MS)) !== undefined;
+    const answer = isReady ? await driver.verify(subject, PROBE_TIMEOUT_MS) : undefined;
+    const unchecked = driver.whyUnchecked(subject);
+    if (answer?.kind === 'good') return unchecked === undefined ? undefined : { failure: unchecked };
+    return { failure: answer?.detail ?? driver.whyNotReady(subject) ?? 'it is not ready' };
+  }
+
   standing(): MachineStanding {
     return this.#machine.standing(this.#options.runtime.clock.now());
   }
@@ -235,13 +245,8 @@ export class RolloutExecutor {
           failure = failureOf(await driver.runForRollout(command.subject, 'probe', command.settings));
         return failure;
       }
-      case 'probe': {
-        const isReady = (await driver.identify(command.subject, PROBE_TIMEOUT_MS)) !== undefined;
-        const answer = isReady ? await driver.verify(command.subject, PROBE_TIMEOUT_MS) : undefined;
-        const unchecked = driver.whyUnchecked(command.subject);
-        if (answer?.kind === 'good') return unchecked === undefined ? undefined : { failure: unchecked };
-        return { failure: answer?.detail ?? driver.whyNotReady(command.subject) ?? 'it is not ready' };
-      }
+      case 'probe':
+        return await this.probe(command.subject);
       default:
         return unreachable(command);
     }

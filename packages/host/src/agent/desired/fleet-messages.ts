@@ -30,6 +30,7 @@ const order: v.GenericSchema = v.variant('kind', [
   v.object({ kind: v.literal('survey'), stamp, share: v.optional(SHARE), check: v.optional(v.object(check)) }),
   v.object({ kind: v.literal('follow'), record: FLEET_RECORD, catchesUp: v.boolean(), backAgoMs }),
   v.object({ kind: v.literal('attempt'), stamp, backAgoMs }),
+  v.object({ kind: v.literal('probe'), subject: v.string() }),
   v.object({ kind: v.literal('watch'), after: v.number() }),
   v.object({ kind: v.literal('progress'), stamp, progress: v.looseObject({}) }),
 ]);

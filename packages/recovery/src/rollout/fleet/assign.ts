@@ -15,7 +15,8 @@ const AGENT_BACK_WITHIN_MS: Millis = 30_000;
 const MOVED_WITHIN_MS: Millis = 75_000;
 
 export type Assignment =
-  | { readonly kind: 'attempt'; readonly host: string }
+  /** `reliesOn` names the instances that serve while this one is stopped, by what their hosts have seen so far. */
+  | { readonly kind: 'attempt'; readonly host: string; readonly reliesOn?: readonly string[] }
   | { readonly kind: 'finish'; readonly step: Step }
   /** `out` names the instances that do not serve now. */
   | { readonly kind: 'wait'; readonly progress: Progress; readonly out?: readonly string[] };
@@ -29,6 +30,8 @@ interface Question {
   /** The time for which the step has waited, apart from restraints. */
   readonly waitedMs: Millis;
   readonly backAgoMs: Ages;
+  /** The instances whose probes have just failed. */
+  readonly failing?: readonly string[];
 }
 
 const finish = (step: Step, outcome: 'skipped' | 'failed', detail: string): Assignment => ({
@@ -36,7 +39,7 @@ const finish = (step: Step, outcome: 'skipped' | 'failed', detail: string): Assi
   step: { ...step, outcome, detail },
 });
 
-export function assign(step: Step, question: Question): Assignment {
+function assign(step: Step, question: Question): Assignment {
   const { record, hosts } = question;
   const { subject } = step;
   const following = hosts.filter(({ stamp, isFollowing }) => isFollowing && compareStamps(stamp, record.stamp) === 0);
@@ -51,7 +54,7 @@ export function assign(step: Step, question: Question): Assignment {
   const owner = ownerOf(concerned, subject);
   if (owner === undefined) return withoutOwner(step, component, question);
   if (!following.includes(owner)) return leaveOut(step, component, `host ${owner.host} does not run this revision`);
-  return spareLastServing(step, component, question) ?? { kind: 'attempt', host: owner.host };
+  return spareLastServing(step, component, owner.host, question) ?? { kind: 'attempt', host: owner.host };
 }
 
 function withoutOwner(step: Step, component: Component | undefined, { hosts, isComplete, waitedMs }: Question): Assignment {
@@ -75,14 +78,16 @@ const leaveOut = (step: Step, component: Component | undefined, cause: string): 
 function spareLastServing(
   step: Step,
   component: Component | undefined,
-  { rules, hosts, waitedMs, backAgoMs }: Question,
+  host: string,
+  { rules, hosts, waitedMs, backAgoMs, failing = [] }: Question,
 ): Assignment | undefined {
   if (component === undefined || !isMovable(component) || component.policy.oneShot === true) return undefined;
   if (step.action !== 'restart' && step.action !== 'remove') return undefined;
   const serves = (subject: string): boolean =>
-    hosts.some((host) => {
-      const { state, incident } = statusOn(host, subject) ?? {};
-      return state === 'living' && incident === undefined && !host.drained.includes(subject);
+    !failing.includes(subject) &&
+    hosts.some((each) => {
+      const { state, incident } = statusOn(each, subject) ?? {};
+      return state === 'living' && incident === undefined && !each.drained.includes(subject);
     });
   // As on one host, no rollout waits for an instance that an operator keeps down.
   const isKeptDown = (subject: string): boolean =>
@@ -94,7 +99,8 @@ function spareLastServing(
     const pauseMs = pauseOf(component, driftOn(ownerOf(hosts, step.subject), step.subject)?.port);
     const recent = others.find((each) => (backAgoMs[each] ?? pauseMs) < pauseMs);
     const waitingFor = `the pause after ${recent}, so that the proxy uses it again`;
-    return recent === undefined ? undefined : { kind: 'wait', progress: { waitingFor, isPausing: true } };
+    if (recent === undefined) return { kind: 'attempt', host, reliesOn: others.filter(serves) };
+    return { kind: 'wait', progress: { waitingFor, isPausing: true } };
   }
   const cause = `it is the last instance of ${component.name} that serves`;
   if (waitedMs < MOVED_WITHIN_MS)
@@ -104,4 +110,23 @@ function spareLastServing(
       out: others,
     };
   return finish(step, 'failed', `it was left running, because ${cause}; see  reknit why ${others[0]}`);
+}
+
+/**
+ * An instance that has just begun to hang has no incident yet, so those that the step relies on are probed first. If the step's
+ * own instance fails too, it has nothing to lose: the probes may be those of a version that none runs yet.
+ */
+export async function assignAfterProbes(
+  step: Step,
+  question: Question,
+  probe: (host: string, subject: string) => Promise<boolean>,
+): Promise<Assignment> {
+  const first = assign(step, question);
+  if (first.kind !== 'attempt' || first.reliesOn === undefined) return first;
+  const passes = async (subject: string): Promise<boolean> => {
+    const owner = ownerOf(question.hosts, subject);
+    return owner !== undefined && (await probe(owner.host, subject).catch(() => false));
+  };
+  for (const subject of first.reliesOn) if (await passes(subject)) return first;
+  return (await passes(step.subject)) ? assign(step, { ...question, failing: first.reliesOn }) : first;
 }

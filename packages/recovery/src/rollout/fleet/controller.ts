@@ -14,7 +14,7 @@ import type { ComponentRules, Declaration, Share } from '../components.js';
 import type { Progress } from '../contract.js';
 import { isSame } from '../difference.js';
 import { compareStamps, currentStep, type FleetRecord, isUnderWay, NO_STAMP, type RolloutRecord, type Step } from '../record.js';
-import { assign } from './assign.js';
+import { assignAfterProbes } from './assign.js';
 import { shareOf } from './follow.js';
 import { Head, type Sign } from './head.js';
 import type { Ages, FleetAnswer, FleetRequest, HostAnswers, HostOrder, HostSurvey } from './protocol.js';
@@ -175,14 +175,12 @@ export class FleetController {
     const now = this.#options.runtime.clock.now();
     const since = this.#waitsSince ?? now;
     const backAgoMs = this.#backAgo(hosts);
-    const next = assign(step, {
-      rules,
-      record,
-      hosts,
-      backAgoMs,
-      isComplete: hosts.length === reports.size,
-      waitedMs: now - since,
-    });
+    const question = { rules, record, hosts, backAgoMs, isComplete: hosts.length === reports.size, waitedMs: now - since };
+    const next = await assignAfterProbes(
+      step,
+      question,
+      async (host, subject) => (await this.#options.order(host, { kind: 'probe', subject })).passes,
+    );
     this.#waitsSince = next.kind === 'wait' && next.progress.restraint === undefined ? since : undefined;
     if (next.kind === 'wait') {
       for (const subject of next.out ?? []) this.#outAt.set(subject, now);

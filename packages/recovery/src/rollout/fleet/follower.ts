@@ -54,6 +54,8 @@ export class FleetFollower {
       case 'progress':
         await rollouts.obey(order);
         return {};
+      case 'probe':
+        return { passes: (await rollouts.probe(order.subject)) === undefined };
       case 'watch':
         return await this.#watch(order.after);
       default:

@@ -45,6 +45,8 @@ export type HostOrder =
   | { readonly kind: 'follow'; readonly record: FleetRecord; readonly catchesUp: boolean; readonly backAgoMs: Ages }
   /** Begins the current step, unless that has happened. */
   | { readonly kind: 'attempt'; readonly stamp: Stamp; readonly backAgoMs: Ages }
+  /** Sends the probes of one of its instances now. */
+  | { readonly kind: 'probe'; readonly subject: string }
   /** Answers as soon as the sequence differs from `after`, or else after a few seconds. */
   | { readonly kind: 'watch'; readonly after: number }
   | { readonly kind: 'progress'; readonly stamp: Stamp; readonly progress: Progress };
@@ -56,6 +58,7 @@ export interface HostAnswers {
   readonly survey: HostSurvey;
   readonly follow: { readonly refusal?: string };
   readonly attempt: object;
+  readonly probe: { readonly passes: boolean };
   readonly watch: { readonly sequence: number; readonly isAttempting: boolean; readonly progress: Progress };
   readonly progress: object;
 }
