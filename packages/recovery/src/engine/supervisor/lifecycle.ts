@@ -62,7 +62,7 @@ export function foundDown(step: Step): void {
   }
   if (step.open !== undefined) {
     noteUnseenEnd(step);
-    return goOnDown(step);
+    return hasNewData(step.open) ? starts.launch(step) : goOnDown(step);
   }
   if (process === undefined) return halt === undefined ? starts.launch(step) : starts.halt(step, halt);
   const exitedAt = step.view.exitedAt(process);
@@ -72,6 +72,12 @@ export function foundDown(step: Step): void {
     evidence: `${step.subject}: pid ${process.pid} exited while no agent was running`,
     patient: patientOf({ process, boot }),
   });
+}
+
+/** A loss of power during the verification says nothing against the repair, which need not be made again. */
+function hasNewData(incident: Incident): boolean {
+  const run = lastRun(incident);
+  return incident.phase.kind === 'verifying' && run?.outcome === 'succeeded' && ['rebuild', 'replace'].includes(run.action);
 }
 
 /** The process has ended while no agent watched, during an incident or a planned stop. Its after-stop hook is still due. */
