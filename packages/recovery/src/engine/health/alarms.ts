@@ -116,7 +116,7 @@ export class Alarms {
     this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open }, fresh);
     const hasPeers = manner === 'by-agreement' && others.some(isReporting);
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
-    this.#dropMoved(evidence);
+    this.#dropOutdated(evidence);
     this.#releaseHeld(review);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
     this.#proposals = review.proposals;
@@ -155,17 +155,18 @@ export class Alarms {
     });
   }
 
-  /** A held page is out of date once its instance serves on another host. */
-  #dropMoved({ hosts }: HealthEvidence): void {
+  /** A held page is out of date once its instance serves on another host, or is no longer declared. */
+  #dropOutdated({ hosts }: HealthEvidence): void {
     const { host, reporter } = this.#options;
     const serves = (subject: string): boolean =>
       hosts
         .filter(isReporting)
         .some(({ report }) => report.subjects.some((each) => each.subject === subject && each.activity === 'serving'));
-    reporter.pager.resolve(
-      host.wall(),
-      ({ held, subject }) => held === true && host.places.elsewhere(subject) !== undefined && serves(subject),
-    );
+    const hasMoved = (subject: string): boolean => host.places.elsewhere(subject) !== undefined && serves(subject);
+    // The page of a failover has its component as the subject.
+    const isRemoved = (subject: string): boolean =>
+      conditionIdOf(host, subject) === undefined && host.driver.subjects.every((each) => host.policy(each).group !== subject);
+    reporter.pager.resolve(host.wall(), ({ held, subject }) => held === true && (hasMoved(subject) || isRemoved(subject)));
   }
 
   #releaseHeld(review: Review): void {
