@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
-import { planOf } from '../truth/plan.js';
+import { drawPlan, planOf } from '../truth/plan.js';
 import { OPERATIONS, type Round } from '../truth/rounds.js';
 import { runVirtual } from '../truth/virtual/index.js';
 import { drawWalk } from '../truth/walk.js';
-import { type Deployment, fleetOn, type History, hasDatabase, type Plan, type Step } from '../truth/world.js';
+import { type Deployment, fleetOn, type History, HOSTS, hasDatabase, type Plan, type Step } from '../truth/world.js';
 
 const expectTruth = async (plan: Plan) => expectVerdict(await runVirtual(plan));
 const PROXIED: Deployment = { ...fleetOn('external'), hasProxy: true };
@@ -80,6 +80,24 @@ test('a rollout succeeds on the other hosts while one is lost, and that one take
 test.each([12, 85, 128])('the walk of seed %i is reported truly', async (seed) => {
   const { statuses } = await expectTruth(drawWalk(seed, 150_000, 'faults only'));
   expect(statuses.length).toBeGreaterThan(9);
+});
+
+test.each([
+  [277, 'a rollout spares the last instance that serves, beside one that has just begun to hang'],
+  [306, 'a repaired member starts again after its host is lost during the verification'],
+  [375, 'a full member is not called ok while its agent is away'],
+])('seed %i: %s', async (seed) => {
+  await expectTruth(drawPlan(seed, 100_000, 'virtual'));
+});
+
+test('the held page of an instance is dropped when that is scaled away', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'break-program', component: 'web', hosts: HOSTS, how: 'crash', only: ['web-2', 'web-3'] }, holdMs: 12_000 },
+    { step: { kind: 'scale-to-zero', component: 'web' }, holdMs: 3000 },
+    { step: { kind: 'lose-hosts', hosts: ['b'] }, holdMs: 30_000 },
+  ];
+  const { pages } = await expectTruth({ ...fleetOn('external'), seed: 1, steps });
+  expect(pages.filter(({ conditions }) => conditions?.length === 0)).toEqual([]);
 });
 
 const ROUNDS: readonly (readonly [Round['operation'], Round['state'], Round['fault'], Deployment])[] = [

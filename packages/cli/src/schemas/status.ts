@@ -25,6 +25,7 @@ const MEMBER = {
     version: text(),
     ...v.entriesFromList(['revision', 'raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize'], integer()),
     replica: object(REPLICA, 'of the keyspace `default`, in the words of its protocol; missing where a member does not tell'),
+    alarm: text('the alarm that is raised about it, such as NOSPACE'),
     reason: text('why it is unreachable'),
     process: object(
       { state: text(), pid: PID, restarts: RESTARTS, reason: v.optional(text('why it is left down')) },

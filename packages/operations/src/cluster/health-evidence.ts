@@ -29,6 +29,7 @@ const memberEvidence = (member: MemberView): MemberEvidence => ({
   votes: member.votes,
   status: isLed(member) ? 'follows-leader' : member.role === 'no leader' ? 'no-leader' : 'unreachable',
   leader: member.leaderId,
+  alarm: member.alarm,
   reason: member.reason,
 });
 

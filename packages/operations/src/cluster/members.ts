@@ -22,6 +22,8 @@ export interface MemberView {
   readonly dbSize?: number;
   /** The replica of the keyspace `default`. Only Reknit members report it. */
   readonly replica?: ReplicaView;
+  /** The alarm that is raised about it, such as `NOSPACE`. */
+  readonly alarm?: string;
   /** The reason why the member is unreachable. */
   readonly reason?: string;
 }
@@ -111,6 +113,7 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string, t
     ]);
     const id = (status.header?.memberId ?? 0n).toString(16);
     const leaderId = status.leader.toString(16);
+    const alarm = new RegExp(`memberID:${status.header?.memberId} +alarm:(\\w+)`).exec(status.errors.join())?.[1];
     return {
       endpoint,
       name: endpoint,
@@ -125,6 +128,7 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string, t
       raftAppliedIndex: status.raftAppliedIndex,
       dbSize: status.dbSize,
       ...(replica === undefined ? {} : { replica }),
+      ...(alarm === undefined ? {} : { alarm }),
     };
   } catch (error) {
     const unknown = { endpoint, name: endpoint, votes: true };

@@ -201,6 +201,8 @@ export interface MemberEvidence {
   readonly status: 'follows-leader' | 'no-leader' | 'unreachable';
   /** The id of the leader that it follows. */
   readonly leader?: string | undefined;
+  /** The alarm that is raised about it, such as `NOSPACE`. */
+  readonly alarm?: string | undefined;
   readonly reason?: string | undefined;
 }
 

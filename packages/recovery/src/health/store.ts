@@ -56,7 +56,8 @@ function membersOf(
     const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
     const judgement = isOutsider ? { ...reported, ...NOT_LISTED } : withAnswer(reported, answer, now);
     const needsMajority = answer?.status === 'no-leader' || (subject?.activity === 'failing' && subject.needs.includes('store'));
-    return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm: subject?.refusesWrites === true }];
+    const hasAlarm = subject?.refusesWrites === true || (answer?.alarm !== undefined && judgement.state !== 'ok');
+    return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm }];
   });
 }
 
@@ -77,12 +78,16 @@ const brokenCertificates = (known: readonly HealthCondition[], host: string | un
 function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | undefined, now: number): Judgement {
   if (answer === undefined) return reported!;
   if (answer.status === 'follows-leader')
-    return reported === undefined || reported.state === 'unknown'
-      ? { state: 'ok', reason: 'it follows the leader', evidenceAt: now }
-      : reported;
+    return reported === undefined || reported.state === 'unknown' ? judgeFollower(answer, now) : reported;
   if (reported !== undefined && reported.state !== 'ok') return { ...reported, state: 'down', evidenceAt: now };
   const silence = `it does not answer${answer.reason === undefined ? '' : ` (${answer.reason})`}`;
   return { state: 'down', reason: answer.status === 'no-leader' ? 'it has no leader' : silence, evidenceAt: now };
+}
+
+function judgeFollower({ alarm }: MemberEvidence, now: number): Judgement {
+  if (alarm === undefined) return { state: 'ok', reason: 'it follows the leader', evidenceAt: now };
+  const reason = `it follows the leader, but its alarm ${alarm} makes the store refuse writes`;
+  return { state: 'degraded', reason, next: 'etcdctl alarm list', evidenceAt: now };
 }
 
 interface StoreFacts {

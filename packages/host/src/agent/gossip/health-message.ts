@@ -127,6 +127,7 @@ const MEMBER: Fields<MemberEvidence> = {
   votes: v.boolean(),
   status: v.picklist(['follows-leader', 'no-leader', 'unreachable']),
   leader: v.optional(v.string()),
+  alarm: v.optional(v.string()),
   reason: v.optional(v.string()),
 };
 const ANSWERS = v.strictObject({ members: v.optional(list(v.object(MEMBER), ITEMS_MAX)), shards: v.optional(v.object(SHARDS)) });
