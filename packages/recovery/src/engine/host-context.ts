@@ -30,13 +30,21 @@ import type { Upstreams } from '../upstreams/upstreams.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import type { EngineOptions } from './options.js';
-import type { RemoteJobs } from './remote-jobs.js';
 import { type Role, roleOf } from './role.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
 import type { Supervisor } from './supervisor.js';
 
 /** How often the failure detector looks at all heartbeats. This is far below any silence that is suspicious. */
 export const CHECK_EVERY_MS = 100;
+
+/** The jobs of other hosts that the first start of a subject waits for. */
+export interface AwaitedJobs {
+  /** @param changed the instances whose program this start has changed */
+  begin(changed?: readonly string[]): void;
+  awaitedBy(subject: string): readonly string[];
+  /** Returns the jobs among `awaitedBy` of which no host has said anything yet. */
+  unheardBy(subject: string): readonly string[];
+}
 
 export class HostContext {
   readonly runtime: Runtime;
@@ -71,8 +79,8 @@ export class HostContext {
   roles: RoleControl = NO_ROLES;
   /** Tells the proxies where the instances are. */
   upstreams: Upstreams | undefined;
-  /** Knows the jobs of other hosts that subjects wait for. */
-  remoteJobs: RemoteJobs | undefined;
+  /** This is undefined outside a fleet. */
+  remoteJobs: AwaitedJobs | undefined;
   hasEnded = false;
   /** The members that other agents supervise. */
   readonly otherMembers: readonly MemberEndpoint[];

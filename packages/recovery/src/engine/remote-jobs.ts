@@ -6,12 +6,12 @@ import type { Millis } from '@reknit/base';
 import type { HostEvidence, SubjectReport } from '../health/evidence.js';
 import { FIRST_SEEN_WITHIN_MS } from '../placement/plan-moves.js';
 import type { FleetLink } from './health/options.js';
-import type { HostContext } from './host-context.js';
+import type { AwaitedJobs, HostContext } from './host-context.js';
 
 /** `unheard` means that its host may still be starting. */
 type Progress = 'unheard' | 'pending' | 'over';
 
-export class RemoteJobs {
+export class RemoteJobs implements AwaitedJobs {
   readonly #host: HostContext;
   readonly #fleet: FleetLink;
   readonly #beganAt: Millis;
@@ -24,7 +24,6 @@ export class RemoteJobs {
     this.#beganAt = host.runtime.clock.now();
   }
 
-  /** @param changed the instances whose program this start has changed */
   begin(changed: readonly string[] = []): void {
     const host = this.#host;
     // What an orderly stop has not ended was running when the last agent or the machine went away.
@@ -42,7 +41,6 @@ export class RemoteJobs {
     return jobs.filter((job) => this.#progressOf(job, group) !== 'over');
   }
 
-  /** Returns the jobs among `awaitedBy` of which no host has said anything yet. */
   unheardBy(subject: string): readonly string[] {
     const { jobs = [], group } = this.#host.policy(subject);
     return jobs.filter((job) => this.#progressOf(job, group) === 'unheard');
