@@ -3,7 +3,7 @@
 //
 //   records  flags u8, create u64, version u64, lease u64, key length u32, key, value, crc u32   (little-endian)
 //   index    flags u8, create u64, version u64, lease u64, crc u32
-import { crc32c, crc32cOf, endsWithCrc32c, reseededCrc32c } from '@reknit/base';
+import { CARRIED_BYTES_MIN, carriedCrc32c, crc32c, crc32cOf, endsWithCrc32c, reseededCrc32c } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
 import { INDEX, isLong, LONG, mainOfIndex, RECORDS, REVISION_BYTES, recordKey, subOfIndex } from './page-keys.js';
 
@@ -51,9 +51,13 @@ export function writeRecord(
   const keyAt = at + RECORD_HEADER_BYTES;
   if (typeof key !== 'string') bytes.set(key, keyAt);
   else for (let from = 0; from < key.length; from++) bytes[keyAt + from] = key.charCodeAt(from);
-  bytes.set(value, keyAt + key.length);
-  const end = keyAt + key.length + value.length;
-  view.setUint32(end, crc32cOf(bytes, at, end, crc32c(recordKey(head.main, head.sub), salt)), true);
+  const valueAt = keyAt + key.length;
+  bytes.set(value, valueAt);
+  const end = valueAt + value.length;
+  const seed = crc32c(recordKey(head.main, head.sub), salt);
+  const checksum =
+    value.length < CARRIED_BYTES_MIN ? crc32cOf(bytes, at, end, seed) : carriedCrc32c(value, crc32cOf(bytes, at, valueAt, seed));
+  view.setUint32(end, checksum, true);
 }
 
 /** Throws CorruptRecordError unless the record is whole and belongs at this revision. */

@@ -19,7 +19,7 @@ export interface SessionHandlers {
   onHandshake?(): void;
   /** The session can carry frames now. It is not called for accepted sessions, which are open from the start. */
   onOpen?(): void;
-  /** The receiver owns the frame. On Node it may be a view that keeps up to 64 KiB of other frames in memory. */
+  /** The receiver may keep the frame, but not change it. On Node it may be a view that keeps up to 64 KiB of other frames in memory. */
   onFrame(frame: Uint8Array): void;
   /** Bytes have arrived that may not complete a frame. It tells a slow session from a silent one. */
   onProgress?(): void;

@@ -1,7 +1,22 @@
 import { ByteWriter, crc32c } from '@reknit/base';
 import { CorruptRecordError, DamagedStateError, FormatError, openKeySpace, type PagesHome, type PageWrite } from '@reknit/mvcc';
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ALL, deleteOf, finish, flush, flushAt, get, granted, openSpace, put, rangeOf, text } from '../support/requests.js';
+import { carriedBytes, flipIn, flips } from '../../../../tests/support/large-bytes.js';
+import {
+  ALL,
+  deleteOf,
+  finish,
+  flush,
+  flushAt,
+  get,
+  granted,
+  openSpace,
+  put,
+  putOf,
+  rangeOf,
+  text,
+} from '../support/requests.js';
 import { backEnds, closing } from './back-ends.js';
 
 const LONG = 'l'.repeat(1500);
@@ -55,6 +70,36 @@ describe.each(backEnds())('damage on $name', ({ name, newHome }) => {
     expect(() => space.range(rangeOf(ALL))).toThrow(/table records at 0000000000000004/);
     await expect(finish(space.hashJob(0))).rejects.toThrow(CorruptRecordError);
     await expect(finish(space.compactionJob()!)).rejects.toThrow(CorruptRecordError);
+  });
+
+  test('a large record, whose checksum was carried, is read until a byte of it changes', async () => {
+    const property = fc.asyncProperty(carriedBytes, flips, async (make, flip) => {
+      const [home, value] = [newHome(), make()];
+      const space = openSpace(home);
+      granted(space.put(putOf('a', '', { value })));
+      await flushAt(space);
+      expect(Buffer.compare(granted(space.range(rangeOf({ key: 'a' }))).kvs[0]!.value, value)).toBe(0);
+      space.close();
+      await corrupt(home, 'records', (_key, record) => {
+        const damaged = new Uint8Array(record);
+        flipIn(damaged, flip);
+        return damaged;
+      });
+      expect(() => get(closing(openSpace(home)), 'a')).toThrow(CorruptRecordError);
+    });
+    await fc.assert(property, { numRuns: 15 });
+  });
+
+  test('a large value that changed in memory before it was stored is never read from the pages', async () => {
+    const property = fc.asyncProperty(carriedBytes, flips, async (make, flip) => {
+      const [space, value] = [closing(openSpace(newHome())), make()];
+      // The ends are read again, so only what lies between them is protected.
+      flipIn(value.subarray(8192, -8192), flip);
+      granted(space.put(putOf('a', '', { value })));
+      await flushAt(space);
+      expect(() => get(space, 'a')).toThrow(CorruptRecordError);
+    });
+    await fc.assert(property, { numRuns: 5 });
   });
 
   test.each([0, 1, 9, 17, -1])('an index entry with a flipped bit at byte %i is never read', async (at) => {

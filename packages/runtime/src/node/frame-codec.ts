@@ -2,15 +2,15 @@
 // misses about one damaged segment in 65,536, which on a log's path is too many.
 // A frame that arrives whole within one chunk is handed out as a view of it, without a copy. The chunk belongs to its
 // frames from then on, and a frame that is kept keeps its chunk (at most 64 KiB) alive: whoever keeps a small part of
-// it for long copies that part.
-import { crc32c } from '@reknit/base';
+// it for long copies that part. A frame must not be changed, because its checksum is carried to what is written of it.
+import { carriedCrc32c, rememberCrc32c } from '@reknit/base';
 
 const HEADER_BYTES = 8;
 
 /** @returns the header that goes before the chunks */
 export function frameHeader(chunks: readonly Uint8Array[], length: number): Uint8Array {
   let checksum = 0;
-  for (const chunk of chunks) checksum = crc32c(chunk, checksum);
+  for (const chunk of chunks) checksum = carriedCrc32c(chunk, checksum);
   const header = new Uint8Array(HEADER_BYTES);
   writeU32(header, 0, length);
   writeU32(header, 4, checksum);
@@ -56,7 +56,7 @@ export class FrameReader {
       needed = HEADER_BYTES + length;
       if (bytes.length - at < needed) break;
       const frame = new Uint8Array(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, length);
-      if (crc32c(frame) !== readU32(bytes, at + 4)) return false;
+      if (rememberCrc32c(frame) !== readU32(bytes, at + 4)) return false;
       at += needed;
       needed = HEADER_BYTES;
       this.#sink.onFrame(frame);

@@ -1,5 +1,5 @@
 // The events that travel over a link: frames, and the notice that the other end is closed.
-import { crc32c, type Millis } from '@reknit/base';
+import { type Millis, rememberCrc32c } from '@reknit/base';
 import type { CloseReason } from '../network.js';
 import type { Endpoint } from './endpoint.js';
 import type { Link } from './links.js';
@@ -27,7 +27,8 @@ export class FrameEvent extends ProcessEvent {
     this.link = link;
     this.target = target;
     this.frame = frame;
-    this.detail = crc32c(frame);
+    // As on Node, the receiver carries this checksum to what it writes of the frame.
+    this.detail = rememberCrc32c(frame);
   }
 
   override get process(): SimulatedProcess {

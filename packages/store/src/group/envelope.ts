@@ -2,7 +2,7 @@
 // asked. That member answers its client when it applies the entry.
 //
 // `u8 version | u8 operation | u32 origin | u64 sequence | request bytes`
-import { EMPTY_BYTES, MalformedBytesError } from '@reknit/base';
+import { CARRIED_BYTES_MIN, EMPTY_BYTES, MalformedBytesError, rememberCrc32c } from '@reknit/base';
 
 const ENVELOPE_VERSION = 1;
 export const HEADER_BYTES = 14;
@@ -91,6 +91,7 @@ export class EnvelopeSealer {
     putU32(bytes, 6, sequence % TWO_32);
     putU32(bytes, 10, Math.floor(sequence / TWO_32));
     bytes.set(request, HEADER_BYTES);
+    if (bytes.length >= CARRIED_BYTES_MIN) rememberCrc32c(bytes);
     return bytes;
   }
 

@@ -3,7 +3,7 @@
 // missing (zeroes where something else was written) or to be wrong. Sectors after the first continue the table of
 // checksums, each with a checksum of its own at its end. The first sector of the header and the last of the body end in
 // a byte that is not zero, which tells a write that was cut short within a sector from a sector that changed later.
-import { crc32cOf } from '@reknit/base';
+import { crc32c, crc32cOf } from '@reknit/base';
 import { BodyBuffer } from './body-buffer.js';
 import { BATCH_FIXED_BYTES, END_MARK, getU64, isZero, putU64, roundUpToSector, SECTOR_BYTES, viewOf } from './layout.js';
 
@@ -45,8 +45,11 @@ export function encodeBatchHeader(header: BatchHeader, body: Uint8Array, into: B
   into.reserve(bodyStart(header.bodyBytes));
   const bytes = into.written().fill(0);
   const { view } = into;
+  // Asking an array for its buffer is a call into V8, which is too costly for each sector.
+  const { buffer, byteOffset } = body;
   for (let sector = 0; sector * SECTOR_BYTES < body.length; sector++) {
-    view.setUint32(checksumAt(sector), sectorChecksum(body, sector), true);
+    const checksum = crc32c(new Uint8Array(buffer, byteOffset + sector * SECTOR_BYTES, SECTOR_BYTES));
+    view.setUint32(checksumAt(sector), checksum, true);
   }
   view.setUint32(0, MAGIC, true);
   view.setUint32(4, headerSectors(header.bodyBytes), true);

@@ -6,7 +6,7 @@
 //   of a slot also: 28 ballot u64 · 36 CRC-32C of the ballot, continued from the one at 24
 //
 // Which of the two stands at a place is told by the record that holds it.
-import { assert, crc32c, crc32cOf } from '@reknit/base';
+import { assert, carriedCrc32c, crc32c, crc32cOf, rememberCrc32c } from '@reknit/base';
 import type { LogEntry } from '../types.js';
 import type { BodyBuffer } from './body-buffer.js';
 import { ENTRY_HEADER_BYTES, ENTRY_KINDS, getU64, putU64, SLOT_HEADER_BYTES } from './layout.js';
@@ -46,7 +46,7 @@ function writeContent(body: BodyBuffer, at: number, payloadAt: number, entry: Lo
   view.setUint32(at + 4, payload.length, true);
   putU64(view, at + 8, entry.index);
   putU64(view, at + 16, entry.round);
-  const checksum = crc32c(payload, crc32cOf(body.bytes, at, at + CHECKSUM_AT));
+  const checksum = carriedCrc32c(payload, crc32cOf(body.bytes, at, at + CHECKSUM_AT));
   view.setUint32(at + CHECKSUM_AT, checksum, true);
   body.bytes.set(payload, payloadAt);
   return checksum;
@@ -82,15 +82,25 @@ export function readEntryIdentity(view: DataView, at: number, form: EntryForm): 
   };
 }
 
-/** Returns the verified entry at `at`, with its payload as a view, or undefined if the bytes are damaged. */
-export function readEntry(bytes: Uint8Array, view: DataView, at: number, form: EntryForm): LogEntry | undefined {
+/**
+ * Returns the verified entry at `at`, with its payload as a view, or undefined if the bytes are damaged.
+ * @param buffer 'owned' if the bytes never change again, so that the payload's checksum can be carried to where it goes next
+ */
+export function readEntry(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  form: EntryForm,
+  buffer: 'owned' | 'borrowed',
+): LogEntry | undefined {
   const payloadAt = at + (form === 'slot' ? SLOT_HEADER_BYTES : ENTRY_HEADER_BYTES);
   if (payloadAt > bytes.length) return undefined;
   const identity = readEntryIdentity(view, at, form);
   if (identity === undefined || payloadAt + identity.payloadBytes > bytes.length) return undefined;
   const { index, round, ballot, kind } = identity;
   const payload = bytes.subarray(payloadAt, payloadAt + identity.payloadBytes);
-  if (crc32c(payload, crc32cOf(bytes, at, at + CHECKSUM_AT)) !== identity.checksum) return undefined;
+  const checksumOf = buffer === 'owned' ? rememberCrc32c : crc32c;
+  if (checksumOf(payload, crc32cOf(bytes, at, at + CHECKSUM_AT)) !== identity.checksum) return undefined;
   if (form === 'entry') return { index, round, kind, payload };
   if (ballotChecksum(bytes, at, identity.checksum) !== view.getUint32(at + BALLOT_CHECKSUM_AT, true)) return undefined;
   return { index, round, ballot, kind, payload };

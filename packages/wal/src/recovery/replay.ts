@@ -148,7 +148,7 @@ function eachHeader(group: GroupState, record: BodyRecord & { type: 'entry-heade
   for (let header = 0; header < record.headers.length; header += size) {
     const expected = readEntryIdentity(headers, header, form);
     assert(expected !== undefined, 'an entry whose sector is whole has a known kind', () => header);
-    const found = readEntry(body, stored, at, form);
+    const found = readEntry(body, stored, at, form, 'borrowed');
     const same = found !== undefined && isSame(readEntryIdentity(stored, at, form)!, expected);
     put(group, expected, at);
     if (!same && group.table.has(expected.index)) group.noteDamaged(expected.index, expected.kind);

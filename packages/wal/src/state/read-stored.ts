@@ -17,7 +17,7 @@ export function readStored(table: EntryTable, first: number, end: number, bytesM
   const entries: LogEntry[] = [];
   for (let index = first; index <= last; index++) {
     const ballot = table.ballot(index);
-    const entry = readEntry(bytes, view, table.offset(index) - start, ballot === NO_BALLOT ? 'entry' : 'slot');
+    const entry = readEntry(bytes, view, table.offset(index) - start, ballot === NO_BALLOT ? 'entry' : 'slot', 'owned');
     if (entry === undefined || entry.index !== index || entry.round !== table.round(index)) break;
     if ((entry.ballot ?? NO_BALLOT) !== ballot) break;
     entries.push(entry);
