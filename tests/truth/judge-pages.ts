@@ -182,7 +182,7 @@ function deservesPage(timeline: Timeline, id: string, at: number): boolean {
     return isBad || faults.some(({ backup }) => backup !== undefined);
   }
   const recent = { from: at - lagOf(id), to: at };
-  if (id === `component/${JOB}`) return timeline.stepsDuring(recent).some((step) => 'how' in step && step.how === UNMIGRATED);
+  if (id === `component/${JOB}`) return hasJobFailed(timeline, id, at);
   if (!timeline.ids.includes(id)) return false;
   // Only a person can make room.
   const isFull = timeline.faultsDuring(recent).some(({ strain }) => strain === 'fill');
@@ -204,6 +204,17 @@ function deservesPage(timeline: Timeline, id: string, at: number): boolean {
     return true;
   // An instance that Reknit cannot repair pages by itself, without a grace period.
   return lasted(0, 'page', (moment) => fails(moment) && needsPerson(timeline, id, moment));
+}
+
+/** A host that is lost right after the failure of its job delivers that page when it returns. */
+function hasJobFailed(timeline: Timeline, id: string, at: number): boolean {
+  const { hosts, steps } = timeline.history;
+  const last = (kind: 'lose-hosts' | 'start-hosts') =>
+    steps.findLast(({ step, from }) => from <= at && step.kind === kind && 'hosts' in step && step.hosts.includes(hosts.at(-1)!));
+  const lostAt = (last('start-hosts')?.to ?? Number.NEGATIVE_INFINITY) >= at - lagOf(id) ? last('lose-hosts')?.from : undefined;
+  return [at, lostAt ?? at].some((to) =>
+    timeline.stepsDuring({ from: to - lagOf(id), to }).some((step) => 'how' in step && step.how === UNMIGRATED),
+  );
 }
 
 /** All that serves is on hosts whose agents are gone, so nobody can know that it does. */
