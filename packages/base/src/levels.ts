@@ -52,6 +52,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
     { level: 1, format: 14 },
     { level: 4, format: 16 },
     { level: 5, format: 17 },
+    { level: 6, format: 18 },
   ],
   /**
    * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
@@ -90,7 +91,8 @@ export type Feature =
   | 'host-drains'
   | 'postgres-roles'
   | 'shard-hash-checks'
-  | 'shard-recovery';
+  | 'shard-recovery'
+  | 'sleeping-shards';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
@@ -116,6 +118,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'shard-hash-checks': 6,
   /** An older member would drop a shard's first revision and its survivor from the shard table. */
   'shard-recovery': 6,
+  /** An older member reads no list of quiet shards, and would replace a leader that sends no heartbeats. */
+  'sleeping-shards': 6,
 };
 
 /** The level that this version speaks. */

@@ -227,6 +227,13 @@ export interface Replica<Message> extends Partial<Schedulable> {
   readonly dueAt: Millis;
   /** Sets the clock for the following inputs. Work that has become due is left to the next tick. */
   advance(now: Millis): void;
+  /** Tells whether this is a leader or a follower that has no work, and needs ticks only for heartbeats. The default is false. */
+  isQuiet?(): boolean;
+  /**
+   * Tells a quiet replica that its leader, or each of its followers, was quiet at that time, with the same round and commit index.
+   * A host that knows this need not tick it, but must call this before it advances the clock again.
+   */
+  vouch?(at: Millis): void;
 }
 
 export type ProtocolName = 'raft' | 'paxos' | 'zab';

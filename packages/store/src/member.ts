@@ -164,6 +164,7 @@ export class StoreMember {
     if (this.#closed || this.#coordinator.onPart(from, kind, reader, fresh)) return;
     if (kind === PartKind.pulse) return this.#monitor.onPulse(from, reader, this.runtime.clock.now());
     if (kind === PartKind.relay) return this.shards.relay.onPart(from, reader, fresh);
+    if (kind === PartKind.quiet) return this.shards.sleep.onList(from, reader, fresh);
     const { group: id, branch, epoch } = readAddress(reader);
     const group = this.#groups.at(id);
     if (group === undefined || group.log.identity.branch !== branch) return;
@@ -259,6 +260,7 @@ export class StoreMember {
     this.options.meters?.loopDelay(late);
     this.#diskSpacePolicy.tick(now);
     this.#clock.ticks(late);
+    this.shards.sleep.tick(now, this.#monitor.ownTime(now));
     this.#groups.tick(now, this.#monitor.ownTime(now), now >= this.#nextExpiry ? 'all' : 'due');
     if (now >= this.#nextExpiry) {
       this.#nextExpiry = nextBeat(now, EXPIRE_EVERY);

@@ -9,6 +9,7 @@ import { RAFT_MUTANTS } from './raft.js';
 import { RECONFIGURATION_MUTANTS } from './reconfiguration.js';
 import { ROLLOUT_MUTANTS } from './rollouts.js';
 import { SHARD_MUTANTS } from './shards.js';
+import { SLEEP_MUTANTS } from './sleep.js';
 import { STORE_MUTANTS } from './store.js';
 import { ZAB_MUTANTS } from './zab.js';
 
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEY_SPACE_MUTANTS,
   ...STORE_MUTANTS,
   ...SHARD_MUTANTS,
+  ...SLEEP_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...MOVE_MUTANTS,
   ...ROLLOUT_MUTANTS,

@@ -22,6 +22,7 @@ import {
 import { beginTransfer, leaderDueAt, onDoubted, onLearners, peersOf, resignIfUnreadable, tickLeader } from './leadership.js';
 import type { Outdated, PreVoteAnswer, Probe, ReadAnswer, ReadRequest, TimeoutNow } from './messages.js';
 import { type ElectionRules, onPreVote, onPreVoteGranted } from './pre-vote.js';
+import { awaitsOnlyHeartbeats, onVouched } from './quiet.js';
 import * as reads from './reads.js';
 import type { Leading } from './roles.js';
 import { type Occasion, occasionOf } from './sending.js';
@@ -203,6 +204,15 @@ export abstract class EngineReplica<
     if (state.now === undefined || (role.kind === 'leader' && role.heartbeatDue)) return Number.NEGATIVE_INFINITY;
     const due = role.kind === 'leader' ? leaderDueAt(state, role) : followerDueAt(state);
     return Math.min(due, reads.forwardedDueAt(state));
+  }
+
+  isQuiet(): boolean {
+    const { state, engine, leading } = this;
+    return !this.hasWork() && awaitsOnlyHeartbeats(state) && (leading === undefined || engine.isReady(state, leading));
+  }
+
+  vouch(at: Millis): void {
+    if (this.isQuiet()) onVouched(this.state, at);
   }
 
   /** @deprecated Use `!hasWork()`. */

@@ -56,7 +56,8 @@ function heartbeatDueAt(state: Beating, leader: Leading): Millis {
   return Math.max(leader.heartbeatAt, nextBeat(leader.heartbeatAt - heartbeatInterval / 2, idleHeartbeatInterval));
 }
 
-function isIdle({ commit, log, sequence }: Beating, leader: Leading): boolean {
+/** Tells whether every peer holds the whole log, which is decided, and has answered the last heartbeat. */
+export function isIdle({ commit, log, sequence }: Beating, leader: Leading): boolean {
   if (commit !== log.last || leader.transfer !== undefined) return false;
   for (const { reachable, flow, match, acknowledged } of leader.progress.values())
     if (!reachable || flow.kind !== 'replicate' || match !== commit || acknowledged !== sequence) return false;

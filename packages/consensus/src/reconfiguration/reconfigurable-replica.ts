@@ -157,6 +157,19 @@ export class ReconfigurableReplica implements Schedulable {
     return Math.min(nextDeadlineOf(phase.engine), asksAt);
   }
 
+  /** See `Replica.isQuiet`. */
+  isQuiet(): boolean {
+    const { phase } = this.state;
+    return phase.kind === 'running' && !this.hasWork() && phase.engine.isQuiet?.() === true;
+  }
+
+  /** See `Replica.vouch`. */
+  vouch(at: Millis): void {
+    const { state } = this;
+    state.heardAt = Math.max(state.heardAt, at);
+    if (state.phase.kind === 'running') state.phase.engine.vouch?.(at);
+  }
+
   /** @deprecated Use `!hasWork()`. */
   get atRest(): boolean {
     return !this.hasWork();

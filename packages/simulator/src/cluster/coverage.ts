@@ -50,6 +50,12 @@ export interface Coverage {
   crashesInMoves: number;
   replicasSetAside: number;
   keyspacesCreated: number;
+  replicasSlept: number;
+  replicasWoken: number;
+  /** The number of times that a replica was still asleep when a partner had failed or moved on. */
+  sleepersLeftBehind: number;
+  /** The number of leases during which the leader of their shard slept. */
+  leasesSleptThrough: number;
   /** The faults took a shard's majority for good, so the run could not be judged to its end. */
   shardsLost: number;
 }
@@ -88,6 +94,10 @@ export const newCoverage = (): Coverage => ({
   crashesInMoves: 0,
   replicasSetAside: 0,
   keyspacesCreated: 0,
+  replicasSlept: 0,
+  replicasWoken: 0,
+  sleepersLeftBehind: 0,
+  leasesSleptThrough: 0,
   shardsLost: 0,
 });
 

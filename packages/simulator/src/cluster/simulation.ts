@@ -39,6 +39,8 @@ const WARM_UP: Millis = 2000;
 const CONVERGE_WITHIN: Millis = 30_000;
 /** Abandoned leases get this extra time to expire, because a new leader gives each its full TTL again. */
 const SETTLE_WITHIN: Millis = 30_000;
+/** A member keeps the log for the receiver of a snapshot for 10 s, and does not sleep meanwhile. */
+const SLEEP_WITHIN: Millis = 15_000;
 const DRAIN_PATIENCE: Millis = 10_000;
 const STEP: Millis = 50;
 const BOUNDS_EVERY: Millis = 500;
@@ -319,7 +321,15 @@ class Simulation {
     const judgement = judgeHistory(this.#history.operations, final.reads);
     this.#noteViolations(judgement);
     this.#compareStates();
+    this.#expectSleep();
     return judgement;
+  }
+
+  #expectSleep(): void {
+    const restless = this.#sharded?.sleep.expectSleep(this.#core);
+    if (restless === undefined) return;
+    this.#await(SLEEP_WITHIN, () => restless() === undefined);
+    if (!this.#violated && restless() !== undefined) this.#violate('sleep', `${restless()} has no work, and does not sleep`);
   }
 
   #noteViolations({ linearizability, revisions, writes }: Judgement): void {

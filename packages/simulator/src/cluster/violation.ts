@@ -29,6 +29,10 @@ export type ViolationRule =
   | 'failure domains'
   /** A keyspace shows what was written to a deleted one of its name. */
   | 'deleted data'
+  /** A replica slept on after a partner had moved on, or after a lease had run out. */
+  | 'missed wake-up'
+  /** A replica without work stayed awake after the faults. */
+  | 'sleep'
   /** A queue grew beyond what the load explains. */
   | 'bounded memory'
   /** The cluster did not serve and converge in time after the faults. */

@@ -12,6 +12,7 @@ import type { PeerLinks } from '../peers/peer-links.js';
 import type { BudgetShare } from '../shards/budget.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { OpenStateOptions } from '../storage/open-state.js';
+import type { LeaseClock } from './leases/lessor.js';
 import type { DamageReports } from './state-damage.js';
 
 /** Everything that a group needs from its member. The member builds it, and the group and its parts share that one object. */
@@ -29,9 +30,11 @@ export interface GroupHost {
   readonly damage: DamageReports;
   /** The shards of a member share their limits. `default` and `_system` have their own. */
   readonly budget?: BudgetShare | undefined;
+  /** The shards of a member share it too. */
+  readonly leaseClock?: LeaseClock | undefined;
   /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
   ownTime(): Millis;
-  /** Asks for a turn of this group soon. */
+  /** Asks for a turn of this group soon. Call it before the replica gets an input, because a shard may be asleep. */
   wake(): void;
   /** A stop-sign or a snapshot has moved the group to another epoch. */
   epochChanged(): void;

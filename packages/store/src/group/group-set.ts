@@ -29,7 +29,7 @@ export class GroupSet implements Iterable<Group> {
     this.#byName.set(group.name, group);
   }
 
-  /** Returns the group for a message, ready for input. */
+  /** Returns the group for a message. */
   at(address: GroupId): Group | undefined {
     return this.#byAddress.get(address) ?? this.shards.at(address);
   }

@@ -12,6 +12,7 @@ import {
   type Index,
   type NodeId,
   type Protocol,
+  type ReconfigurableInput,
   type ReconfigurableReplica,
   type ReconfigurableStatus,
   type StopOutcome,
@@ -36,7 +37,7 @@ import { LeaderMonitor } from './leader-monitor.js';
 import { logLeadership, transferTarget } from './leadership.js';
 import { GroupLeases } from './leases/leases.js';
 import { LogWriter } from './log-writer.js';
-import { Quota, quotaCure } from './quota.js';
+import { type Quota, quotaOf } from './quota.js';
 import { Reads, type ReadWaiter } from './reads.js';
 import { isTransfer, type Snapshots } from './snapshots.js';
 import type { DamageReports } from './state-damage.js';
@@ -100,7 +101,7 @@ export class Group implements Timed {
       mayRaise: () => speaks(this.#level(), 'alarms'),
       write: (operation, request, waiter) => this.write(operation, request, waiter),
     });
-    const quota = this.#createQuota();
+    const quota = quotaOf(host, this, () => this.#machine.maintenance.flushSoon());
     this.#quota = quota;
     this.watches = new WatchHub(space, () => host.wake());
     this.leaderMonitor = new LeaderMonitor(host.runtime.clock, electionTimeout, () => this.hasLeader);
@@ -135,6 +136,7 @@ export class Group implements Timed {
       origin: host.origin,
       requestTimeout: this.requestTimeout,
       opensAt: options.shard?.opensAt,
+      clock: host.leaseClock,
       now: () => host.runtime.clock.now(),
       ownTime: host.ownTime,
       wake: host.wake,
@@ -146,23 +148,6 @@ export class Group implements Timed {
     const { leases, alarms, auth, watches } = this;
     const parts = { replica, sender, leases, alarms, auth, watches, logWriter: this.#logWriter, writes: this.#writes };
     this.#machine = new StateMachine(host, options, parts);
-  }
-
-  /** `default` and each shard have a quota of their own. */
-  #createQuota(): Quota | undefined {
-    const { self, runtime, options } = this.#host;
-    const { quotaBytes } = options;
-    if (quotaBytes === undefined || this.name === '_system') return undefined;
-    const fields = { keyspace: this.name, quotaBytes, cure: quotaCure(this.name) };
-    return new Quota(quotaBytes, {
-      size: () => this.size,
-      appliedIndex: () => this.space.applied.index,
-      flushSoon: () => this.#machine.maintenance.flushSoon(),
-      exceeded: (usedBytes) =>
-        this.alarmRaiser.raise(self, 'nospace', () =>
-          runtime.log.log('error', 'the quota is used up: writes that add data are refused', { usedBytes, ...fields }),
-        ),
-    });
   }
 
   // 1. Receive
@@ -187,13 +172,13 @@ export class Group implements Timed {
   }
 
   onPart(from: NodeId, kind: number, epoch: number, reader: ByteReader, fresh: boolean): void {
+    this.#host.wake();
     if (kind === PartKind.message) this.#onMessage(from, epoch as Epoch, reader);
     else if (kind === PartKind.control) this.#replica.step({ kind: 'control', from, message: decodeControl(reader) });
     // Snapshots belong to no epoch.
     else if (fresh && isTransfer(kind)) this.snapshots.onPart(from, kind, reader, this.#host.ownTime());
     // A request from another epoch is not answered. Its sender will learn of the change and ask again.
     else if (fresh && epoch === this.#replica.epoch) takeRequest(this.#writes, this.leases, { from, kind, reader });
-    this.#host.wake();
   }
 
   #onMessage(from: NodeId, epoch: Epoch, reader: ByteReader): void {
@@ -295,10 +280,24 @@ export class Group implements Timed {
   tick(now: Millis, own: Millis): 'stirred' | 'at rest' {
     this.#replica.step({ kind: 'tick', now: own });
     this.#writes.tick();
-    this.leases.tick(now);
-    this.#machine.maintenance.tick(now);
+    this.upkeep(now);
     this.snapshots.tick(own);
     return this.hasWork() ? 'stirred' : 'at rest';
+  }
+
+  /** The part of a tick that a sleeping shard gets too. */
+  upkeep(now: Millis): void {
+    this.leases.tick(now);
+    this.#machine.maintenance.tick(now);
+  }
+
+  readonly isQuiet = (): boolean => this.#replica.isQuiet();
+  readonly vouch = (at: Millis): void => this.#replica.vouch(at);
+
+  /** Tells whether the group needs no tick for that long, apart from heartbeats, unless it gets input. */
+  isIdleFor(span: Millis): boolean {
+    if (this.hasWork() || this.#writes.waiting > 0 || !this.#reads.isEmpty || this.alarms.raised.length > 0) return false;
+    return this.leases.isIdleFor(span) && this.#machine.maintenance.isIdle && this.snapshots.isIdle;
   }
 
   readonly advance = (own: Millis): void => this.#replica.advance(own);
@@ -328,38 +327,32 @@ export class Group implements Timed {
   // Peers, leadership and reconfiguration
 
   onPeerUp(peer: NodeId): void {
-    this.#replica.step({ kind: 'peer-connected', peer });
+    this.#step({ kind: 'peer-connected', peer });
     this.snapshots.onPeerUp(peer, this.#host.ownTime());
-    this.#host.wake();
   }
 
   onPeerLost(peer: NodeId): void {
-    this.#replica.step({ kind: 'peer-lost', peer });
+    this.#step({ kind: 'peer-lost', peer });
     this.#writes.failSentTo(peer, EtcdErrors.timeoutConnectionLost);
     this.leases.onPeerLost(peer);
-    this.#host.wake();
   }
 
   onPeerSuspected(peer: NodeId): void {
-    this.#replica.step({ kind: 'peer-suspected', peer });
-    this.#host.wake();
+    this.#step({ kind: 'peer-suspected', peer });
   }
 
   onPeerTrusted(peer: NodeId): void {
-    this.#replica.step({ kind: 'peer-trusted', peer });
-    this.#host.wake();
+    this.#step({ kind: 'peer-trusted', peer });
   }
 
   /** Stops counting anything that this peer has said or will say. */
   distrust(peer: NodeId): void {
-    this.#replica.step({ kind: 'peer-distrusted', peer });
-    this.#host.wake();
+    this.#step({ kind: 'peer-distrusted', peer });
   }
 
   /** A leader hands over to that voter. It takes no writes until the other leads, or an election time-out has passed. */
   transfer(to: NodeId): void {
-    this.#replica.step({ kind: 'transfer', to });
-    this.#host.wake();
+    this.#step({ kind: 'transfer', to });
   }
 
   /** A leader hands over to whichever of these peers holds most of the log. */
@@ -380,14 +373,13 @@ export class Group implements Timed {
   setLearners(epoch: number, members: readonly NodeId[]): void {
     if (epoch !== this.#replica.epoch) return;
     const { voters } = this.#replica.status().stage;
-    this.#replica.step({ kind: 'learners', learners: members.filter((id) => !voters.includes(id)) });
-    this.#host.wake();
+    this.#step({ kind: 'learners', learners: members.filter((id) => !voters.includes(id)) });
   }
 
   /** A leader starts the pre-flight of that epoch. It repeats, and the status shows its result. */
   prepare(stage: ConfigurationEpoch): void {
-    this.#replica.prepare(stage);
     this.#host.wake();
+    this.#replica.prepare(stage);
   }
 
   readonly cancelPrepare = (): void => this.#replica.cancelPrepare();
@@ -400,8 +392,12 @@ export class Group implements Timed {
 
   #onPrepare(stage: ConfigurationEpoch): void {
     const refusal = recordPrepared(this.#host.directory, this.#storageName, stage);
-    this.#replica.step({ kind: 'prepared', plan: stage.plan, refusal });
+    this.#step({ kind: 'prepared', plan: stage.plan, refusal });
+  }
+
+  #step(input: ReconfigurableInput): void {
     this.#host.wake();
+    this.#replica.step(input);
   }
 
   // Status and upkeep

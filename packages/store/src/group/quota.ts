@@ -1,6 +1,10 @@
 // The quota on the size of a keyspace (etcd's --quota-backend-bytes). The leader enforces it before it proposes a write. It counts
 // what is stored, what is applied but not yet flushed, and what it has proposed but not yet applied, so that the quota holds
 // however many clients write at once.
+import type { KeySpace } from '@reknit/mvcc';
+import type { GroupName } from '../options.js';
+import type { AlarmRaiser } from './alarm-raiser.js';
+import type { GroupHost } from './group-host.js';
 import type { StateSize } from './storage-maintenance.js';
 import { adds } from './write-admission.js';
 
@@ -64,7 +68,30 @@ export class Quota {
 
 const costOf = (payload: Uint8Array): number => payload.length + WRITE_OVERHEAD_BYTES;
 
-export const quotaCure = (group: string): string =>
+interface LimitedGroup {
+  readonly name: GroupName;
+  readonly space: KeySpace;
+  readonly size: StateSize;
+  readonly alarmRaiser: AlarmRaiser;
+}
+
+/** `default` and each shard have a quota of their own. */
+export function quotaOf({ self, runtime, options }: GroupHost, group: LimitedGroup, flushSoon: () => void): Quota | undefined {
+  const { quotaBytes } = options;
+  if (quotaBytes === undefined || group.name === '_system') return undefined;
+  const fields = { keyspace: group.name, quotaBytes, cure: quotaCure(group.name) };
+  return new Quota(quotaBytes, {
+    size: () => group.size,
+    appliedIndex: () => group.space.applied.index,
+    flushSoon,
+    exceeded: (usedBytes) =>
+      group.alarmRaiser.raise(self, 'nospace', () =>
+        runtime.log.log('error', 'the quota is used up: writes that add data are refused', { usedBytes, ...fields }),
+      ),
+  });
+}
+
+const quotaCure = (group: string): string =>
   group === 'default'
     ? 'delete keys or compact, defragment, then run  etcdctl alarm disarm'
     : `delete keys, then run  reknit keyspace disarm ${group.split('/')[0]} --compact`;

@@ -64,6 +64,11 @@ export class Reads implements Schedulable {
     return this.#waiting.length > 0;
   }
 
+  /** No read waits for a barrier or for its entries. */
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
   nextDeadline(): Millis {
     return soonIf(this.hasWork());
   }

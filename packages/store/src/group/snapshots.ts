@@ -117,6 +117,11 @@ export class Snapshots {
     this.#callbacks = callbacks;
   }
 
+  /** No snapshot travels, and no log is kept for one, so a tick has nothing to do. */
+  get isIdle(): boolean {
+    return this.#sending.size === 0 && this.#receiving === undefined && this.keptFrom === Number.POSITIVE_INFINITY;
+  }
+
   /** Recent receivers of a snapshot need the entries above this index. */
   get keptFrom(): number {
     return this.#kept.from;

@@ -76,6 +76,7 @@ export class StorageMaintenance {
   readonly #callbacks: MaintenanceCallbacks;
   #flushing = false;
   #counting = false;
+  #awaitsCounting = false;
   #flushAt: Millis;
   #inUseBeforeFlush = 0;
   #compaction: Job<true> | undefined;
@@ -106,6 +107,11 @@ export class StorageMaintenance {
     if (applied.index === flushed.index) return;
     if (applied.index > this.#callbacks.durableIndex()) return;
     if (this.#space.flushDue || now >= this.#flushAt) this.#flush(now);
+  }
+
+  /** Nothing waits for a tick that could not wait for a second. */
+  get isIdle(): boolean {
+    return !this.#awaitsCounting && !this.flushWanted;
   }
 
   /** Flushes at the next tick at which that is possible. */
@@ -202,7 +208,8 @@ export class StorageMaintenance {
   #countStep(now: Millis): void {
     const permit = this.#options.permits?.counting;
     const host = now - this.#lastApplied.at < QUIET_AFTER ? 'busy' : 'quiet';
-    if (this.#closed || permit?.take() === false) return;
+    this.#awaitsCounting = !this.#closed && permit?.take() === false;
+    if (this.#closed || this.#awaitsCounting) return;
     this.#counting = this.#stepUnlessFailed({ step: () => this.#space.countAhead(host) }) === true;
     if (!this.#counting) return permit?.release();
     this.#clock.after(host === 'busy' ? COUNT_PAUSE_BUSY : COMPACT_PAUSE, () => this.#countStep(this.#clock.now()));

@@ -85,7 +85,8 @@ export class Housekeeping {
       this.#shrinkIfDue(system, now);
     }
     if (now >= this.#shardsAt) this.#tickShards(now);
-    for (const shard of this.#host.groups.shards)
+    // A shard with an alarm does not sleep.
+    for (const shard of this.#host.groups.shards.awake)
       if (shard.alarms.raised.length > 0) repairDivergedReplica(shard, this.#host.self, this.#host.runtime.log);
     this.#checks.tick(group, now);
     this.#exchange.tick(now, speaks(this.#host.level(), 'hash-checks'));

@@ -37,6 +37,8 @@ export const PartKind = {
   hashAnswer: 16,
   /** A piece of a client's call to a shard that its member does not hold. It belongs to no group. */
   relay: 17,
+  /** The sender's quiet replicas of the shards in which one of the two members leads the other. It belongs to no group. */
+  quiet: 18,
 } as const;
 
 /** The history that a part belongs to. Parts of another branch are ignored. */

@@ -34,6 +34,10 @@ export class FailedCopies {
     this.#nameOf = nameOf;
   }
 
+  get isEmpty(): boolean {
+    return this.#failures.length === 0;
+  }
+
   allowed(member: NodeId, keyspace: KeyspaceRecord, now: Millis): CopiesAllowed {
     const failures = this.#of(member, keyspace);
     if (failures === undefined) return 'all';

@@ -38,6 +38,8 @@ export interface ReplicasHost {
   readonly groups: GroupSet;
   /** Tells a new group which peers are linked, and which are suspected. */
   introducePeers(group: Group): void;
+  /** Called when a replica closes. */
+  closing(group: Group): void;
   scheduleTurn(): void;
   /** Calls `follow` with the current table. */
   followAgain(): void;
@@ -89,6 +91,10 @@ export class Replicas {
     return this.#open.get(shardId);
   }
 
+  get hasDamaged(): boolean {
+    return this.#damaged.size > 0;
+  }
+
   /** Returns why a replica must be replaced, if it must. */
   damageOf({ id }: ReplicaRecord): string | undefined {
     return this.#damaged.get(id);
@@ -118,12 +124,18 @@ export class Replicas {
 
   /** Call this about ten times a second. */
   tick(): void {
+    const { shards } = this.#host.groups;
+    if (shards.allAsleep) return;
     this.#budget.tick();
-    for (const replica of this.#open.values()) if (!isServing(replica)) abortCalls(replica);
+    for (const { address } of shards.awake) {
+      const replica = this.#open.get(address)!;
+      if (!isServing(replica)) abortCalls(replica);
+    }
   }
 
   /** A damaged leader cannot send the snapshot that a lagging voter needs before the damaged replica can be removed. */
   handOverDamaged(successors: ReadonlySet<NodeId>): void {
+    if (!this.hasDamaged) return;
     for (const { group } of this.#open.values()) if (this.#damaged.has(group.id)) group.handOver(successors);
   }
 
@@ -230,6 +242,7 @@ export class Replicas {
       origin: Math.floor(runtime.random.next() * 2 ** 32),
       damage: this.#damageReports(placed, replica),
       budget: this.#budget.join(spender),
+      leaseClock: groups.shards.leaseClock,
       wake,
       epochChanged: () => undefined,
       configurationChanged: () => undefined,
@@ -284,6 +297,7 @@ export class Replicas {
   #close(replica: OpenReplica): void {
     this.#open.delete(replica.group.address);
     this.#host.groups.shards.remove(replica.group);
+    this.#host.closing(replica.group);
     this.#budget.leave(replica.spender);
     abortCalls(replica);
     replica.group.close();

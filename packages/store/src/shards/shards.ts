@@ -2,6 +2,7 @@
 // rebalances while it leads `_system`. In a cluster that has never had a keyspace it does nothing.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
+import { levelOf } from '../cluster/level.js';
 import type { Membership } from '../cluster/membership.js';
 import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
@@ -16,6 +17,7 @@ import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
 import { Replicas, type ReplicasHost } from './replicas.js';
+import { ShardSleep } from './sleep.js';
 import {
   DEFAULT_PLACEMENT,
   EMPTY_TABLE,
@@ -35,7 +37,13 @@ const UPKEEP_EVERY: Millis = 1000;
 /** The rebalancer looks this often, and whenever the table has changed. */
 const REBALANCE_EVERY: Millis = 500;
 
-export interface ShardsHost extends Omit<ReplicasHost, 'introducePeers' | 'followAgain'> {
+const isSettled = ({ keyspaces, deleted }: ShardTable): boolean =>
+  deleted.length === 0 &&
+  keyspaces.every(({ shards }) =>
+    shards.every(({ move, replicas }) => move === undefined && !replicas.some(({ damaged }) => damaged)),
+  );
+
+export interface ShardsHost extends Omit<ReplicasHost, 'introducePeers' | 'closing' | 'followAgain'> {
   readonly membership: Pick<Membership, 'configuration' | 'cluster'>;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'propose'>;
   readonly links: Pick<PeerLinks, 'isUp' | 'upPeers' | 'writer' | 'unsentTo'>;
@@ -49,6 +57,7 @@ export class Shards implements MonitoredGroup {
   readonly replicas: Replicas;
   readonly relay: Relay;
   readonly trust: TableTrust;
+  readonly sleep: ShardSleep;
   readonly #host: ShardsHost;
   readonly #failedCopies: FailedCopies;
   readonly #suspected = new Set<NodeId>();
@@ -56,6 +65,10 @@ export class Shards implements MonitoredGroup {
   readonly #silentSince = new Map<NodeId, Millis>();
   /** The table that the open replicas match. */
   #followed: ShardTable = EMPTY_TABLE;
+  /** That table has no move and no damaged replica, and this member has nothing to report on it. */
+  #isSettled = false;
+  /** The inputs for which the rebalancer last had nothing to do. */
+  #balancedFor: string | undefined;
   #allOpen = true;
   #proposing = false;
   #upkeepAt: Millis = 0;
@@ -68,7 +81,17 @@ export class Shards implements MonitoredGroup {
     this.replicas = new Replicas({
       ...host,
       introducePeers: (group) => this.#introducePeers(group),
+      closing: (group) => this.sleep.forget(group),
       followAgain: () => this.follow(),
+    });
+    this.sleep = new ShardSleep({
+      self: shared.self,
+      electionTimeout: shared.options.electionTimeout,
+      schedule: host.groups.shards,
+      links,
+      level: () => levelOf(shared.directory.configuration),
+      ownTime: shared.ownTime,
+      scheduleTurn: host.scheduleTurn,
     });
     this.trust = new TableTrust(shared);
     this.#failedCopies = new FailedCopies(shared.runtime.log, (member) => nameIn(host.membership.cluster, member));
@@ -124,6 +147,7 @@ export class Shards implements MonitoredGroup {
     this.#allOpen = this.replicas.follow(table, branch);
     if (this.#followed !== EMPTY_TABLE) logMoves(shared.runtime.log, this.#host.membership.cluster, this.#followed, table);
     this.#followed = table;
+    this.#isSettled = false;
     this.#rebalanceAt = 0;
     this.trust.tick(groups.named('_system'));
   }
@@ -135,12 +159,13 @@ export class Shards implements MonitoredGroup {
     if (own >= this.#upkeepAt) this.#upkeep(own);
     this.trust.tick(this.#host.groups.named('_system'));
     this.replicas.tick();
-    const successors = (): ReadonlySet<NodeId> =>
-      this.#followed.held ? new Set() : this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now());
-    this.#beginNextCopy(own);
-    for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
     this.#noteSilence(own);
-    this.#failedCopies.observe(this.#followed, this.reportOf, own);
+    if (!this.#isSettled || this.replicas.hasDamaged) {
+      this.#beginNextCopy(own);
+      this.#drive(own);
+      this.#failedCopies.observe(this.#followed, this.reportOf, own);
+      this.#isSettled = isSettled(this.#followed) && !this.replicas.hasDamaged;
+    }
     this.#proposeChanges(own);
   }
 
@@ -171,6 +196,14 @@ export class Shards implements MonitoredGroup {
     if (!this.#allOpen) this.follow();
     this.replicas.handOverDamaged(this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now()));
     if (this.#host.diskSpace.scarcity === undefined) this.replicas.relocatePinnedEntries();
+    // Leadership returns to the preferred replicas.
+    if (this.#isSettled) this.#drive(own);
+  }
+
+  #drive(own: Millis): void {
+    const successors = (): ReadonlySet<NodeId> =>
+      this.#followed.held ? new Set() : this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now());
+    for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
   }
 
   /** A member sends one copy at a time, and first those of shards that lack a replica. */
@@ -225,8 +258,8 @@ export class Shards implements MonitoredGroup {
     if (this.#proposing || now === undefined || !isCurrent || system?.hasLeader !== true) return;
     const rebalances = system.status.role === 'leader' && own >= this.#rebalanceAt;
     if (rebalances) this.#rebalanceAt = own + REBALANCE_EVERY;
-    const reported = this.#withReports(this.#followed);
-    const shards = rebalances ? rebalance({ ...now, shards: reported }, this.view) : reported;
+    const reported = this.#isSettled ? this.#followed : this.#withReports(this.#followed);
+    const shards = rebalances ? this.#rebalance({ ...now, shards: reported }) : reported;
     if (shards === this.#followed) return;
     this.#proposing = true;
     const next: Configuration = { ...now, version: now.version + 1, shards };
@@ -236,6 +269,22 @@ export class Shards implements MonitoredGroup {
         this.#proposing = false;
       },
     );
+  }
+
+  /** The rebalancer is pure, so it is not asked again until one of its inputs has changed. */
+  #rebalance(configuration: Configuration): ShardTable {
+    const inputs = this.#timelessInputs(configuration);
+    if (inputs !== undefined && inputs === this.#balancedFor) return this.#followed;
+    const shards = rebalance(configuration, this.view);
+    this.#balancedFor = shards === this.#followed ? inputs : undefined;
+    return shards;
+  }
+
+  /** Returns undefined if the mere passing of time can change what the rebalancer decides. */
+  #timelessInputs({ version, members }: Configuration): string | undefined {
+    if (!this.#isSettled || !this.#failedCopies.isEmpty || !members.every(({ id }) => this.answers(id))) return undefined;
+    const reports = members.map(({ id }) => this.reportOf(id));
+    return JSON.stringify([version, reports.map((report) => [report?.hasRoom, report?.placement])]);
   }
 
   /** Adds what only this member knows: the replicas that it has opened, closed or found damaged, and the moves that are proven. */

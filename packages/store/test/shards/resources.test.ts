@@ -1,39 +1,13 @@
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
-import { describe, expect, it, vi } from 'vitest';
-import { Group } from '../../src/group/group.js';
+import { describe, expect, it } from 'vitest';
 import { ShardBudget } from '../../src/shards/budget.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
-import { describeOverProtocols } from '../support/over-protocols.js';
 import type { TestMember } from '../support/test-cluster.js';
+import { shardCalls } from './shard-calls.js';
 import { ShardedCluster } from './sharded-cluster.js';
 
 const MIB = 1024 * 1024;
 const PATIENT = { rebuildReplicasAfter: 300_000 };
-
-/** Returns how often each shard's replicas call this method of theirs while the action runs. */
-function shardCalls(method: 'onPart' | 'beginTurn', action: () => void): number {
-  const spy = vi.spyOn(Group.prototype, method);
-  action();
-  const count = spy.mock.contexts.filter((group) => (group as Group).name.includes('/')).length;
-  spy.mockRestore();
-  return count;
-}
-
-describeOverProtocols('an idle shard', () => {
-  it('sends a quarter of the heartbeats, keeps its leader, and replaces a hung one as soon as ever', () => {
-    const cluster = new ShardedCluster(3, PATIENT).create(1);
-    cluster.fill(1);
-    cluster.run(1000);
-    const leader = cluster.holders()[0]!;
-    const { round } = cluster.replica(leader)!.status;
-    // Two followers get a heartbeat every 400 ms, and answer it.
-    expect(shardCalls('onPart', () => cluster.run(8000))).toBeLessThanOrEqual(4 * 21);
-    expect(cluster.replica(leader)!.status).toMatchObject({ role: 'leader', round });
-    leader.machine.pause();
-    const leads = (each: TestMember): boolean => each !== leader && cluster.replica(each)!.status.role === 'leader';
-    cluster.until(() => cluster.members.some(leads), 'another replica leads', 500);
-  });
-});
 
 describe('the shards of a member', () => {
   it('get no turns for the writes of other groups', () => {

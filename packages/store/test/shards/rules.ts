@@ -8,6 +8,7 @@ import { bytes } from '../support/etcd-calls.js';
 import type { TestMember } from '../support/test-cluster.js';
 import { RECOVERY_SCENARIOS } from './lost-shards.js';
 import { ShardedCluster } from './sharded-cluster.js';
+import { SLEEP_SCENARIOS } from './sleeping.js';
 
 const KEYS = 8;
 /** Every state is flushed within this time. */
@@ -177,4 +178,5 @@ export const SCENARIOS = {
   'a damaged replica is removed and copied again, while its member goes on': replacesDamagedReplica,
   'a relayed write is not repeated when its server is lost': relaysWriteOnce,
   ...RECOVERY_SCENARIOS,
+  ...SLEEP_SCENARIOS,
 } as const;

@@ -16,6 +16,7 @@ import { compareWithModel } from '../final-state.js';
 import type { SimulatedMember } from '../simulated-member.js';
 import { compareReplicas, hasLostShard, isWhole, newestTable, replicasOf, whyUnsettled } from './final-shards.js';
 import { type OperatorOptions, SCRATCH, ShardOperator } from './operator.js';
+import { SleepChecks } from './sleep-checks.js';
 
 /** The keyspace of the usual clients. */
 export const SINGLE = 'single';
@@ -41,6 +42,7 @@ export const checkedShards = (shards: number): readonly GroupName[] => [
 
 export class ShardedRun {
   readonly workload: RegisterWorkload;
+  readonly sleep: SleepChecks;
   readonly #options: ShardedRunOptions;
   readonly #operator: ShardOperator;
   readonly #history = new History();
@@ -56,6 +58,7 @@ export class ShardedRun {
     const { shards, violate } = options;
     this.#options = options;
     this.#operator = new ShardOperator(options);
+    this.sleep = new SleepChecks({ ...options, prng: options.prng.fork('sleep') }, checkedShards(shards).slice(1));
     const keys = Array.from({ length: KEYS_PER_SHARD * shards }, (_, at) => `${KEY_PREFIX}${at}`);
     this.workload = options.registers(SPREAD, keys, this.#history);
     for (let index = 0; index < shards; index++)
@@ -73,11 +76,13 @@ export class ShardedRun {
   start(): void {
     this.workload.start();
     this.#operator.start();
+    this.sleep.start();
   }
 
   /** Call it when the faults end. */
   stop(): void {
     this.#operator.stop();
+    this.sleep.stop();
     this.#release();
   }
 

@@ -15,6 +15,20 @@ describe('a sharded cluster', { timeout: 600_000 }, () => {
     expect(report.coverage.moves).toBeGreaterThan(0);
   });
 
+  it.each(['raft', 'paxos', 'zab'] as const)(
+    'idle shards that run %s sleep, and wake for requests, leases and faults',
+    (protocol) => {
+      const faults = ['kill', 'pause', 'isolate-leader', 'one-way-cut', 'loss', 'clock-drift'] as const;
+      const options = { protocol, shards: 4, clients: 4, thinkTime: 1500, faults, workloads: [] };
+      const report = runSimulation({ seed: 1, ...options });
+      expect(report.violations, describeReport(report, options).join('\n')).toEqual([]);
+      expect(report.judgement?.clean).toBe(true);
+      expect(report.coverage.replicasWoken).toBeGreaterThan(50);
+      expect(report.coverage.sleepersLeftBehind).toBeGreaterThan(5);
+      expect(report.coverage.leasesSleptThrough).toBeGreaterThan(0);
+    },
+  );
+
   it('a run with shards replays to the byte', () => {
     const run = () => runSimulation({ seed: 1, shards: 1, duration: 3000, faults: ['power-loss'], workloads: [] });
     expect(run()).toEqual(run());

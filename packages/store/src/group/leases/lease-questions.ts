@@ -64,6 +64,11 @@ export class LeaseQuestions implements Schedulable {
     return this.#waiting.length > 0;
   }
 
+  /** No question waits for its answer. */
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
   nextDeadline(): Millis {
     return soonIf(this.hasWork() || this.#again.length > 0);
   }

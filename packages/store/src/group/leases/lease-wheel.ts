@@ -32,6 +32,13 @@ export class LeaseWheel<Timer extends WheelTimer> {
     if (bucket?.size === 0) this.#buckets.delete(timer.bucket);
   }
 
+  /** Tells whether `take` will have a timer to look at by that time. */
+  hasTimerBy(time: Millis): boolean {
+    if (this.#buckets.size === 0) return false;
+    for (let bucket = this.#next; bucket * BUCKET <= time; bucket++) if (this.#buckets.has(bucket)) return true;
+    return false;
+  }
+
   /** Removes and returns the timers that are due. It looks at `max` timers at most, and leaves the rest for the next call. */
   take(time: Millis, max: number): Timer[] {
     const due: Timer[] = [];

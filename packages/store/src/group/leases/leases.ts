@@ -11,7 +11,7 @@ import { encodeExpiry, type LeaseResult } from '../apply-lease.js';
 import { EnvelopeSealer, Operation } from '../envelope.js';
 import type { ReadWaiter } from '../reads.js';
 import { type LeaseAnswer, LeaseQuestions, type LeaseWaiter, NO_LEASE, type Question, UNDECIDED } from './lease-questions.js';
-import { type LeaseLife, Lessor } from './lessor.js';
+import { type LeaseClock, type LeaseLife, Lessor, type LessorCallbacks } from './lessor.js';
 
 export interface LeasesHost {
   readonly self: NodeId;
@@ -21,6 +21,8 @@ export interface LeasesHost {
   readonly requestTimeout: Millis;
   /** No lease runs before the keyspace has this revision, because no client can keep it alive while its shard is filled. */
   readonly opensAt?: number | undefined;
+  /** By default the leases have a clock of their own, which needs a tick ten times a second. */
+  readonly clock?: LeaseClock | undefined;
   now(): Millis;
   /** Returns the time by which questions time out. */
   ownTime(): Millis;
@@ -55,10 +57,11 @@ export class GroupLeases implements Schedulable {
     this.#space = space;
     this.#host = host;
     this.#sealer = new EnvelopeSealer(host.origin);
-    this.#lessor = new Lessor(() => space.leases, host.now(), {
+    const callbacks: LessorCallbacks = {
       read: (waiter) => host.read(waiter),
       expire: (term, leases) => this.#expire(term, leases),
-    });
+    };
+    this.#lessor = new Lessor(() => space.leases, host.now(), callbacks, host.clock);
     this.#questions = new LeaseQuestions((leader, batch, questions) => this.#ask(leader, batch, questions));
   }
 
@@ -76,6 +79,11 @@ export class GroupLeases implements Schedulable {
 
   nextDeadline(): Millis {
     return Math.min(this.#questions.nextDeadline(), this.#lessor.nextDeadline());
+  }
+
+  /** Tells whether no question is open, and no lease can run out within that time. */
+  isIdleFor(span: Millis): boolean {
+    return this.#questions.isEmpty && this.#lessor.isIdleFor(span, this.#host.now());
   }
 
   /** @deprecated Use `hasWork()`. */

@@ -54,10 +54,10 @@ export class Lessor {
   #term: LeaderTerm | undefined;
 
   /** @param leases returns the state machine's current leases */
-  constructor(leases: () => Leases, now: Millis, callbacks: LessorCallbacks) {
+  constructor(leases: () => Leases, now: Millis, callbacks: LessorCallbacks, clock: LeaseClock = new LeaseClock(now)) {
     this.#leases = leases;
     this.#callbacks = callbacks;
-    this.#clock = new LeaseClock(now);
+    this.#clock = clock;
   }
 
   /** The term in which this member leads and may serve, if any. */
@@ -69,6 +69,11 @@ export class Lessor {
   nextDeadline(): Millis {
     const term = this.#term;
     return soonIf(term !== undefined && (term.due.size > 0 || term.inherited !== undefined));
+  }
+
+  /** Tells whether no lease can run out within that time. */
+  isIdleFor(span: Millis, now: Millis): boolean {
+    return this.nextDeadline() > now && this.#term?.wheel.hasTimerBy(this.#clock.at(now) + span) !== true;
   }
 
   /** @param term a number unique to this leadership, or undefined if this member does not lead or may not serve yet */
