@@ -81,7 +81,7 @@ export const SLEEP_MUTANTS: readonly Mutant[] = [
   }),
   mutant(
     'read-confirmed-by-lists',
-    'a sleeping leader that is cut off serves no stale read',
+    'a leader that is deposed in its sleep serves no stale read',
     'A quiet leader serves a read without a barrier, because its followers have listed it lately.',
     {
       file: GROUP,

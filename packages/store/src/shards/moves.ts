@@ -49,6 +49,12 @@ export class ShardDriver {
     return this.#copy?.reached;
   }
 
+  /** When this replica will next try to hand over to the preferred one, as of the last `drive`. */
+  returnsAt({ replicas }: ShardRecord): Millis {
+    const staysLeader = replicas[0]!.member === this.#self;
+    return this.#leadsSince === undefined || staysLeader ? Number.POSITIVE_INFINITY : this.#leadsSince + RETURN_AFTER;
+  }
+
   /** Tells whether this replica is sending the bulk of a copy. */
   isCopying(now: Millis): boolean {
     const copy = this.#copy;

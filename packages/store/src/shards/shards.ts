@@ -72,6 +72,8 @@ export class Shards implements MonitoredGroup {
   #allOpen = true;
   #proposing = false;
   #upkeepAt: Millis = 0;
+  /** The first time at which a leader here, asleep or not, hands over to its preferred replica. */
+  #returnAt: Millis = Number.POSITIVE_INFINITY;
   #rebalanceAt: Millis = 0;
   #closed = false;
 
@@ -165,7 +167,7 @@ export class Shards implements MonitoredGroup {
       this.#drive(own);
       this.#failedCopies.observe(this.#followed, this.reportOf, own);
       this.#isSettled = isSettled(this.#followed) && !this.replicas.hasDamaged;
-    }
+    } else if (own >= this.#returnAt || !this.#host.groups.shards.allAsleep) this.#drive(own);
     this.#proposeChanges(own);
   }
 
@@ -196,14 +198,20 @@ export class Shards implements MonitoredGroup {
     if (!this.#allOpen) this.follow();
     this.replicas.handOverDamaged(this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now()));
     if (this.#host.diskSpace.scarcity === undefined) this.replicas.relocatePinnedEntries();
-    // Leadership returns to the preferred replicas.
+    // With a short election time-out, a replica can be elected and fall asleep between two ticks.
     if (this.#isSettled) this.#drive(own);
   }
 
   #drive(own: Millis): void {
     const successors = (): ReadonlySet<NodeId> =>
       this.#followed.held ? new Set() : this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now());
-    for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
+    this.#returnAt = Number.POSITIVE_INFINITY;
+    for (const { shard } of shardsOf(this.#followed)) {
+      const driver = this.replicas.of(shard.id)?.driver;
+      if (driver === undefined) continue;
+      driver.drive(shard, own, successors);
+      this.#returnAt = Math.min(this.#returnAt, driver.returnsAt(shard));
+    }
   }
 
   /** A member sends one copy at a time, and first those of shards that lack a replica. */

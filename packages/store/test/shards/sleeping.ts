@@ -15,9 +15,9 @@ export const isAsleep = (cluster: ShardedCluster, at: TestMember): boolean => at
 
 const isFlushed = ({ space }: Group): boolean => space.flushed.index === space.applied.index;
 
-/** Returns three members with one shard that has slept for several election time-outs. */
-export function sleepingShard(seed: number, options: Partial<MemberOptions> = {}) {
-  const cluster = new ShardedCluster(3, { rebuildReplicasAfter: 300_000, ...options }, seed).create(1);
+/** Returns three members whose first shard has slept for several election time-outs. */
+export function sleepingShard(seed: number, options: Partial<MemberOptions> = {}, shards = 1) {
+  const cluster = new ShardedCluster(3, { rebuildReplicasAfter: 300_000, ...options }, seed).create(shards);
   const [leader, ...followers] = cluster.holders() as [TestMember, TestMember, TestMember];
   equal(cluster.client(leader).put({ key, value: bytes('old') }).failure, undefined);
   const replica = (at: TestMember): Group => cluster.replica(at)!;
@@ -52,8 +52,10 @@ function keepsLeader(seed: number): void {
 
 /** The leader's member and its links stay as they are, so only the lists can tell. */
 function losesLeadingReplica(seed: number, lastList: 'arrives' | 'is lost'): void {
-  const { cluster, leader, followers, replica, leads, untilAsleep } = sleepingShard(seed);
+  // Other shards keep the member's lists coming, or their absence would wake the followers.
+  const { cluster, leader, followers, replica, leads, untilAsleep } = sleepingShard(seed, {}, lastList === 'arrives' ? 3 : 1);
   // The end of a flush would wake the followers too.
+  cluster.run(6000);
   cluster.until(() => followers.every((each) => isFlushed(replica(each))), 'the write is flushed');
   untilAsleep();
   if (lastList === 'is lost') {
@@ -106,6 +108,21 @@ function readsNothingStaleInIsolation(seed: number): void {
   equal(text(responseOf('KV/Range', cluster.settle(read).response!).kvs[0]!.value), 'new');
 }
 
+/** A leader that runs soon suspects the peers that it does not hear, and wakes. One that stands still is deposed in its sleep. */
+function readsNothingStaleAfterStall(seed: number): void {
+  const { cluster, leader, followers, leads } = sleepingShard(seed);
+  cluster.isolate(leader);
+  leader.machine.pause();
+  cluster.until(() => followers.some(leads), 'another replica leads', ELECTION_TIMEOUT / 2);
+  equal(cluster.client(followers.find(leads)!).put({ key, value: bytes('new') }).failure, undefined);
+  ok(leads(leader) && isAsleep(cluster, leader), 'the old leader sleeps, and does not know');
+  const read = cluster.client(leader).begin('KV/Range', { key });
+  leader.machine.resume();
+  cluster.run(2 * ELECTION_TIMEOUT);
+  cluster.world.heal();
+  equal(text(responseOf('KV/Range', cluster.settle(read).response!).kvs[0]!.value), 'new');
+}
+
 function timesOutLostWrite(seed: number): void {
   const { cluster, leader, followers, replica } = sleepingShard(seed);
   const group = replica(leader);
@@ -139,8 +156,9 @@ function handsOver(seed: number): void {
   if (leads(leader)) leader.machine.arrive(() => replica(leader).transfer(followers[0].member.self.nodeId));
   cluster.until(() => leads(followers[0]), 'the follower leads', 100);
   notEqual(replica(followers[0]).status.round, round);
+  const returnsBy = cluster.world.now + 15_300;
   untilAsleep();
-  cluster.until(() => leads(leader), 'the leadership returns to the preferred replica', 17_000);
+  cluster.until(() => leads(leader), 'the leadership returns as soon as without sleep', returnsBy - cluster.world.now);
 }
 
 function staysAwakeBelowLevel(seed: number): void {
@@ -164,6 +182,7 @@ export const SLEEP_SCENARIOS = {
   'a lease in a sleeping shard expires on time': expiresLease,
   'a sleeping leader that is not heard serves no stale read': readsNothingStale,
   'a sleeping leader that is cut off serves no stale read': readsNothingStaleInIsolation,
+  'a leader that is deposed in its sleep serves no stale read': readsNothingStaleAfterStall,
   'a write that is lost on its way to a sleeping leader times out': timesOutLostWrite,
   'a sleeping shard flushes its state': flushesAsleep,
   'a sleeping leader hands over, and gets its leadership back': handsOver,
