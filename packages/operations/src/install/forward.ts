@@ -3,7 +3,16 @@ import { withSectionsOf } from '@reknit/config/read';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { sharedYamlPath } from '../machines/plan-init.js';
-import { areEquivalent, type FleetFolder, readFleetFolder, readLogin, withDeclarationOf, YAML } from './fleet-folder.js';
+import {
+  areEquivalent,
+  type FleetFolder,
+  type FleetMachine,
+  IDENTITY_FILES,
+  readFleetFolder,
+  readLogin,
+  withDeclarationOf,
+  YAML,
+} from './fleet-folder.js';
 import { isEdited, isOfThisCluster } from './inspect.js';
 import { RemoteHost, stagedName } from './remote-host.js';
 import { type AskPassword, type OnLine, Ssh } from './ssh.js';
@@ -37,17 +46,7 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
       `add  remoteCommands: true  below  fleet:  in ${folder.file}, and run  reknit install`,
     );
   using ssh = new Ssh(readLogin(dir), command.askPassword);
-  const hosts: RemoteHost[] = [];
-  for (const machine of folder.machines) {
-    const host = await ssh
-      .connect(machine)
-      .then((shell) => RemoteHost.open(shell, folder, machine))
-      .catch((error: unknown) => void warn(reasonOf(error)));
-    if (host === undefined) continue;
-    if (isOfThisCluster(host.machine) && host.machine.facts.yaml !== undefined) hosts.push(host);
-    else warn(`${host.name}: the cluster of ${dir} is not installed there`);
-    if (use === 'none' && hosts.some(isActive)) break;
-  }
+  const hosts = use === 'none' ? await firstActive(ssh, folder, dir) : await allInstalled(ssh, folder, dir);
   const runner = hosts.find(isActive);
   if (runner === undefined) throw unreachableError(`no running host of ${dir} can be reached`, 'start them with  reknit install');
   onLine('stderr', `The fleet of ${folder.file}, through host ${runner.name}:`);
@@ -58,6 +57,31 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
 
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;
 
+/** Warns of a host that cannot be reached, or that has no part in the cluster. */
+async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: FleetMachine): Promise<readonly RemoteHost[]> {
+  try {
+    // Each file that is inspected costs some processes there.
+    const files = machine.files.filter(({ path }) => IDENTITY_FILES.includes(path));
+    const host = await RemoteHost.open(await ssh.connect(machine), folder, { ...machine, files });
+    if (isOfThisCluster(host.machine) && host.machine.facts.yaml !== undefined) return [host];
+    warn(`${host.name}: the cluster of ${dir} is not installed there`);
+  } catch (error) {
+    warn(reasonOf(error));
+  }
+  return [];
+}
+
+async function firstActive(ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> {
+  for (const machine of folder.machines) {
+    const hosts = await openHost(ssh, folder, dir, machine);
+    if (hosts.some(isActive)) return hosts;
+  }
+  return [];
+}
+
+const allInstalled = async (ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> =>
+  (await Promise.all(folder.machines.map((machine) => openHost(ssh, folder, dir, machine)))).flat();
+
 /** Every host gets the file, for its next start and because older agents read their own copy. It counts only once it is deployed. */
 async function applyThrough(
   runner: RemoteHost,
@@ -67,28 +91,29 @@ async function applyThrough(
 ): Promise<number> {
   if (use === 'deploy' && hosts.some(({ machine }) => machine.facts.isLocked))
     throw new OperationError('reknit install  is at work on this fleet', 'wait until it has finished');
-  if (hosts.some((host) => yamlFor(host, folder) !== folder.text))
+  const yamls = new Map(hosts.map((host) => [host, yamlFor(host, folder)]));
+  if (hosts.some((host) => yamls.get(host) !== folder.text))
     warn(`the other settings in ${folder.file} differ from those of the hosts; roll them out with  reknit install`);
   const staged = stagedName();
   const path = `${folder.configDir}/${staged}`;
   const tolerate = (error: unknown): void => warn(reasonOf(error));
+  const leftOver = new Set(hosts);
   try {
-    await runner.stage(staged, yamlFor(runner, folder));
-    await Promise.all(
-      hosts.filter((host) => host !== runner).map((host) => host.stage(staged, yamlFor(host, folder)).catch(tolerate)),
-    );
+    const staging = hosts.map((host) => host.stage(staged, yamls.get(host)!));
+    await Promise.allSettled(staging.map((each, at) => (hosts[at] === runner ? each : each.catch(tolerate))));
+    await staging[hosts.indexOf(runner)];
     const { code } = await runner.reknit([...words, '-f', path], {
       onLine: (stream, line) => onLine(stream, line.replaceAll(path, folder.file)),
     });
     // The command also exits with 1 if it has changed only some hosts.
     const keep = async (host: RemoteHost): Promise<void> => {
-      if (code === 0 || (code === 1 && isActive(host) && (await host.differenceFrom(staged)) === undefined))
-        await commit(host, staged, folder);
+      const isDeployed = code === 0 || (code === 1 && isActive(host) && (await host.differenceFrom(staged)) === undefined);
+      if (isDeployed && (await commit(host, { staged, yaml: yamls.get(host)! }, folder))) leftOver.delete(host);
     };
     if (use === 'deploy') await Promise.all(hosts.map((host) => keep(host).catch(tolerate)));
     return code;
   } finally {
-    await Promise.allSettled(hosts.map((host) => host.discard(staged)));
+    await Promise.allSettled([...leftOver].map((host) => host.discard(staged)));
   }
 }
 
@@ -101,10 +126,16 @@ function yamlFor({ machine }: RemoteHost, { text }: FleetFolder): string {
   return areEquivalent(merged, text) ? text : merged;
 }
 
-async function commit(host: RemoteHost, staged: string, folder: FleetFolder): Promise<void> {
-  const [yaml, wasEdited] = [yamlFor(host, folder), isEdited(host.machine, YAML)];
-  if (yaml === host.machine.facts.yaml && !wasEdited) return;
+/** Returns whether the staged file has become the host's own. */
+async function commit(
+  host: RemoteHost,
+  { staged, yaml }: Record<'staged' | 'yaml', string>,
+  folder: FleetFolder,
+): Promise<boolean> {
+  const wasEdited = isEdited(host.machine, YAML);
+  if (yaml === host.machine.facts.yaml && !wasEdited) return false;
   if (wasEdited && yaml !== host.machine.facts.yaml)
     warn(`${host.name}: ${YAML} was edited on the host, and that version is kept as ${await host.keepCopy(YAML)}`);
   await host.commit(staged, wasEdited && yaml !== folder.text ? 'edited' : 'installed');
+  return true;
 }

@@ -49,6 +49,7 @@ export class Ssh implements Disposable {
   readonly #flags: readonly string[];
   readonly #askPassword: AskPassword;
   #lastPassword: string | undefined;
+  #lastLogin: Promise<unknown> = Promise.resolve();
 
   constructor({ user, sshConfig }: Login, askPassword: AskPassword) {
     const options = [...OPTIONS, ...(askPassword === undefined ? ['BatchMode=yes'] : [])].map((option) => `-o${option}`);
@@ -57,8 +58,15 @@ export class Ssh implements Disposable {
     process.once('exit', this[Symbol.dispose]);
   }
 
-  /** ssh may ask on the terminal, so connect to one machine at a time. @throws OperationError */
-  async connect(machine: Machine): Promise<RemoteShell> {
+  /** With a terminal, on which ssh and sudo may ask, the logins take turns. @throws OperationError */
+  connect(machine: Machine): Promise<RemoteShell> {
+    if (this.#askPassword === undefined) return this.#logIn(machine);
+    const login = this.#lastLogin.then(() => this.#logIn(machine));
+    this.#lastLogin = login.catch(() => undefined);
+    return login;
+  }
+
+  async #logIn(machine: Machine): Promise<RemoteShell> {
     const socket = this.#sockets && join(this.#sockets, `${this.#opened.length}`);
     const sharing = socket === undefined ? [] : ['-oControlMaster=auto', '-oControlPersist=120', `-oControlPath=${socket}`];
     const words = [...this.#flags, ...sharing, this.#destinationOf(machine)];
