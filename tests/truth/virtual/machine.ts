@@ -197,7 +197,7 @@ export class HostMachine {
 
   #started(runtime: Runtime): void {
     const running = this.#running.get(runtime.processes.self.pid)!;
-    const { subject, env } = running;
+    const { subject } = running;
     if (subject === HOOK) return exit(running, 0);
     if (subject.startsWith(JOB))
       return this.jobMs === 0 ? this.#finishJob(running) : void runtime.clock.after(this.jobMs, () => this.#finishJob(running));

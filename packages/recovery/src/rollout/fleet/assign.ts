@@ -21,7 +21,7 @@ export type Assignment =
   /** `out` names the instances that do not serve now. */
   | { readonly kind: 'wait'; readonly progress: Progress; readonly out?: readonly string[] };
 
-interface Question {
+export interface Question {
   readonly rules: ComponentRules;
   readonly record: FleetRecord;
   readonly hosts: readonly HostSurvey[];
@@ -39,7 +39,7 @@ const finish = (step: Step, outcome: 'skipped' | 'failed', detail: string): Assi
   step: { ...step, outcome, detail },
 });
 
-function assign(step: Step, question: Question): Assignment {
+export function assign(step: Step, question: Question): Assignment {
   const { record, hosts } = question;
   const { subject } = step;
   const following = hosts.filter(({ stamp, isFollowing }) => isFollowing && compareStamps(stamp, record.stamp) === 0);
@@ -110,23 +110,4 @@ function spareLastServing(
       out: others,
     };
   return finish(step, 'failed', `it was left running, because ${cause}; see  reknit why ${others[0]}`);
-}
-
-/**
- * An instance that has just begun to hang has no incident yet, so those that the step relies on are probed first. If the step's
- * own instance fails too, it has nothing to lose: the probes may be those of a version that none runs yet.
- */
-export async function assignAfterProbes(
-  step: Step,
-  question: Question,
-  probe: (host: string, subject: string) => Promise<boolean>,
-): Promise<Assignment> {
-  const first = assign(step, question);
-  if (first.kind !== 'attempt' || first.reliesOn === undefined) return first;
-  const passes = async (subject: string): Promise<boolean> => {
-    const owner = ownerOf(question.hosts, subject);
-    return owner !== undefined && (await probe(owner.host, subject).catch(() => false));
-  };
-  for (const subject of first.reliesOn) if (await passes(subject)) return first;
-  return (await passes(step.subject)) ? assign(step, { ...question, failing: first.reliesOn }) : first;
 }

@@ -14,12 +14,12 @@ import type { ComponentRules, Declaration, Share } from '../components.js';
 import type { Progress } from '../contract.js';
 import { isSame } from '../difference.js';
 import { compareStamps, currentStep, type FleetRecord, isUnderWay, NO_STAMP, type RolloutRecord, type Step } from '../record.js';
-import { assignAfterProbes } from './assign.js';
+import { type Assignment, assign, type Question } from './assign.js';
 import { shareOf } from './follow.js';
 import { Head, type Sign } from './head.js';
 import type { Ages, FleetAnswer, FleetRequest, HostAnswers, HostOrder, HostSurvey } from './protocol.js';
 import { checkedShares, decideApply, decideRestart, type Fleet, isBehind, presentRecord, presentShares } from './requests.js';
-import { type Decision, decide, subjectsAmong } from './whole.js';
+import { type Decision, decide, ownerOf, subjectsAmong } from './whole.js';
 
 export interface KnownHost {
   readonly name: string;
@@ -176,11 +176,7 @@ export class FleetController {
     const since = this.#waitsSince ?? now;
     const backAgoMs = this.#backAgo(hosts);
     const question = { rules, record, hosts, backAgoMs, isComplete: hosts.length === reports.size, waitedMs: now - since };
-    const next = await assignAfterProbes(
-      step,
-      question,
-      async (host, subject) => (await this.#options.order(host, { kind: 'probe', subject })).passes,
-    );
+    const next = await this.#assignAfterProbes(step, question);
     this.#waitsSince = next.kind === 'wait' && next.progress.restraint === undefined ? since : undefined;
     if (next.kind === 'wait') {
       for (const subject of next.out ?? []) this.#outAt.set(subject, now);
@@ -195,6 +191,22 @@ export class FleetController {
     const seen = next.step.outcome === 'failed' ? await this.#survey(() => record.previous ?? record.declaration) : fleet;
     if (seen.record !== record) return AT_ONCE;
     return await this.#issue(decide(record, { kind: 'finished', step: next.step }, seen), seen.hosts);
+  }
+
+  /**
+   * An instance that has just begun to hang has no incident yet, so those that the step relies on are probed first. If the step's
+   * own instance fails too, it has nothing to lose: the probes may be those of a version that none runs yet.
+   */
+  async #assignAfterProbes(step: Step, question: Question): Promise<Assignment> {
+    const first = assign(step, question);
+    if (first.kind !== 'attempt' || first.reliesOn === undefined) return first;
+    const passes = async (subject: string): Promise<boolean> => {
+      const owner = ownerOf(question.hosts, subject);
+      const answer = owner && (await this.#options.order(owner.host, { kind: 'probe', subject }).catch(() => undefined));
+      return answer?.passes === true;
+    };
+    for (const subject of first.reliesOn) if (await passes(subject)) return first;
+    return (await passes(step.subject)) ? assign(step, { ...question, failing: first.reliesOn }) : first;
   }
 
   /** Resolves when the attempt on that host is over, or the record has changed. */
