@@ -1,6 +1,8 @@
 // A start waits for a job on another host, with production agents in virtual time. The migration runs on c.
+import { restartInFleet } from '@reknit/operations/fleet-rollout';
 import { expect, test } from 'vitest';
 import { inFleet, migrated, type VirtualFleet } from '../support/virtual-fleet.js';
+import { OPERATOR } from '../truth/virtual/commands.js';
 import { HOSTS, UNMIGRATED } from '../truth/world.js';
 
 /** Stops the fleet, and starts a and b from a file with another version. */
@@ -72,4 +74,13 @@ test("a job's host that never starts is awaited for a minute, and not at all aft
     await world.apply({ kind: 'start-hosts', hosts: ['a', 'b'] });
     await untilServing(fleet);
     expect(world.now() - lostAt).toBeLessThan(20_000);
+  }));
+
+test('a job can be restarted again once the file from before its failure has been applied', () =>
+  inFleet(migrated('v1'), async (fleet) => {
+    const restart = () => fleet.run(() => restartInFleet('migrate', OPERATOR));
+    await fleet.apply(migrated(UNMIGRATED));
+    await expect(restart()).rejects.toThrow(/was undone.*--fleet/);
+    expect((await fleet.apply(migrated('v1'))).rollout?.phase).toBe('applied');
+    expect((await restart()).rollout?.phase).toBe('applied');
   }));

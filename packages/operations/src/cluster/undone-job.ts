@@ -20,12 +20,16 @@ export async function refuseUndoneJob(dataDir: string | undefined, target: strin
       .some((each) => each.name === job.name && !areSameComponents([each], [job]));
   const other = history.findLast(declaresOtherwise);
   if (other === undefined || !history.some(({ undoes }) => undoes === other.revision)) return;
+  const runsJob = ({ outcome, changes }: Revision): boolean =>
+    outcome === 'applied' && changes.some(({ kind, component }) => kind === 'restarted' && component === job.name);
+  // The operator has applied the earlier version again since.
+  if (history.some((each) => each.revision > other.revision && each.undoes === undefined && runsJob(each))) return;
   const named = target === job.name ? subjectsOf(job) : [target];
   const status = fleet ?? (await queryAgent(dataDir, (agent) => agent.status())).answer;
   const instance = named.find((name) => !status?.subjects.some(({ subject, isPendingJob }) => subject === name && isPendingJob));
   if (instance === undefined) return;
   throw new OperationError(
     `revision ${other.revision} changed ${job.name} and was undone, so this would run the earlier version of the job`,
-    `run the new version with  reknit apply -f FILE , or the earlier one with  reknit restart ${instance} --force`,
+    `run the new version with  reknit apply -f FILE${fleet === undefined ? '' : ' --fleet'} , or the earlier one with  reknit restart ${instance} --force`,
   );
 }
