@@ -283,9 +283,15 @@ export class SupervisedCluster {
       const waiting = subjects.filter((each) => !this.#isInPlace(each) && !told.has(each.subject));
       if (waiting.length === 0 && (await this.members()).every(isLed)) return;
       if (this.#isUnderWay(waiting, told)) busyAt = performance.now();
-      if (performance.now() - busyAt > patienceMs) return tell(`${waitingFor(waiting)}. Everything else runs.`);
+      if (performance.now() - busyAt > patienceMs) return tell(`${waitingFor(waiting)}. ${await this.#describeRest()}`);
       remind(waitingFor(waiting));
     }
+  }
+
+  async #describeRest(): Promise<string> {
+    const members = this.#host === undefined ? [] : await this.members();
+    if (members.length === 0 || members.some(isLed)) return 'Everything else runs.';
+    return 'The store has no leader yet: it needs a majority of its members, and all of them at its first start.';
   }
 
   /** Whether this host can finish what is missing by itself: a start, or an election among nodes that all run here. */
