@@ -1,24 +1,16 @@
 // `npm run bench`: measures Reknit beside its peers, prints the tables, keeps the results. Exit code 1 when a sample did not
 // count or a kill had no answer, 2 when the command cannot be understood.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describeMissing, findSystem, isFound, type System, type SystemName } from './cluster/systems.js';
 import { type Options, readCommand, USAGE } from './options.js';
 import { renderProfile } from './profile.js';
+import { headlinesOf, READMES, withHeadlines } from './report/headlines.js';
 import { describeMachine, isInMemory } from './report/machine.js';
 import { describeRun, isWhole, PAGE, renderPage, renderResult } from './report/page.js';
 import { whyNotPublishable } from './report/publishable.js';
-import {
-  type Kind,
-  loadResult,
-  newestRuns,
-  publishedResults,
-  publishResult,
-  type Result,
-  type Results,
-  saveResult,
-  type Versions,
-} from './report/results.js';
+import { publishedResults, publishResult, withRun } from './report/published.js';
+import { type Kind, loadResult, newestRuns, type Result, type Results, saveResult, type Versions } from './report/results.js';
 import { SUITES } from './suites/all.js';
 
 const say = (line: string): void => console.log(line);
@@ -66,7 +58,11 @@ async function measure(options: Options): Promise<number> {
 function ownDirectory(parent: string): string {
   mkdirSync(parent, { recursive: true });
   const directory = mkdtempSync(join(resolve(parent), 'reknit-bench-'));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  process.once('exit', remove);
+  // Running members would write into it again, so after a signal it goes behind the listener that kills them.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    process.prependListener(signal, () => process.off('exit', remove).once('exit', remove));
   return directory;
 }
 
@@ -120,9 +116,12 @@ function show(results: readonly Result[]): void {
 /** The page shows what is published of the other kinds too. */
 function publish(results: readonly Result[]): void {
   requirePublishable(results.flatMap(({ systems }) => systems));
+  // It throws if a quoted figure would be lost, so it comes before any write.
+  const headlines = headlinesOf(results.reduce(withRun, publishedResults()));
   results.forEach(publishResult);
+  for (const file of READMES) writeFileSync(file, withHeadlines(readFileSync(file, 'utf8'), headlines));
   writeFileSync(PAGE, renderPage(publishedResults()));
-  say(`\nwritten: ${PAGE}`);
+  say(`\nwritten: ${[PAGE, ...READMES].join(', ')}`);
 }
 
 process.on('SIGINT', () => process.exit(130));

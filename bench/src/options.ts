@@ -22,6 +22,8 @@ export interface Options {
   readonly parts: readonly (ScalePart | ShardsPart)[] | undefined;
   /** The size of the data for the suites `snapshot` and `shards`. */
   readonly megabytes: number | undefined;
+  /** The megabytes a second that each member may send when the suite `shards` rebuilds one. */
+  readonly copyRate: number;
   /** A built checkout of another version, with which the suite `shards` compares `default`. */
   readonly baseline: string | undefined;
   readonly leases: number;
@@ -59,7 +61,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, single operations, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
-  shards   sharded keyspaces on 3 to 9 members
+  shards   sharded keyspaces on 3 to 9 members, beside three clusters of etcd
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
 
   --rounds N          rounds, kills of each system, or faults of each kind (default: each suite's own)
@@ -73,18 +75,19 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --load idle,half    what else goes on when a leader is killed or hangs (default both)
   --rate N            puts per second that make half load (default: measured for each system)
   --keys A,B          of scale, which also takes a hundredth as many values of 100 KiB and a twentieth as many leases
-                      (default 200000,1000000,10000000); the first also of loop (default 1000000) and
-                      of shards, which also measures with ten times as many (default 100000)
+                      (default 200000,1000000,10000000); the first also of loop (default 1000000) and of shards (100000)
   --parts A,B         of scale: ${SCALE_PARTS.join(', ')}; of shards: ${SHARDS_PARTS.join(', ')}
-                      (default all, but above a million keys scale takes load, operations and stream)
+                      (default all, but above a million keys scale takes the first five)
   --megabytes N       of keys and values that are saved and restored (default 2000), or that shards lose with a member (1000)
+  --copy-rate N       MB a second that each member may send when shards rebuilds a lost one (default 40)
   --baseline DIR      a built checkout of another version; shards compares the cost of a put in default with it
   --leases N          that are kept alive (default 10000)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
   --quick             fewer rounds and keys, leaders lost when idle only, and no ZooKeeper
-  --docs              publishes the results in bench/results and writes docs/bench.md; not beside an etcd older than 3.7
+  --docs              publishes what was measured in bench/results, docs/bench.md and the README, and keeps the rest;
+                      not beside an etcd older than 3.7
 
   npm run bench -- put --rounds 3 --peers etcd
   npm run bench -- kill hang --rounds 10 --load idle
@@ -109,6 +112,7 @@ export function readCommand(words: readonly string[]): Command {
       keys: { type: 'string' },
       parts: { type: 'string' },
       megabytes: { type: 'string' },
+      'copy-rate': { type: 'string', default: '40' },
       baseline: { type: 'string' },
       leases: { type: 'string', default: '10000' },
       data: { type: 'string', default: tmpdir() },
@@ -140,6 +144,7 @@ export function readCommand(words: readonly string[]): Command {
       perSecond: values.rate === undefined ? undefined : count(values.rate),
       keys: values.keys?.split(',').map(count),
       parts: values.parts?.split(',').map((part) => oneOf(PARTS, part)),
+      copyRate: count(values['copy-rate']),
       baseline: values.baseline,
       megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),

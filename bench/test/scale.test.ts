@@ -63,11 +63,11 @@ test('sizes stand side by side, and the growth of an operation is that between t
 
 test('parts share one load, and above a million keys only operations are measured unless more is asked for', () => {
   expect(planClusters(1_000_000, undefined)).toEqual([
-    ['load', 'operations', 'stream', 'list', 'behind', 'compact'],
+    ['load', 'operations', 'pages', 'restart', 'stream', 'list', 'behind', 'compact'],
     ['large'],
     ['leases'],
   ]);
-  expect(planClusters(10_000_000, undefined)).toEqual([['load', 'operations', 'stream']]);
+  expect(planClusters(10_000_000, undefined)).toEqual([['load', 'operations', 'pages', 'restart', 'stream']]);
   expect(planClusters(10_000_000, ['compact', 'list'])).toEqual([['load', 'list', 'compact']]);
   expect(planClusters(1000, ['leases'])).toEqual([['leases']]);
 });

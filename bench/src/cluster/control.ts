@@ -47,8 +47,8 @@ export class Control implements MemberControl {
   }
 
   /** Reads linearizably, and returns undefined if there is no such key. */
-  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const pair = bytesIn(await this.#range(key), 2);
+  async get(key: Uint8Array, keyspace?: string): Promise<Uint8Array | undefined> {
+    const pair = bytesIn(await this.#range(key, keyspace), 2);
     return pair.length === 0 ? undefined : bytesIn(decodeFields(pair), 5);
   }
 
@@ -114,8 +114,8 @@ export class Control implements MemberControl {
     return countField(await this.call('/etcdserverpb.Lease/LeaseLeases', NO_MESSAGE), 2);
   }
 
-  async #range(key: Uint8Array): Promise<Fields> {
-    return decodeFields(await this.call('/etcdserverpb.KV/Range', bytesField(1, key)));
+  async #range(key: Uint8Array, keyspace?: string): Promise<Fields> {
+    return decodeFields(await this.call('/etcdserverpb.KV/Range', bytesField(1, key), DEADLINE_MS, keyspace));
   }
 
   /** Makes a unary call, and resolves to the reply's message. */

@@ -9,6 +9,7 @@ import {
   FRAME_HEADER_BYTES,
   FrameType,
   GRPC_PREFIX_BYTES,
+  readU32,
   Setting,
   writeFrameHeader,
   writeU32,
@@ -22,6 +23,8 @@ const STREAM_ID_MAX = 0x7fff_fff0;
 
 /** @param bytes The size of the reply's messages with their prefixes, or 0 for a refusal. */
 export type OnReply = (sentAt: number, bytes: number) => void;
+/** Gets each reply that came in one frame, as a view that is valid only during the call. */
+export type OnMessage = (message: Uint8Array) => void;
 
 const readable = (block: Uint8Array): string =>
   Buffer.from(block)
@@ -32,6 +35,7 @@ const readable = (block: Uint8Array): string =>
 export class Calls extends ClientSession {
   readonly #headers: HeaderBlocks;
   readonly #onReply: OnReply;
+  readonly #onMessage: OnMessage | undefined;
   /** Each slot holds the send time of its call (NaN if it is free), and the bytes that have come back. */
   readonly #sentAt: Float64Array = new Float64Array(SLOTS).fill(Number.NaN);
   readonly #replyBytes: Float64Array = new Float64Array(SLOTS);
@@ -39,10 +43,11 @@ export class Calls extends ClientSession {
   #inFlight = 0;
   #firstRefusal: string | undefined;
 
-  constructor(headers: HeaderBlocks, onReply: OnReply) {
+  constructor(headers: HeaderBlocks, onReply: OnReply, onMessage?: OnMessage) {
     super();
     this.#headers = headers;
     this.#onReply = onReply;
+    this.#onMessage = onMessage;
   }
 
   get inFlight(): number {
@@ -81,8 +86,11 @@ export class Calls extends ClientSession {
     this.#writeRequest(stream, stream === 1 ? this.#headers.first : this.#headers.later, message);
   }
 
-  protected override onData(stream: number, _bytes: Uint8Array, start: number, end: number): void {
+  protected override onData(stream: number, bytes: Uint8Array, start: number, end: number): void {
+    const isFirst = this.#replyBytes[slotOf(stream)] === 0;
     this.#replyBytes[slotOf(stream)]! += end - start;
+    if (this.#onMessage !== undefined && isFirst && readU32(bytes, start + 1) === end - start - GRPC_PREFIX_BYTES)
+      this.#onMessage(bytes.subarray(start + GRPC_PREFIX_BYTES, end));
   }
 
   protected override onTrailers(stream: number, bytes: Uint8Array, start: number, end: number): void {

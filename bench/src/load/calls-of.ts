@@ -1,5 +1,6 @@
 // One connection that makes the load's requests, whichever protocol the server speaks.
-import { Calls } from '../http2/calls.js';
+import { ROUTE_METADATA } from '@reknit/etcd-api';
+import { Calls, type OnMessage } from '../http2/calls.js';
 import { type ConnectionEvents, Link, type Protocol } from '../http2/connection.js';
 import { requestHeaders } from '../http2/request-headers.js';
 import { syncRequest } from '../zookeeper/jute.js';
@@ -34,6 +35,8 @@ export interface RequestTarget {
   /** The deadline in gRPC's notation. ZooKeeper has none. */
   readonly deadline?: string;
   readonly keyspace?: string | undefined;
+  /** With it the requests ask for route hints, and it gets the replies. */
+  readonly onHinted?: OnMessage | undefined;
 }
 
 export function connectRequests(target: RequestTarget, events: ConnectionEvents): RequestLink {
@@ -48,7 +51,7 @@ export function connectRequests(target: RequestTarget, events: ConnectionEvents)
 }
 
 function protocolOf(
-  { dialect, kind, port, deadline, transport, keyspace }: RequestTarget,
+  { dialect, kind, port, deadline, transport, keyspace, onHinted }: RequestTarget,
   onReply: (sentAt: number, bytes: number) => void,
 ): RequestCalls {
   if (dialect === 'zookeeper') return new Session(onReply, kind === 'range' ? syncRequest(Buffer.from('/bench')) : undefined);
@@ -56,8 +59,9 @@ function protocolOf(
   const more = {
     ...(deadline === undefined ? {} : { 'grpc-timeout': deadline }),
     ...(keyspace === undefined ? {} : { 'reknit-keyspace': keyspace }),
+    ...(onHinted === undefined ? {} : { [ROUTE_METADATA]: 'true' }),
   };
-  return new Calls(requestHeaders(`127.0.0.1:${port}`, METHODS[kind], more), onReply);
+  return new Calls(requestHeaders(`127.0.0.1:${port}`, METHODS[kind], more), onReply, onHinted);
 }
 
 export function requestsOf(dialect: Dialect, kind: RequestKind, transport?: Transport): RequestSource {

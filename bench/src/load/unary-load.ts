@@ -5,15 +5,18 @@ import { connectRequests, type RequestCalls, type RequestLink, type RequestTarge
 import type { Listen } from './jobs.js';
 import { type Measured, Measurement } from './measurement.js';
 import { type RequestSource, VALUE_BYTES } from './requests.js';
+import { Router, type Routing } from './routing.js';
 import { Schedule } from './schedule.js';
 
 /** A closed loop gives the requests in flight over all connections, and an open loop the requests per second. */
 export type Pace = { readonly inFlight: number } | { readonly perSecond: number };
 
-export interface UnaryJob extends Omit<RequestTarget, 'port' | 'deadline'> {
+export interface UnaryJob extends Omit<RequestTarget, 'port' | 'deadline' | 'onHinted'> {
   /** Connections are assigned to these ports in turn. */
   readonly ports: readonly number[];
   readonly connections: number;
+  /** Without it a request takes any connection that has room. */
+  readonly routing?: Routing | undefined;
   readonly pace: Pace;
   readonly requests: number;
   /** The first of `keys` keys: puts go through them in order, reads in another one. */
@@ -32,6 +35,8 @@ export interface UnaryResult extends Measured {
 /** This stride keeps reads from following the order in which the keys were written. */
 const RANGE_STRIDE = 7919;
 const TICK_MS = 1;
+/** A load that follows hints allows one more request in flight for each reply, so that it knows the routes before it is full. */
+const FIRST_IN_FLIGHT = 32;
 
 /** If it is told to stop, it makes one more request, and waits for all replies. */
 export function runUnaryLoad(job: UnaryJob, listen?: Listen): Promise<UnaryResult> {
@@ -44,7 +49,8 @@ class UnaryLoad extends Measurement<UnaryResult> {
   #job: UnaryJob;
   readonly #messages: RequestSource;
   readonly #links: readonly RequestLink[];
-  /** The limit per connection in a closed loop. */
+  readonly #router: Router | undefined;
+  /** The limit per connection in a closed loop without routing. */
   readonly #inFlightMax: number;
   /** A put's reply is a header; a range's must hold the value. */
   readonly #replyBytesMin: number;
@@ -60,18 +66,20 @@ class UnaryLoad extends Measurement<UnaryResult> {
     this.#replyBytesMin = job.kind === 'put' ? 1 : VALUE_BYTES;
     this.#inFlightMax = 'inFlight' in job.pace ? job.pace.inFlight / job.connections : Number.POSITIVE_INFINITY;
     this.#waiting = job.connections;
-    this.#links = Array.from({ length: job.connections }, (_, at) => this.#connect(job.ports[at % job.ports.length]!));
+    this.#router = job.routing && new Router(job.routing, job.connections);
+    this.#links = Array.from({ length: job.connections }, (_, at) => this.#connect(at));
   }
 
   stop(): void {
     this.#job = { ...this.#job, requests: Math.min(this.#job.requests, this.#sent + 1) };
   }
 
-  #connect(port: number): RequestLink {
+  #connect(at: number): RequestLink {
     let settled = false;
-    const { dialect, kind, transport, keyspace } = this.#job;
+    const { dialect, kind, transport, keyspace, ports, routing } = this.#job;
+    const onHinted = routing === 'hints' ? (reply: Uint8Array): void => this.#router!.learn(at, reply) : undefined;
     const link = connectRequests(
-      { dialect, kind, port, transport, keyspace },
+      { dialect, kind, port: ports[at % ports.length]!, transport, keyspace, onHinted },
       {
         reply: (sentAt, bytes, now) => this.#reply(sentAt, bytes, now),
         turn: (now) => {
@@ -101,9 +109,31 @@ class UnaryLoad extends Measurement<UnaryResult> {
 
   #fill(calls: RequestCalls, now: number): void {
     if (this.startedAt === 0 || 'perSecond' in this.#job.pace) return;
+    if (this.#router !== undefined) return this.#fillRouted(this.#job.pace.inFlight, now);
     while (this.#sent < this.#job.requests && calls.inFlight < this.#inFlightMax && calls.mayCall(this.#messages.length)) {
       this.#call(calls, now);
     }
+  }
+
+  /** A reply on one connection makes room for a request on any other. */
+  #fillRouted(inFlight: number, now: number): void {
+    const answered = this.latency.total + this.#refused;
+    const window = this.#job.routing === 'hints' ? Math.min(inFlight, FIRST_IN_FLIGHT + answered) : inFlight;
+    while (this.#sent < Math.min(this.#job.requests, answered + window)) {
+      const calls = this.#nextCalls();
+      if (!calls.mayCall(this.#messages.length)) break;
+      this.#call(calls, now);
+    }
+    for (const link of this.#links) link.flush();
+  }
+
+  #nextCalls(): RequestCalls {
+    return this.#links[this.#router?.connectionOf(this.#nextKey()) ?? this.#sent % this.#links.length]!.protocol;
+  }
+
+  #nextKey(): number {
+    const { firstKey, keys, kind } = this.#job;
+    return firstKey + ((this.#sent * (kind === 'put' ? 1 : RANGE_STRIDE)) % keys);
   }
 
   #openLoop(schedule: Schedule): void {
@@ -116,7 +146,7 @@ class UnaryLoad extends Measurement<UnaryResult> {
   /** A request that no connection can take now stays due, and its wait counts as latency. */
   #callDue(schedule: Schedule, now: number): void {
     while (this.#sent < this.#job.requests) {
-      const { protocol } = this.#links[this.#sent % this.#links.length]!;
+      const protocol = this.#nextCalls();
       if (!protocol.mayCall(this.#messages.length)) return;
       const due = schedule.next(now);
       if (due === undefined) return;
@@ -125,9 +155,8 @@ class UnaryLoad extends Measurement<UnaryResult> {
   }
 
   #call(calls: RequestCalls, at: number): void {
-    const { firstKey, keys, kind } = this.#job;
-    const turn = this.#sent++ * (kind === 'put' ? 1 : RANGE_STRIDE);
-    calls.call(this.#messages.at(firstKey + (turn % keys)), at);
+    calls.call(this.#messages.at(this.#nextKey()), at);
+    this.#sent++;
   }
 
   #reply(sentAt: number, bytes: number, now: number): void {

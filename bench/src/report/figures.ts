@@ -7,6 +7,7 @@ import {
   type KillResult,
   type LeaseResult,
   type LoopResult,
+  type ScaleResult,
   type ShardsResult,
   type SnapshotResult,
   type StartResult,
@@ -15,7 +16,7 @@ import {
 } from './results.js';
 import { counts } from './samples.js';
 import { median } from './statistics.js';
-import { whole } from './table.js';
+import { figure, ratio, table, whole } from './table.js';
 
 /** One measurement. The page shows the median of those with the same row and system. */
 export interface Figure {
@@ -27,6 +28,23 @@ export interface Figure {
 export function medianOf(figures: readonly Figure[], row: string, system: string): number | undefined {
   const values = figures.filter((each) => each.row === row && each.system === system).map(({ value }) => value);
   return values.length === 0 ? undefined : median(values);
+}
+
+const RATIOS = [
+  { head: 'ratio', ours: 'reknit', theirs: 'etcd' },
+  { head: 'ratio, tuned', ours: 'reknit-tuned', theirs: 'etcd-tuned' },
+] as const;
+
+/** @param unit the heading of the first column */
+export function figureTable(unit: string, figures: readonly Figure[]): string {
+  const systems = [...new Set(figures.map(({ system }) => system))];
+  const pairs = RATIOS.filter(({ ours, theirs }) => systems.includes(ours) && systems.includes(theirs));
+  const rows = [...new Set(figures.map(({ row }) => row))].map((row) => [
+    row,
+    ...systems.map((system) => figure(medianOf(figures, row, system))),
+    ...pairs.map(({ ours, theirs }) => ratio(medianOf(figures, row, ours), medianOf(figures, row, theirs))),
+  ]);
+  return table([unit, ...systems, ...pairs.map(({ head }) => head)], rows);
 }
 
 const valid = <S extends Checked>(samples: readonly S[]): readonly S[] => samples.filter(counts);
@@ -95,5 +113,10 @@ export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonl
     { row: 'put p99 during a save, ms', system, value: duringSnapshot.p99 / 1000 },
   ]);
 
-export const shardsFigures = ({ samples }: ShardsResult): readonly Figure[] =>
-  valid(samples).flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));
+export const namedFigures = ({ samples }: Pick<ShardsResult | ScaleResult, 'samples'>): readonly Figure[] =>
+  samples
+    .filter(counts)
+    .flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));
+
+export const scaleFigures = ({ samples }: ScaleResult, keys: number): readonly Figure[] =>
+  namedFigures({ samples: samples.filter((sample) => sample.keys === keys) });

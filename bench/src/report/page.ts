@@ -1,17 +1,11 @@
 // This file generates docs/bench.md from the published results alone.
 import { fileURLToPath } from 'node:url';
-import { medianOf } from './figures.js';
+import { figureTable } from './figures.js';
 import type { Kind, Result, Results } from './results.js';
 import { counts } from './samples.js';
 import { SECTIONS } from './sections.js';
-import { figure, ratio, table } from './table.js';
 
 export const PAGE: string = fileURLToPath(new URL('../../../docs/bench.md', import.meta.url));
-
-const RATIOS = [
-  { head: 'ratio', ours: 'reknit', theirs: 'etcd' },
-  { head: 'ratio, tuned', ours: 'reknit-tuned', theirs: 'etcd-tuned' },
-] as const;
 
 export const renderResult = (result: Result): string => renderBy(result.kind, result);
 
@@ -32,42 +26,51 @@ export function describeRun({ machine, systems, startedAt }: Result): string {
 }
 
 export function renderPage(results: readonly Result[]): string {
-  const sections = results.map((result) => renderSection(result.kind, result));
-  const origins = unique(results.map(machineOf)).map((machine) => originOf(machine, results));
+  const machines = unique(results.map(machineOf));
+  const letterOf = (machine: string): string => String.fromCharCode('A'.charCodeAt(0) + machines.indexOf(machine));
+  const sections = unique(results.map(({ kind }) => kind)).map((kind) => {
+    const tables = results
+      .filter((result) => result.kind === kind)
+      .map((result) => `${captionOf(result, letterOf(machineOf(result)))}\n\n${renderTable(result.kind, result)}`);
+    return `## ${SECTIONS[kind].title}\n\n${SECTIONS[kind].how}\n\n${tables.join('\n\n')}\n`;
+  });
   const versions = unique(
     results.flatMap(({ systems }) => systems.map(({ name, version }) => `${name.replace(/-tuned$/, '')} ${version}`)),
   );
   return `# Benchmarks
 
 \`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round. [The method](../bench/README.md) is the same for all
-systems: three members and the load share one machine. Figures are medians, and the ratio is Reknit's figure divided by etcd's.
-Absolute figures depend on the machine, so compare the ratios.
+systems: the members and the load share one machine. Figures are medians, and the ratio is Reknit's figure divided by etcd's.
+Each table comes from one run. Absolute figures depend on the machine, so compare them only within a table.
 
-Measured with ${versions.join(' and ')} on ${origins.join('; and on ')}.
+Measured with ${versions.join(' and ')} on:
+
+${machines.map((machine) => `- machine ${letterOf(machine)}: ${machine}`).join('\n')}
 
 ${sections.join('\n')}`;
 }
 
-const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)];
+const unique = <T>(values: readonly T[]): readonly T[] => [...new Set(values)];
 
 const machineOf = ({ machine: { processor, cores, disk, node } }: Result): string =>
   `${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
 
-function originOf(machine: string, results: readonly Result[]): string {
-  const commits = unique(results.filter((result) => machineOf(result) === machine).map((result) => result.machine.commit));
-  return `${machine}, at ${commits.length === 1 ? 'commit' : 'commits'} ${commits.join(', ')}`;
+function captionOf(result: Result, machine: string): string {
+  const rounds = roundsOf(result);
+  const origin = `on machine ${machine}, at commit ${result.machine.commit}`;
+  return rounds === undefined ? `Measured ${origin}.` : `${rounds} ${rounds === 1 ? 'round' : 'rounds'} ${origin}:`;
 }
 
-function renderSection<K extends Kind>(kind: K, result: Results[K]): string {
-  const { title, how, unit = '', figures: figuresOf, render } = SECTIONS[kind];
-  if (figuresOf === undefined) return `## ${title}\n\n${how}\n\n${render(result)}\n`;
-  const figures = figuresOf(result);
-  const systems = unique(figures.map(({ system }) => system));
-  const pairs = RATIOS.filter(({ ours, theirs }) => systems.includes(ours) && systems.includes(theirs));
-  const rows = unique(figures.map(({ row }) => row)).map((row) => [
-    row,
-    ...systems.map((system) => figure(medianOf(figures, row, system))),
-    ...pairs.map(({ ours, theirs }) => ratio(medianOf(figures, row, ours), medianOf(figures, row, theirs))),
-  ]);
-  return `## ${title}\n\n${how}\n\n${table([unit, ...systems, ...pairs.map(({ head }) => head)], rows)}\n`;
+/** The tables of failovers give their own numbers. */
+function roundsOf(result: Result): number | undefined {
+  if ('series' in result) return undefined;
+  if ('phases' in result) return 1;
+  if ('rounds' in result)
+    return result.rounds.length / unique(result.rounds.map(({ system, load }) => `${system} ${load}`)).length;
+  return unique(result.samples.filter((each) => !('fault' in each) || counts(each)).map(({ round }) => round)).length;
+}
+
+function renderTable<K extends Kind>(kind: K, result: Results[K]): string {
+  const { unit = '', figures, render } = SECTIONS[kind];
+  return figures === undefined ? render(result) : figureTable(unit, figures(result));
 }

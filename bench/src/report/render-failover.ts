@@ -58,5 +58,8 @@ function proxyTable({ proxy }: FailoverResult): string {
     const [direct, proxied] = [medianBy(samples, 'direct'), medianBy(samples, 'proxied')];
     return [load, whole(direct), whole(proxied), fixed(proxied / direct, 2)];
   });
-  return table(['pgbench, transactions per second', 'direct', 'through the proxy', 'ratio'], rows);
+  return table(
+    [`pgbench, transactions per second, ${proxy.length / rows.length} rounds`, 'direct', 'through the proxy', 'ratio'],
+    rows,
+  );
 }

@@ -5,7 +5,7 @@ import { median } from './statistics.js';
 import { figure, ratio, table, whole } from './table.js';
 
 /** The rows of these parts are costs of one operation or one key. */
-const OPERATIONS: readonly ScalePart[] = ['load', 'operations', 'stream'];
+const OPERATIONS: readonly ScalePart[] = ['load', 'operations', 'pages', 'restart', 'stream'];
 
 export function renderScale({ samples, systems }: ScaleResult): string {
   const counted = samples.filter(counts);
@@ -16,11 +16,15 @@ export function renderScale({ samples, systems }: ScaleResult): string {
     const values = counted.flatMap((each) => (each.system === system && each.keys === keys ? (each.figures[row] ?? []) : []));
     return values.length === 0 ? undefined : median(values);
   };
+  const hasRatio = names.includes('reknit') && names.includes('etcd');
   const cellsOf = (row: string, keys: number): readonly string[] => [
     ...names.map((name) => figure(medianOf(row, name, keys))),
-    ratio(medianOf(row, 'reknit', keys), medianOf(row, 'etcd', keys)),
+    ...(hasRatio ? [ratio(medianOf(row, 'reknit', keys), medianOf(row, 'etcd', keys))] : []),
   ];
-  const head = sizes.flatMap((keys) => [...names.map((name, at) => (at === 0 ? `${whole(keys)} keys: ${name}` : name)), 'ratio']);
+  const head = sizes.flatMap((keys) => [
+    ...names.map((name, at) => (at === 0 ? `${whole(keys)} keys: ${name}` : name)),
+    ...(hasRatio ? ['ratio'] : []),
+  ]);
   const rows = rowsOf(counted).map((row) => [row, ...sizes.flatMap((keys) => cellsOf(row, keys))]);
   const parts = [table(['less is better', ...head], rows)];
 

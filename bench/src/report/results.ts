@@ -8,8 +8,8 @@ import type { PacedResult } from '../load/paced-load.js';
 import type { PingPhase } from '../load/pings.js';
 import type { Machine } from './machine.js';
 
-/** The published results, one of each kind. */
-const RESULTS: string = fileURLToPath(new URL('../../results', import.meta.url));
+/** The folder of the published results. */
+export const RESULTS: string = fileURLToPath(new URL('../../results', import.meta.url));
 /** The runs of this checkout, which are not committed. */
 const RUNS: string = join(RESULTS, 'runs');
 
@@ -181,7 +181,18 @@ export interface ComponentSample extends Turn {
 
 export type ComponentResult = Sampled<'component', ComponentSample>;
 
-export const SCALE_PARTS = ['load', 'operations', 'stream', 'list', 'behind', 'compact', 'large', 'leases'] as const;
+export const SCALE_PARTS = [
+  'load',
+  'operations',
+  'pages',
+  'restart',
+  'stream',
+  'list',
+  'behind',
+  'compact',
+  'large',
+  'leases',
+] as const;
 export type ScalePart = (typeof SCALE_PARTS)[number];
 
 /** One system, one round, one size, one part. */
@@ -215,11 +226,17 @@ export const SHARDS_PARTS = ['puts', 'gets', 'growth', 'idle', 'hangs', 'rebuild
 export type ShardsPart = (typeof SHARDS_PARTS)[number];
 
 export interface ShardsSample extends Turn, Checked {
+  readonly part: ShardsPart;
+  /** It says why this machine cannot give some of the rows. */
+  readonly leftOut?: string | undefined;
   /** The measurements, by the name of their row. */
   readonly figures: Readonly<Record<string, number>>;
 }
 
-export type ShardsResult = Sampled<'shards', ShardsSample>;
+export interface ShardsResult extends Sampled<'shards', ShardsSample> {
+  /** It is missing where each row names its size. */
+  readonly keys?: number;
+}
 
 export const FAILOVER_FAULTS = ['killed', 'switchover', 'hang', 'lost', 'isolated', 'store'] as const;
 export type FailoverFault = (typeof FAILOVER_FAULTS)[number];
@@ -296,10 +313,12 @@ export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */
 export type Body<K extends Kind> = Omit<Results[K], keyof Run | 'kind'>;
 
+export const fileNameOf = ({ kind, startedAt }: Result): string => `${kind}-${startedAt.replaceAll(/[:.]/g, '-')}.json`;
+
 /** Returns the path of the file. */
 export function saveResult(result: Result): string {
   mkdirSync(RUNS, { recursive: true });
-  const file = join(RUNS, `${result.kind}-${result.startedAt.replaceAll(/[:.]/g, '-')}.json`);
+  const file = join(RUNS, fileNameOf(result));
   writeFileSync(file, textOf(result));
   return file;
 }
@@ -318,14 +337,4 @@ export function newestRuns(): readonly string[] {
   });
 }
 
-/** Replaces the published result of its kind. */
-export const publishResult = (result: Result): void => writeFileSync(publishedFile(result.kind), textOf(result));
-
-/** Returns the results for the page, in its order. */
-export const publishedResults = (): readonly Result[] =>
-  KINDS.map(publishedFile)
-    .filter((file) => existsSync(file))
-    .map(loadResult);
-
-const publishedFile = (kind: Kind): string => join(RESULTS, `${kind}.json`);
-const textOf = (result: Result): string => `${JSON.stringify(result, null, 1)}\n`;
+export const textOf = (result: Result): string => `${JSON.stringify(result, null, 1)}\n`;

@@ -8,7 +8,6 @@ import {
   loopFigures,
   outageFigures,
   rateFigures,
-  shardsFigures,
   snapshotFigures,
   startFigures,
   watchFigures,
@@ -132,9 +131,10 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   shards: {
     title: 'What do shards cost, and what do more members bring?',
-    how: 'Shards have three replicas, and requests go to all members in turn. Members that share cores cannot show a growing rate.',
-    unit: 'case',
-    figures: shardsFigures,
+    how: [
+      'Shards have three replicas. A column for etcd stands for three clusters of three members, with hashing in the client.',
+      '[The method](../bench/README.md#shards) describes the rows, and what bounds them.',
+    ].join('\n'),
     render: renderShards,
   },
   failover: {

@@ -128,18 +128,14 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     },
   },
   shards: {
-    peers: [],
+    peers: ['etcd'],
     rounds: 3,
     quickRounds: 1,
-    measure: async (common, { keys, parts, baseline, quick, megabytes = 1000 }) => ({
-      samples: await measureShards({
-        ...common,
-        parts: SHARDS_PARTS.filter((part) => parts?.includes(part) ?? true),
-        keys: keys?.[0] ?? (quick ? 30_000 : 100_000),
-        megabytes,
-        baseline,
-      }),
-    }),
+    measure: async (common, { keys: sizes, parts, baseline, quick, megabytes = 1000, copyRate }) => {
+      const keys = sizes?.[0] ?? (quick ? 30_000 : 100_000);
+      const wanted = SHARDS_PARTS.filter((part) => parts?.includes(part) ?? true);
+      return { keys, samples: await measureShards({ ...common, parts: wanted, keys, megabytes, copyRate, baseline }) };
+    },
   },
   failover: {
     peers: [],

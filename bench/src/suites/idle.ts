@@ -8,7 +8,7 @@ import { type RunningUp, reknitUp } from '../cluster/reknit-up.js';
 import type { System } from '../cluster/systems.js';
 import type { IdleSample } from '../report/results.js';
 import { median } from '../report/statistics.js';
-import { type Common, inRounds } from './rounds.js';
+import type { Common } from './rounds.js';
 
 const MEMBERS = 3;
 /** The measurement waits for the garbage of the start. V8 goes on compiling for minutes. */
@@ -16,24 +16,33 @@ const SETTLE_SECONDS = 30;
 /** The kernel counts in hundredths of a second. */
 const SECONDS = 60;
 
-export const measureIdle = (settings: Common): Promise<readonly IdleSample[]> =>
-  inRounds(settings, async (system, round) => {
-    const shares = await measureSystem(system, join(settings.directory, system.name));
-    const agent = shares.agent === undefined ? '' : `, agent ${percent(shares.agent)}`;
-    settings.report(`round ${round}  ${system.name.padEnd(10)} one member ${percent(median(shares.members))}${agent}`);
-    return { system: system.name, round, ...shares };
-  });
-
-type Shares = Pick<IdleSample, 'members' | 'agent'>;
-
-async function measureSystem(system: System, directory: string): Promise<Shares> {
-  if (system.healed !== undefined) {
-    const { agent, members, stop } = await startHealed(system.file, system.healed, directory);
-    return await sharesOf([...members, agent], stop).then((shares) => ({ members: shares.slice(0, -1), agent: shares.at(-1) }));
+/** Idle systems leave each other the processors, so they are measured side by side. */
+export async function measureIdle({ systems, rounds, directory, report }: Common): Promise<readonly IdleSample[]> {
+  const samples: IdleSample[] = [];
+  for (let round = 1; round <= rounds; round++) {
+    const running: Running[] = [];
+    try {
+      for (const system of systems) running.push(await start(system, join(directory, system.name)));
+      await sleep(SETTLE_SECONDS * 1000);
+      for (const [at, shares] of (await Promise.all(running.map(sharesOf))).entries()) {
+        const { name } = systems[at]!;
+        const agent = shares.agent === undefined ? '' : `, agent ${percent(shares.agent)}`;
+        report(`round ${round}  ${name.padEnd(10)} one member ${percent(median(shares.members))}${agent}`);
+        samples.push({ system: name, round, ...shares });
+      }
+    } finally {
+      await Promise.all(running.map(({ stop }) => stop()));
+    }
   }
+  return samples;
+}
+
+type Running = Omit<RunningUp, 'agent'> & { readonly agent?: number };
+
+async function start(system: System, directory: string): Promise<Running> {
+  if (system.healed !== undefined) return startHealed(system.file, system.healed, directory);
   const cluster = await Cluster.start(system, directory);
-  const pids = cluster.members.flatMap(({ child }) => child?.pid ?? []);
-  return { members: await sharesOf(pids, () => cluster.stop()), agent: undefined };
+  return { members: cluster.members.flatMap(({ child }) => child?.pid ?? []), stop: () => cluster.stop() };
 }
 
 async function startHealed(file: string, words: readonly string[], directory: string): Promise<RunningUp> {
@@ -42,16 +51,13 @@ async function startHealed(file: string, words: readonly string[], directory: st
 }
 
 /** Returns each process's share of one processor. */
-async function sharesOf(pids: readonly number[], stop: () => Promise<void>): Promise<readonly number[]> {
-  try {
-    await sleep(SETTLE_SECONDS * 1000);
-    const [startedAt, before] = [performance.now(), pids.map(cpuSeconds)];
-    await sleep(SECONDS * 1000);
-    const seconds = (performance.now() - startedAt) / 1000;
-    return pids.map((pid, at) => (cpuSeconds(pid) - before[at]!) / seconds);
-  } finally {
-    await stop();
-  }
+async function sharesOf({ members, agent }: Running): Promise<Pick<IdleSample, 'members' | 'agent'>> {
+  const pids = agent === undefined ? members : [...members, agent];
+  const [startedAt, before] = [performance.now(), pids.map(cpuSeconds)];
+  await sleep(SECONDS * 1000);
+  const seconds = (performance.now() - startedAt) / 1000;
+  const shares = pids.map((pid, at) => (cpuSeconds(pid) - before[at]!) / seconds);
+  return { members: shares.slice(0, members.length), agent: shares[members.length] };
 }
 
 const percent = (share: number): string => `${(100 * share).toFixed(2)} %`;

@@ -6,8 +6,9 @@ import { bytesField, numberField } from '../../cluster/protobuf.js';
 import { spawnLoad } from '../../load/spawn-load.js';
 import { whole } from '../../report/table.js';
 import { costOf } from '../rounds.js';
+import { settled } from '../settled.js';
 import { expectStored } from './calls.js';
-import { settled, type Trial } from './trial.js';
+import type { Trial } from './trial.js';
 
 /** This is more than the catch-up entries of both systems. Only beside a large state does Reknit keep the log for longer. */
 const PUTS_BEHIND = 20_000;

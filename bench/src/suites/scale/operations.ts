@@ -3,10 +3,10 @@ import { anonymousMegabytes, residentMegabytes } from '../../cluster/proc.js';
 import { KeyOrder, type RequestKind } from '../../load/requests.js';
 import { spawnLoad } from '../../load/spawn-load.js';
 import { costOf } from '../rounds.js';
+import { settled } from '../settled.js';
 import { countWrongKeys, faultOf } from '../verify.js';
 import { PAGE_KEYS } from './calls.js';
-import { restart } from './members.js';
-import { settled, type Trial } from './trial.js';
+import type { Trial } from './trial.js';
 
 const PUTS = 100_000;
 const GETS = 200_000;
@@ -21,7 +21,7 @@ const GOLDEN_RATIO = 0.618_034;
 const LISTED_PAGES_MAX = 100;
 
 export async function operations(trial: Trial): Promise<void> {
-  const { cluster, calls, keys, held, note } = trial;
+  const { cluster, keys, held, note } = trial;
   const warmUp = Math.min(WARM_UP_REQUESTS, Math.floor(keys / 2));
   const puts = Math.min(PUTS, keys - warmUp);
   await drive(trial, 'put', { requests: warmUp, firstKey: 0, keys: warmUp });
@@ -33,6 +33,11 @@ export async function operations(trial: Trial): Promise<void> {
   const leader = await cluster.whole();
   note('resident memory of the leader under reads: MB', residentMegabytes(leader.child!.pid!));
   note('the same without mapped files: MB', anonymousMegabytes(leader.child!.pid!));
+}
+
+export async function pages(trial: Trial): Promise<void> {
+  const { cluster, calls, keys, note } = trial;
+  const leader = await cluster.whole();
   const count = (): Promise<void> => calls.expectCount(leader, keys);
   note('first count: CPU ms', 1000 * (await costOf(cluster, count)).cpu);
   note('later count: CPU ms', await cpuMsOfEach(trial, count));
@@ -43,7 +48,6 @@ export async function operations(trial: Trial): Promise<void> {
       return calls.expectPage(leader, order, Math.floor(share * keys), 0n);
     });
   note(`page of ${PAGE_KEYS}: CPU ms`, (await cpuMsOfEach(trial, pass)) / PAGES_OF_PASS);
-  await restart(trial);
 }
 
 /** Returns the processor time of a request in µs, with the work that it leaves for later. The load's keys lie all over the key space. */
@@ -117,10 +121,10 @@ export async function list({ cluster, calls, keys, note }: Trial): Promise<void>
     };
     return (await costOf(cluster, () => calls.repeat(count, 1, read))).seconds;
   };
-  const pages = Math.ceil(keys / PAGE_KEYS);
-  const first = Math.min(members.length, pages);
-  const sampled = Math.min(LISTED_PAGES_MAX, pages - first);
-  const each = (pages - first) / Math.max(1, sampled);
+  const all = Math.ceil(keys / PAGE_KEYS);
+  const first = Math.min(members.length, all);
+  const sampled = Math.min(LISTED_PAGES_MAX, all - first);
+  const each = (all - first) / Math.max(1, sampled);
   const head = await secondsOf(first, (at) => at);
   const rest = await secondsOf(sampled, (at) => first + Math.floor((at + 0.5) * each));
   note(`list in pages of ${PAGE_KEYS}, rotating members: s`, head + each * rest);

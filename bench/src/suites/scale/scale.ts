@@ -8,8 +8,8 @@ import { SCALE_PARTS, type ScalePart, type ScaleSample } from '../../report/resu
 import { whole } from '../../report/table.js';
 import type { Common } from '../rounds.js';
 import { Calls } from './calls.js';
-import { behind } from './members.js';
-import { list, operations, stream } from './operations.js';
+import { behind, restart } from './members.js';
+import { list, operations, pages, stream } from './operations.js';
 import type { Trial } from './trial.js';
 import { compact, large, leases, load } from './writes.js';
 
@@ -28,6 +28,8 @@ const ALL_PARTS_KEYS_MAX = 1_000_000;
 const PARTS: Readonly<Record<ScalePart, (trial: Trial) => Promise<void>>> = {
   load,
   operations,
+  pages,
+  restart,
   stream,
   list,
   behind,
@@ -40,12 +42,15 @@ const ALONE: readonly ScalePart[] = ['large', 'leases'];
 
 /** Returns the parts for each cluster of one system and size, in their order. */
 export function planClusters(keys: number, asked: readonly ScalePart[] | undefined): readonly (readonly ScalePart[])[] {
-  const wanted = asked ?? (keys > ALL_PARTS_KEYS_MAX ? ['operations', 'stream'] : SCALE_PARTS);
+  const wanted = asked ?? (keys > ALL_PARTS_KEYS_MAX ? ['operations', 'pages', 'restart', 'stream'] : SCALE_PARTS);
   const parts = SCALE_PARTS.filter((part) => wanted.includes(part));
   const shared = parts.filter((part) => !ALONE.includes(part));
   const alone = parts.filter((part) => ALONE.includes(part)).map((part) => [part]);
   return shared.length === 0 ? alone : [[...new Set<ScalePart>(['load', ...shared])], ...alone];
 }
+
+/** Only the member that is asked works for a page, so pages alone need no others, which would triple the time of the load. */
+const membersFor = (parts: readonly ScalePart[]): number => (parts.join() === 'load,pages' ? 1 : 3);
 
 export async function measureScale(settings: ScaleSettings): Promise<readonly ScaleSample[]> {
   const samples: ScaleSample[] = [];
@@ -58,7 +63,8 @@ export async function measureScale(settings: ScaleSettings): Promise<readonly Sc
           );
           samples.push(...(await measureCluster(settings, system, { round, keys }, offered)));
         }
-  return samples;
+  // A load that only prepares other parts must not replace the published one.
+  return samples.filter(({ part, fault }) => fault !== undefined || (settings.parts?.includes(part) ?? true));
 }
 
 /** After a fault nothing is known about the cluster, so the remaining parts do not count either. */
@@ -68,7 +74,9 @@ async function measureCluster(
   { round, keys }: Pick<ScaleSample, 'round' | 'keys'>,
   parts: readonly ScalePart[],
 ): Promise<readonly ScaleSample[]> {
-  const cluster = await Cluster.start(withFlags(system, QUOTA), join(settings.directory, system.name)).catch(String);
+  const cluster = await Cluster.start(withFlags(system, QUOTA), join(settings.directory, system.name), membersFor(parts)).catch(
+    String,
+  );
   // A start that fails must not cost the samples of the other clusters.
   if (typeof cluster === 'string')
     return parts.map((part) => ({ system: system.name, round, keys, part, figures: {}, fault: cluster }));

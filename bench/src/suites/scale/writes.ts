@@ -5,9 +5,10 @@ import { bytesField, numberField } from '../../cluster/protobuf.js';
 import { keyAt, leaseIdAt } from '../../load/requests.js';
 import { median } from '../../report/statistics.js';
 import { costOf } from '../rounds.js';
+import { settled } from '../settled.js';
 import { expectStored, KV } from './calls.js';
 import { catchUp, refill } from './members.js';
-import { expectValues, settled, type Trial } from './trial.js';
+import { expectValues, type Trial } from './trial.js';
 
 const LARGE_VALUE_BYTES = 100 * 1024;
 const KEYS_PER_LARGE_VALUE = 100;

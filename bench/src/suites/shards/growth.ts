@@ -1,52 +1,77 @@
-// Three members grow to six and to nine. Members that share cores cannot show a growing rate, so this measures the busiest one.
-import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { whole } from '../../report/table.js';
-import { ask, cpuMeter, heldBy, Keyspace, megabytesOf } from './keyspaces.js';
+// Clusters of 3, 6 and 9 members, and three clusters of etcd. Each runs alone, because idle members would be charged for the others' time.
+import { limitCpu } from '../../cluster/cpu-limits.js';
+import { HashedClusters } from './hashed-clusters.js';
+import { heldBy, Keyspace, megabytesOf } from './keyspaces.js';
+import { type Store, sum } from './store.js';
 import { type Trial, warmUpFor } from './trial.js';
 
 const SHARDS = 16;
 const REPLICAS = 3;
 const MEMBERS = [3, 6, 9] as const;
+/** Members that share cores cannot show a growing rate. Nine such shares leave the load room on two cores. */
+const CORE_SHARE = 0.15;
+/** Every member flushes at least once in this time. */
+const LIMITED_SECONDS = 10;
 
-export async function measureGrowth({ sizes, start, note }: Trial): Promise<void> {
-  const [puts] = sizes;
-  for (const size of sizes) {
-    const cluster = await start(MEMBERS[0]);
-    const keyspace = await Keyspace.create(cluster, SHARDS);
-    await keyspace.fillTo(size);
-    const busiest: number[] = [];
-    for (const members of MEMBERS) {
-      while (cluster.members.length < members) await addMember(keyspace);
-      // A new member sees only its share of the puts, and would still be compiling its code.
-      await keyspace.put((warmUpFor(puts) * members) / REPLICAS);
-      const cpu = cpuMeter(cluster);
-      await keyspace.put(puts);
-      busiest.push((1e6 * Math.max(...cpu())) / puts);
-      const shards = await keyspace.verified();
-      const fullest = Math.max(...cluster.members.map((member) => megabytesOf(heldBy(member, shards))));
-      const row = `${whole(size)} keys, ${members} members`;
-      note(`${row}: busiest one, CPU µs a put`, busiest.at(-1)!);
-      note(`${row}: fullest one, MB`, fullest);
-      if (members > REPLICAS) note(`${row}: fullest one, % of the data`, (100 * fullest) / megabytesOf(shards));
-    }
-    note(`${whole(size)} keys: busiest of 9 members, % of the CPU at 3`, (100 * busiest.at(-1)!) / busiest[0]!);
-    await cluster.stop();
-  }
+interface Cost {
+  /** The processor time of a put in µs. */
+  readonly busiest: number;
+  readonly all: number;
+  /** The puts a second of members that are held to their share, if they can be. */
+  readonly rate: number | undefined;
 }
 
-/** Resolves when the new member has its share. */
-async function addMember(keyspace: Keyspace): Promise<void> {
-  const { cluster } = keyspace;
-  const member = await cluster.planMember();
-  const change = { kind: 'add', peerUrls: [member.peerUrl] };
-  await ask(cluster.members[0]!, 'Configuration/Change', { id: randomUUID(), change });
-  cluster.start(member);
-  await cluster.whole();
-  while (((await ask(cluster.members[0]!, 'Configuration/Show', {})) as { plan?: object }).plan !== undefined) {
-    cluster.expectAllRunning();
-    await sleep(100);
+export async function measureGrowth(trial: Trial): Promise<void> {
+  const { keys, start, startEtcd, note } = trial;
+  let first: Cost | undefined;
+  for (const members of MEMBERS) {
+    const keyspace = await Keyspace.create(await start(members), SHARDS);
+    const cost = await costOfPuts(trial, keyspace);
+    first ??= cost;
+    noteCost(note, members, cost);
+    if (cost !== first) {
+      note(`${members} members: CPU of the busiest, % of that at 3`, (100 * cost.busiest) / first.busiest);
+      if (cost.rate && first.rate) note(`${members} members: that rate, % of that at 3`, (100 * cost.rate) / first.rate);
+      const shards = await keyspace.settled();
+      const fullest = Math.max(...keyspace.cluster.members.map((member) => megabytesOf(heldBy(member, shards))));
+      note(`${members} members: fullest one, % of the data`, (100 * fullest) / megabytesOf(shards));
+    }
+    if (members === MEMBERS.at(-1)) {
+      await keyspace.put(warmUpFor(keys), keyspace.unrouted);
+      const relayed = await microsOfPuts(keyspace, Math.ceil(keys / 2), (count) => keyspace.put(count, keyspace.unrouted));
+      note(`${members} members, relayed: CPU µs a put, all together`, sum(relayed));
+    }
+    await keyspace.verify();
+    await keyspace.stop();
   }
-  const share = Math.floor((SHARDS * REPLICAS) / cluster.members.length);
-  await keyspace.settled((shards) => heldBy(member, shards).length >= share);
+  if (startEtcd === undefined) return;
+  const etcd = new HashedClusters([await startEtcd(), await startEtcd(), await startEtcd()]);
+  noteCost((row, value) => note(row, value, 'etcd'), etcd.pids.length, await costOfPuts(trial, etcd));
+  await etcd.verify();
+}
+
+function noteCost(note: Trial['note'], members: number, { busiest, all, rate }: Cost): void {
+  note(`${members} members: CPU µs a put, the busiest`, busiest);
+  note(`${members} members: CPU µs a put, all together`, all);
+  if (rate !== undefined) note(`${members} members: puts a second with ${CORE_SHARE} cores each`, rate);
+}
+
+async function costOfPuts({ keys, leaveOut }: Trial, store: Store): Promise<Cost> {
+  // Each member sees only its share of the puts, and compiles its code by itself.
+  await store.put((warmUpFor(keys) * store.pids.length) / REPLICAS);
+  const micros = await microsOfPuts(store, keys, (count) => store.put(count));
+  const cost = { busiest: Math.max(...micros), all: sum(micros) };
+  const lift = limitCpu(store.pids, CORE_SHARE);
+  if (typeof lift !== 'string') return { ...cost, rate: await store.putFor(LIMITED_SECONDS).finally(lift) };
+  leaveOut(`The rates are left out, because cgroups could not limit the members: ${lift}.`);
+  return { ...cost, rate: undefined };
+}
+
+/** Returns each member's processor time for one put, with the work that it leaves for later. */
+async function microsOfPuts(store: Store, count: number, put: (count: number) => Promise<unknown>): Promise<readonly number[]> {
+  await store.flushed();
+  const cpu = store.cpuMeter();
+  await put(count);
+  await store.flushed();
+  return cpu().map((seconds) => (1e6 * seconds) / count);
 }

@@ -4,38 +4,42 @@ import { Control } from '../../cluster/control.js';
 import { anonymousMegabytes } from '../../cluster/proc.js';
 import { bytesField } from '../../cluster/protobuf.js';
 import { median } from '../../report/statistics.js';
-import { whole } from '../../report/table.js';
-import { cpuMeter, Keyspace, pidsOf } from './keyspaces.js';
+import { HashedClusters } from './hashed-clusters.js';
+import { Keyspace } from './keyspaces.js';
+import { sum } from './store.js';
 import type { Trial } from './trial.js';
 
-/** Members flush their state and collect garbage for some seconds after their last request. */
+/** Members collect garbage for some seconds after their last flush. */
 const CALM_SECONDS = 10;
-const IDLE_SECONDS = 8;
+/** The kernel counts in hundredths of a second. */
+const IDLE_SECONDS = 30;
 const SHARDS = [16, 64];
 
-export async function measureIdle({ sizes, start, note }: Trial): Promise<void> {
-  const keyspace = await Keyspace.create(await start(3), 64);
-  for (const size of [0, sizes[1]]) {
-    await keyspace.fillTo(size);
-    await sleep(CALM_SECONDS * 1000);
-    const cpu = cpuMeter(keyspace.cluster);
-    await sleep(IDLE_SECONDS * 1000);
-    const row = `${whole(size)} keys, 64 idle shards`;
-    note(`${row}: % of a core`, (100 * Math.max(...cpu())) / IDLE_SECONDS);
-    note(`${row}: anonymous MB`, Math.max(...pidsOf(keyspace.cluster).map(anonymousMegabytes)));
+/** Two clusters run side by side, and hold the same keys: one in 64 shards, the other in `default`. */
+export async function measureIdle({ keys, start, note }: Trial): Promise<void> {
+  const stores = [new HashedClusters([await start(3)]), await Keyspace.create(await start(3), 64)];
+  for (const store of stores) await store.put(keys);
+  for (const store of stores) await store.verify();
+  await Promise.all(stores.map((store) => store.flushed()));
+  await sleep(CALM_SECONDS * 1000);
+  const meters = stores.map((store) => store.cpuMeter());
+  await sleep(IDLE_SECONDS * 1000);
+  const percents = meters.map((cpu) => cpu()).map((seconds) => (100 * sum(seconds)) / seconds.length / IDLE_SECONDS);
+  for (const [at, name] of ['no shards', '64 shards'].entries()) {
+    note(`idle member, ${name}: anonymous MB`, Math.max(...stores[at]!.pids.map(anonymousMegabytes)));
+    note(`idle member, ${name}: % of a core`, percents[at]!);
   }
+  note('idle member, 64 shards: CPU, % of that without', (100 * percents[1]!) / percents[0]!);
 }
 
-export async function measureHangs({ sizes, start, note }: Trial): Promise<void> {
+export async function measureHangs({ keys, start, note }: Trial): Promise<void> {
   for (const shards of SHARDS) {
     const keyspace = await Keyspace.create(await start(3), shards);
-    for (const size of sizes) {
-      await keyspace.fillTo(size);
-      const times: number[] = [];
-      for (const _ of keyspace.cluster.members) times.push(await hangBusiestLeader(keyspace));
-      note(`${whole(size)} keys, hung member: ms until ${shards} shards answer`, median(times));
-    }
-    await keyspace.cluster.stop();
+    await keyspace.put(keys);
+    const times: number[] = [];
+    for (const _ of keyspace.cluster.members) times.push(await hangBusiestLeader(keyspace));
+    note(`hung member: ms until ${shards} shards answer`, median(times));
+    await keyspace.stop();
   }
 }
 

@@ -3,10 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '@reknit/drill/kit';
 import type { Cluster } from '../../cluster/cluster.js';
 import { Control } from '../../cluster/control.js';
-import { cpuSeconds } from '../../cluster/proc.js';
-import type { RequestKind } from '../../load/requests.js';
 import { spawnLoad } from '../../load/spawn-load.js';
-import type { UnaryResult } from '../../load/unary-load.js';
+import { portsOf, requireAccepted, Store, sum, type Target } from './store.js';
 
 export interface Shard {
   readonly members: readonly string[];
@@ -18,43 +16,47 @@ export interface Shard {
 
 type Condition = (shards: readonly Shard[]) => boolean;
 
-/** Both numbers can be divided among 3, 6 and 9 members. */
-const IN_FLIGHT = 900;
-const CONNECTIONS = 18;
+const GETS = { connections: 18, pace: { inFlight: 900 } } as const;
 const WITHIN_MS = 120_000;
 
-export class Keyspace {
+export class Keyspace extends Store {
   readonly cluster: Cluster;
-  readonly name: string;
-  /** The number of keys that have been put. */
-  keys = 0;
+  readonly name: string = 'orders';
 
-  constructor(cluster: Cluster, name: string) {
+  private constructor(cluster: Cluster) {
+    super([cluster]);
     this.cluster = cluster;
-    this.name = name;
   }
 
   static async create(cluster: Cluster, shards: number): Promise<Keyspace> {
-    const keyspace = new Keyspace(cluster, 'orders');
+    const keyspace = new Keyspace(cluster);
     await ask(cluster.members[0]!, 'Keyspaces/Create', { name: keyspace.name, shards });
     await keyspace.settled();
     return keyspace;
   }
 
-  /** Puts new keys through all members, and returns the seconds that it took. */
-  async put(count: number): Promise<number> {
-    const firstKey = this.keys;
-    this.keys += count;
-    return this.#load(this.cluster.members, 'put', { requests: count, firstKey, keys: count });
+  /** A client that knows no routes uses all members alike. */
+  get unrouted(): Target {
+    return { ports: portsOf(this.cluster.members), keyspace: this.name };
   }
 
-  async fillTo(keys: number): Promise<void> {
-    if (keys > this.keys) await this.put(keys - this.keys);
+  protected override async target(): Promise<Target> {
+    return { ...this.unrouted, routing: 'hints' };
+  }
+
+  protected override async countKeys(): Promise<number> {
+    return sum((await this.settled()).map(({ keys = 0 }) => keys));
+  }
+
+  protected override read(key: Uint8Array): Promise<Uint8Array | undefined> {
+    const control = new Control(this.cluster.members[0]!.clientPort);
+    return control.get(key, this.name).finally(() => control.close());
   }
 
   /** Returns the seconds that it took. */
-  get(through: readonly Member[], requests: number): Promise<number> {
-    return this.#load(through, 'range', { requests, firstKey: 0, keys: this.keys });
+  async get(through: readonly Member[], requests: number): Promise<number> {
+    const job = { ...GETS, dialect: 'etcd', kind: 'range', ports: portsOf(through), keyspace: this.name } as const;
+    return requireAccepted(await spawnLoad('unary', { ...job, requests, firstKey: 0, keys: this.keys })).seconds;
   }
 
   async waitFor(holds: Condition): Promise<readonly Shard[]> {
@@ -68,57 +70,16 @@ export class Keyspace {
   settled(holds: Condition = () => true): Promise<readonly Shard[]> {
     return this.waitFor((shards) => holds(shards) && shards.every(({ leader, move }) => leader !== undefined && !move));
   }
-
-  /** Throws unless the shards hold as many keys as were put. */
-  async verified(): Promise<readonly Shard[]> {
-    const shards = await this.settled();
-    const found = shards.reduce((sum, { keys = 0 }) => sum + keys, 0);
-    if (found !== this.keys) throw new Error(`keyspace ${this.name} has ${found} keys instead of ${this.keys}`);
-    return shards;
-  }
-
-  async #load(
-    members: readonly Member[],
-    kind: RequestKind,
-    size: { readonly requests: number; readonly firstKey: number; readonly keys: number },
-  ): Promise<number> {
-    const job = {
-      dialect: 'etcd',
-      kind,
-      ports: portsOf(members),
-      connections: CONNECTIONS,
-      pace: { inFlight: IN_FLIGHT },
-    } as const;
-    const keyspace = this.name === 'default' ? undefined : this.name;
-    return requireAccepted(await spawnLoad('unary', { ...job, ...size, keyspace })).seconds;
-  }
-}
-
-export function requireAccepted(result: UnaryResult): UnaryResult {
-  const { refused, requests, firstRefusal } = result;
-  if (refused > 0) throw new Error(`${refused} of ${requests} requests were refused, the first with: ${firstRefusal}`);
-  return result;
 }
 
 /** Calls one of Reknit's own methods, which use JSON. */
-export async function ask(member: Member, method: string, request: object): Promise<unknown> {
+async function ask(member: Member, method: string, request: object): Promise<unknown> {
   const control = new Control(member.clientPort);
   const answer = control.call(`/reknit.v1.${method}`, Buffer.from(JSON.stringify(request)), WITHIN_MS);
   return JSON.parse(Buffer.from(await answer.finally(() => control.close())).toString());
 }
 
-export const portsOf = (members: readonly Member[]): readonly number[] => members.map((member) => member.clientPort);
-
-export const pidsOf = ({ members }: Cluster): readonly number[] => members.map(({ child }) => child!.pid!);
-
-/** Returns a function that tells each member's processor seconds since now. */
-export function cpuMeter(cluster: Cluster): () => readonly number[] {
-  const pids = pidsOf(cluster);
-  const before = pids.map(cpuSeconds);
-  return () => pids.map((pid, at) => cpuSeconds(pid) - before[at]!);
-}
-
 export const heldBy = (member: Member, shards: readonly Shard[]): readonly Shard[] =>
   shards.filter(({ members }) => members.includes(member.name));
 
-export const megabytesOf = (shards: readonly Shard[]): number => shards.reduce((sum, { bytes = 0 }) => sum + bytes / 1e6, 0);
+export const megabytesOf = (shards: readonly Shard[]): number => sum(shards.map(({ bytes = 0 }) => bytes / 1e6));

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { simulateMovement } from '@reknit/simulator';
 import { Cluster } from '../../cluster/cluster.js';
-import { builtIn, type System, withFlags } from '../../cluster/systems.js';
+import { builtIn, type System, type SystemName, withFlags } from '../../cluster/systems.js';
 import type { ShardsPart, ShardsSample } from '../../report/results.js';
 import type { Common } from '../rounds.js';
 import { measureGrowth } from './growth.js';
@@ -11,10 +11,8 @@ import { measureGets, measurePuts } from './rates.js';
 import { measureRebuild } from './rebuild.js';
 import type { Trial } from './trial.js';
 
-export interface ShardsSettings extends Common {
+export interface ShardsSettings extends Common, Pick<Trial, 'keys' | 'megabytes' | 'copyRate'> {
   readonly parts: readonly ShardsPart[];
-  readonly keys: number;
-  readonly megabytes: number;
   /** A built checkout of another version. */
   readonly baseline: string | undefined;
 }
@@ -33,40 +31,46 @@ export async function measureShards(settings: ShardsSettings): Promise<ShardsSam
   const samples: ShardsSample[] = [];
   for (let round = 1; round <= settings.rounds; round++)
     for (const system of settings.systems.filter(({ name }) => name.startsWith('reknit')))
-      for (const part of settings.parts) samples.push(await measurePart(settings, system, round, part));
+      for (const part of settings.parts) samples.push(...(await measurePart(settings, system, round, part)));
   return samples;
 }
 
-async function measurePart(settings: ShardsSettings, system: System, round: number, part: ShardsPart): Promise<ShardsSample> {
-  const { keys, megabytes, baseline, directory } = settings;
-  const report = (line: string): void => settings.report(`round ${round}  ${system.name}  ${line}`);
+async function measurePart(settings: ShardsSettings, system: System, round: number, part: ShardsPart): Promise<ShardsSample[]> {
+  const { keys, megabytes, copyRate, baseline, directory } = settings;
+  const report = (name: string, line: string): void => settings.report(`round ${round}  ${name}  ${line}`);
+  const etcd = settings.systems.find(({ name }) => name === 'etcd');
   const clusters: Cluster[] = [];
-  const figures: Record<string, number> = {};
+  const noted = new Map<SystemName, Record<string, number>>([[system.name, {}]]);
   const start = async (version: System, members: number): Promise<Cluster> => {
-    clusters.push(await Cluster.start(version, join(directory, `${system.name}-${clusters.length}`), members));
+    clusters.push(await Cluster.start(version, join(directory, `${version.name}-${clusters.length}`), members));
     return clusters.at(-1)!;
   };
   const began = performance.now();
+  let fault: string | undefined;
+  let leftOut: string | undefined;
   try {
     await PARTS[part]({
-      sizes: [keys, 10 * keys],
+      keys,
       megabytes,
+      copyRate,
       start: (members, flags = []) => start(withFlags(system, ...flags), members),
       startBaseline: async () => (baseline === undefined ? undefined : start(builtIn(baseline, system), 3)),
-      note: (row, value) => {
-        figures[row] = value;
-        report(`${row}: ${value.toFixed(2)}`);
+      startEtcd: etcd && (() => start(etcd, 3)),
+      note: (row, value, name = system.name) => {
+        noted.set(name, { ...noted.get(name), [row]: value });
+        report(name, `${row}: ${value.toFixed(2)}`);
+      },
+      leaveOut: (reason) => {
+        leftOut = reason;
       },
     });
-    report(`${part} took ${Math.round((performance.now() - began) / 1000)} s`);
-    return { system: system.name, round, figures, fault: undefined };
   } catch (error) {
-    const fault = `${part}: ${error instanceof Error ? error.message : error}`;
-    report(fault);
-    return { system: system.name, round, figures, fault };
+    fault = error instanceof Error ? error.message : String(error);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   }
+  report(system.name, `${part}: ${fault ?? `took ${Math.round((performance.now() - began) / 1000)} s`}`);
+  return [...noted].map(([name, figures]) => ({ system: name, round, part, figures, leftOut, fault }));
 }
 
 async function measureMovement({ note }: Trial): Promise<void> {
