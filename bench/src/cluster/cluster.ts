@@ -81,16 +81,18 @@ export class Cluster {
 
   /** Resolves to the leader when all members follow it, have applied as much as it, and a write was accepted. */
   async whole(): Promise<Member> {
-    const deadline = performance.now() + READY_WITHIN_MS;
+    // More members share the processors for longer, and each look costs every one of them a connection.
+    const factor = Math.ceil(this.members.length / MEMBERS) ** 2;
+    const deadline = performance.now() + factor * READY_WITHIN_MS;
     for (;;) {
       const leader = await this.#agreedLeader();
       if (leader !== undefined) return leader;
       this.expectAllRunning();
       if (performance.now() > deadline) {
         const logs = this.members.map((member) => `\n${member.name}: ${member.lastLines}`).join('');
-        throw new Error(`${this.system.name} is not whole after ${READY_WITHIN_MS} ms${logs}`);
+        throw new Error(`${this.system.name} is not whole after ${factor * READY_WITHIN_MS} ms${logs}`);
       }
-      await sleep(POLL_MS);
+      await sleep(factor * POLL_MS);
     }
   }
 

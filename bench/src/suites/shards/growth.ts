@@ -12,6 +12,8 @@ const MEMBERS = [3, 6, 9] as const;
 const CORE_SHARE = 0.15;
 /** Every member flushes at least once in this time. */
 const LIMITED_SECONDS = 10;
+/** A member that has waited longer than this for a processor serves no shard until it has confirmed its table. */
+const ELECTION_TIMEOUT = '--election-timeout=5000';
 
 interface Cost {
   /** The processor time of a put in µs. */
@@ -25,7 +27,7 @@ export async function measureGrowth(trial: Trial): Promise<void> {
   const { keys, start, startEtcd, note } = trial;
   let first: Cost | undefined;
   for (const members of MEMBERS) {
-    const keyspace = await Keyspace.create(await start(members), SHARDS);
+    const keyspace = await Keyspace.create(await start(members, [ELECTION_TIMEOUT]), SHARDS);
     const cost = await costOfPuts(trial, keyspace);
     first ??= cost;
     noteCost(note, members, cost);
