@@ -23,7 +23,7 @@ export function renderFailover(result: FailoverResult): string {
   const load =
     busyShare === undefined
       ? `The load average before the run was ${machine.loadBefore} on ${machine.cores} cores.`
-      : `The processors were ${whole(100 * busyShare)} % busy during the faults.`;
+      : `The measured sites kept the processors up to ${whole(100 * busyShare)} % busy on average.`;
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
     `${load} Other work lengthens the pauses, the short ones most.`,

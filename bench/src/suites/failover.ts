@@ -1,4 +1,4 @@
-// Database failovers beside Patroni and Sentinel. Nearly all of it is waiting, so all contenders run side by side.
+// Database failovers beside Patroni and Sentinel. Nearly all of it is waiting, so a few sites run side by side.
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { busyMeter } from '../cluster/proc.js';
@@ -24,16 +24,21 @@ interface Sites {
 }
 
 /**
- * A fault and the return of redundancy take from 15 s with Reknit to 55 s with Sentinel's defaults. With these numbers of sites all
- * contenders end at about the same time. More sites would measure the wait for a processor.
+ * The sites for each database. A fault and the return of redundancy take from 15 s with Reknit to 55 s with Sentinel's defaults.
+ * More sites would measure the wait for a processor, and so would all contenders at once.
  */
-const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, default: 3, fastest: 2 };
+const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, default: 4, fastest: 3 };
 const PROXY_RUN = { rounds: 3, seconds: 3 };
 /** A contender whose sites fail this often is given up. */
 const FAILURES_MAX = 3;
-const CONTENDERS: readonly Contender[] = (['postgres', 'redis'] as const).flatMap((database) =>
-  (['reknit', 'default', 'fastest'] as const).map((system) => ({ database, system })),
+const WAVES: readonly (readonly Contender[])[] = (['reknit', 'fastest', 'default'] as const).map((system) =>
+  (['postgres', 'redis'] as const).map((database) => ({ database, system })),
 );
+
+interface Run {
+  readonly series: readonly FailoverSeries[];
+  readonly failures: readonly string[];
+}
 
 export async function measureFailovers(options: Common): Promise<Body<'failover'>> {
   const programs = [versionOf('PostgreSQL', 'pgbench'), versionOf('Patroni', 'patroni'), versionOf('Redis', 'redis-sentinel')];
@@ -47,15 +52,18 @@ export async function measureFailovers(options: Common): Promise<Body<'failover'
       const reknit = { program, mode: database === 'postgres' ? 'sync' : 'async', store: 'etcd', hasProxy };
       return sites.open({ database, system: system === 'reknit' ? reknit : system }, options.directory);
     };
-    // No fault starts while another site is still being made, which takes much processor time.
-    const opened = await Promise.all(
-      CONTENDERS.map((contender) => Promise.all(Array.from({ length: SITES[contender.system] }, () => open(contender, false)))),
-    );
-    const busy = busyMeter();
-    const runs = await Promise.all(
-      CONTENDERS.map((contender, at) => runContender(contender, opened[at]!, () => open(contender, false), options)),
-    );
-    const busyShare = busy();
+    const runs: Run[] = [];
+    let busyShare = 0;
+    for (const wave of WAVES) {
+      // No fault starts while another site is still being made, which takes much processor time.
+      const opened = await Promise.all(
+        wave.map((contender) => Promise.all(Array.from({ length: SITES[contender.system] }, () => open(contender, false)))),
+      );
+      const busy = busyMeter();
+      const running = wave.map((contender, at) => runContender(contender, opened[at]!, () => open(contender, false), options));
+      runs.push(...(await Promise.all(running)));
+      busyShare = Math.max(busyShare, busy());
+    }
     const proxied = await open({ database: 'postgres', system: 'reknit' }, true);
     const proxy = await proxied.ask<ProxySample[]>('proxy', PROXY_RUN);
     return {
@@ -75,7 +83,7 @@ async function runContender(
   opened: readonly Site[],
   open: () => Promise<Site>,
   { rounds, report }: Common,
-): Promise<{ series: FailoverSeries[]; failures: string[] }> {
+): Promise<Run> {
   const { database, system } = contender;
   const hasStore = database === 'postgres' || system === 'reknit';
   const faults = FAILOVER_FAULTS.filter((fault) => fault !== 'store' || hasStore);
