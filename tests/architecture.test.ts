@@ -16,7 +16,7 @@ const floors: ReadonlyMap<string, number> = new Map(
   ),
 );
 /** Entry points that touch the platform; only the outermost packages choose them. */
-const platformEntries = ['runtime/node', 'mvcc/lmdb', 'grpc/node', 'grpc/node-http2', 'grpc/framed'];
+const platformEntries = ['runtime/node', 'mvcc/lmdb', 'mvcc/copy-thread', 'grpc/node', 'grpc/node-http2', 'grpc/framed'];
 const outermost = ['host', 'operations', 'drill', 'reknit'];
 
 interface Package {

@@ -21,6 +21,8 @@ export const threadsFromSources: Plugin = {
     await build({
       input: join(dirname(id), `${name}.ts`),
       platform: 'node',
+      // It has a binary beside it. A thread that does not find it computes its checksums in JavaScript.
+      external: ['@node-rs/crc32'],
       transform: { target: 'node20' },
       resolve: { conditionNames: ['source', 'node', 'import'] },
       output: { file, format: 'esm', codeSplitting: false },

@@ -61,7 +61,7 @@ export interface Pages {
  * Fills a new generation with rows whose keys are distinct. Keys and values are borrowed. A table takes either appends or inserts.
  * After a failure further rows are dropped, and `drain` and `finish` report it.
  */
-export interface PagesBuilder {
+export interface PagesBuilder<Built = Pages> {
   /** The key must be above all that were appended to the table. */
   append(table: TableName, key: Uint8Array, value: Uint8Array): void;
   /** Takes keys in any order. The value must have 1 to 255 bytes. */
@@ -69,7 +69,7 @@ export interface PagesBuilder {
   /** Calls `done` later, once the rows so far take little memory. Calls are answered in their order. */
   drain(done: (error: Error | undefined) => void): void;
   /** @param done gets the durable generation, which is then like one from `create` */
-  finish(done: (built: Pages | Error) => void): void;
+  finish(done: (built: Built | Error) => void): void;
   /** Gives the generation up, unless `finish` has passed it on. */
   abort(): void;
 }

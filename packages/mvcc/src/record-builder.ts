@@ -6,11 +6,12 @@ import type { PagesBuilder } from './pages.js';
 import { indexValueOfRecord, recordKeyView } from './record-codec.js';
 
 export class RecordBuilder {
-  readonly longKeys: LongKeys = new LongKeys();
-  readonly #builder: PagesBuilder;
+  readonly #builder: PagesBuilder<unknown>;
   readonly #salt: number;
+  readonly #longKeys: Pick<LongKeys, 'idFor'>;
 
-  constructor(builder: PagesBuilder, salt: number) {
+  constructor(builder: PagesBuilder<unknown>, salt: number, longKeys: Pick<LongKeys, 'idFor'> = new LongKeys()) {
+    this.#longKeys = longKeys;
     this.#builder = builder;
     this.#salt = salt;
   }
@@ -26,7 +27,7 @@ export class RecordBuilder {
   /** Returns the key of a version's index entry, in scratch space. */
   placeOf(key: Uint8Array, main: number, sub: number): Uint8Array {
     return isLong(key)
-      ? longIndexKey(this.longKeys.idFor(toBinaryString(key)), main, sub)
+      ? longIndexKey(this.#longKeys.idFor(toBinaryString(key)), main, sub)
       : indexKeyOfBytes(key, 0, key.length, main, sub);
   }
 }

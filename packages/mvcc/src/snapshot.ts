@@ -7,9 +7,10 @@
 //
 // The hash is the very HashKV of the state, so whoever installs a snapshot has proved that it is equal to its source.
 import { ByteReader, ByteWriter, crc32c } from '@reknit/base';
-import { SnapshotError } from './errors.js';
+import { CorruptRecordError, SnapshotError } from './errors.js';
 import { type LeaseRow, liveLeaseRows, readContent, writeContent } from './leases/lease-rows.js';
-import { decodeState, encodeState, type StoredState } from './meta.js';
+import { decodeState, encodeState, readCompacted, type StoredState } from './meta.js';
+import type { PagesView } from './pages.js';
 import type { ReadView } from './read-view.js';
 import { checkRecord, hashRecord } from './record-codec.js';
 import { RecordScan } from './record-scan.js';
@@ -21,8 +22,20 @@ const ITEM_LEASE = 3;
 /** A piece ends with the item that fills it. With this much room it is seldom copied into a larger buffer. */
 const ROOM_FOR_LAST_ITEM = 1.25;
 const PIECE_ROOM_MAX = 1024 * 1024;
-/** A piece ends early after invisible versions or dead rows of this cost, which is a few milliseconds. */
+/** A piece ends early after invisible versions, dead rows or look-ups of this cost, which is a few milliseconds. */
 const SKIPPED_COST_MAX = 4000;
+/** A state of this size is read in less time than a thread takes to be told about it. */
+const THREAD_BYTES_MIN = 128 * 1024;
+
+export type PieceReader = Pick<SnapshotSource, 'read' | 'close'>;
+
+/** A view whose pages another thread can read. */
+export interface ThreadReadableView extends PagesView {
+  /** Returns undefined if there is no thread. The view must stay open until the reader is closed. */
+  readInThread(state: StoredState, bytes: number): PieceReader | undefined;
+}
+
+const isThreadReadable = (view: PagesView): view is ThreadReadableView => 'readInThread' in view;
 
 export class ViewSnapshot implements SnapshotSource {
   readonly position: AppliedPosition;
@@ -31,6 +44,9 @@ export class ViewSnapshot implements SnapshotSource {
   readonly #state: StoredState;
   readonly #scan: RecordScan;
   readonly #leases: Iterator<LeaseRow | 'skipped', undefined>;
+  /** Before the compaction has finished, each older version needs a look-up in the index, which only this thread has open. */
+  readonly #needsIndex: boolean;
+  #reader: PieceReader | 'this-thread' | undefined;
   #hash = 0;
   #count = 0;
   #leaseCount = 0;
@@ -42,6 +58,7 @@ export class ViewSnapshot implements SnapshotSource {
   constructor(readView: ReadView, state: StoredState, bytes: number) {
     this.position = state.position;
     this.bytes = bytes;
+    this.#needsIndex = readCompacted(readView.view, readView.salt) < state.compactRevision;
     this.#scan = new RecordScan(readView, state.revision, state.compactRevision, 'direct');
     this.#readView = readView.retain();
     this.#leases = liveLeaseRows(readView.view, state.flush, readView.salt);
@@ -56,12 +73,35 @@ export class ViewSnapshot implements SnapshotSource {
     return out.view();
   }
 
+  read(bytesMax: number, done: (piece: Uint8Array | undefined | Error) => void): void {
+    if (!this.#open) return;
+    this.#reader ??= this.#threadReader() ?? 'this-thread';
+    if (this.#reader === 'this-thread') done(this.#nextOrDamage(bytesMax));
+    else this.#reader.read(bytesMax, done);
+  }
+
   close(): void {
     if (!this.#open) return;
     this.#open = false;
+    if (this.#reader !== 'this-thread') this.#reader?.close();
     this.#scan.close();
     this.#leases.return?.();
     this.#readView.release();
+  }
+
+  #threadReader(): PieceReader | undefined {
+    const { view } = this.#readView;
+    if (this.#needsIndex || this.bytes < THREAD_BYTES_MIN || !isThreadReadable(view)) return undefined;
+    return view.readInThread(this.#state, this.bytes);
+  }
+
+  #nextOrDamage(bytesMax: number): Uint8Array | undefined | CorruptRecordError {
+    try {
+      return this.next(bytesMax);
+    } catch (error) {
+      if (error instanceof CorruptRecordError) return error;
+      throw error;
+    }
   }
 
   #addNext(out: ByteWriter): void {
@@ -80,7 +120,7 @@ export class ViewSnapshot implements SnapshotSource {
   #addRecord(out: ByteWriter): void {
     const step = this.#scan.step();
     if (step === 'end') this.#inRecords = false;
-    if (step === 'skipped') this.#skipped += this.#scan.cost;
+    if (step === 'skipped' || this.#needsIndex) this.#skipped += this.#scan.cost;
     if (step !== 'visible') return;
     const { main, sub, record } = this.#scan;
     out.u8(ITEM_RECORD).u64(main).u32(sub).bytes(record);

@@ -219,6 +219,11 @@ export interface SnapshotSource {
    * or empty. The last piece carries the hash of the whole.
    */
   next(bytesMax: number): Uint8Array | undefined;
+  /**
+   * Does what `next` does, in another thread if the pages allow it. A source takes either of the two, and one call at a time.
+   * @param done may be called at once, and is not called after `close`. Damage is a CorruptRecordError.
+   */
+  read(bytesMax: number, done: (piece: Uint8Array | undefined | Error) => void): void;
   close(): void;
 }
 

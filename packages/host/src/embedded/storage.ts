@@ -1,9 +1,9 @@
 // The storage of an embedded member. It outlives the member, which continues where it stopped when it is started on it again.
 import { setImmediate } from 'node:timers';
 import { memoryPagesHome, type PagesHome } from '@reknit/mvcc';
-import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { type Clock, createMemoryDisk, type Disk, type Runtime } from '@reknit/runtime';
 import { checkDirectory } from '../member/check-directory.js';
+import { memberPagesHome } from '../member/pages-home.js';
 
 export interface MemberStorage {
   readonly directory: string;
@@ -21,7 +21,7 @@ export const directoryStorage = (directory: string): MemberStorage => ({
     checkDirectory(directory);
     return runtime.disk;
   },
-  pagesHome: (_keyspace, at, salt = '') => lmdbPagesHome({ directory: at, keyspace: salt }),
+  pagesHome: memberPagesHome,
 });
 
 /** Keeps the data in memory, for as long as the returned object lives. */

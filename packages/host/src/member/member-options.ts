@@ -1,11 +1,11 @@
 // Maps the settings of `reknit node` to the options of the store.
 import { derivedSecret } from '@reknit/base';
 import { createSha256 } from '@reknit/etcd-snapshot/node';
-import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
 import type { Bootstrap, MemberOptions } from '@reknit/store';
 import { authOptions } from './auth-options.js';
 import type { MemberSettings } from './flags/settings.js';
+import { memberPagesHome } from './pages-home.js';
 
 export function memberOptions(settings: MemberSettings, { initialCluster, token }: Bootstrap): MemberOptions {
   const { membership, quota } = settings;
@@ -34,7 +34,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
     createSha256,
-    pagesHome: (_name, directory, salt = '') => lmdbPagesHome({ directory, keyspace: salt }),
+    pagesHome: memberPagesHome,
   };
 }
 

@@ -20,10 +20,15 @@ import { setImmediate } from 'node:timers';
 import { crc32c, utf8Encode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError } from '../errors.js';
 import type { Pages, PagesBuilder, PagesHome } from '../pages.js';
-import { FileBuilder } from './build/file-builder.js';
+import type { LoadOptions, SnapshotLoader, ThreadLoadingHome } from '../snapshot-loader.js';
+import { type BuildTarget, createTarget, FileBuilder } from './build/file-builder.js';
+import type { CopyThread } from './copy/thread.js';
+import { ThreadLoader } from './copy/thread-loader.js';
 import { convertFreeList } from './free-list-conversion.js';
 import { LmdbPages } from './lmdb-pages.js';
 import { findDamage } from './page-file.js';
+
+export { CopyThread } from './copy/thread.js';
 
 export interface LmdbPagesHomeOptions {
   /** The directory is created if necessary, and nothing else may use it. */
@@ -32,6 +37,8 @@ export interface LmdbPagesHomeOptions {
   readonly keyspace?: string;
   /** Address space reserved for the file, above which lmdb maps it anew. No memory or disk is taken by it. Default 64 GiB. */
   readonly mapBytesMax?: number;
+  /** Snapshots are read and loaded there. Without it, that work is done in the caller's thread. */
+  readonly copyThread?: CopyThread;
 }
 
 export const lmdbPagesHome = (options: LmdbPagesHomeOptions): PagesHome => new Home(options);
@@ -43,18 +50,20 @@ const GENERATION_FILE = /^pages-(\d+)/;
 /** The last generation that was set aside is kept under this name for inspection. */
 const SET_ASIDE = 'damaged-pages';
 
-class Home implements PagesHome {
+class Home implements ThreadLoadingHome {
   readonly #directory: string;
   readonly #mapBytesMax: number;
   readonly #salt: number;
+  readonly #copyThread: CopyThread | undefined;
   #current = 0;
   /** The highest generation ever opened here: a number is not used twice while its file may still be open. */
   #newest = 0;
   #created: LmdbPages | undefined;
-  #builder: PagesBuilder | undefined;
+  #builder: Pick<PagesBuilder, 'abort'> | undefined;
 
   constructor(options: LmdbPagesHomeOptions) {
     this.#directory = options.directory;
+    this.#copyThread = options.copyThread;
     this.#mapBytesMax = options.mapBytesMax ?? MAP_BYTES_MAX;
     this.#salt = crc32c(utf8Encode(options.keyspace ?? ''));
   }
@@ -87,10 +96,16 @@ class Home implements PagesHome {
   }
 
   build(): PagesBuilder {
-    this.#removeOthers();
-    const generation = ++this.#newest;
-    this.#builder = new FileBuilder(this.#pathOf(generation), () => this.#stage(generation));
-    return this.#builder;
+    const builder = new FileBuilder(this.#newTarget());
+    this.#builder = builder;
+    return builder;
+  }
+
+  loadInThread(options: LoadOptions): SnapshotLoader | undefined {
+    if (this.#copyThread?.start() !== true) return undefined;
+    const loader = new ThreadLoader(this.#copyThread, this.#newTarget(), options);
+    this.#builder = loader;
+    return loader;
   }
 
   promote(done: (error: Error | undefined) => void): void {
@@ -165,6 +180,12 @@ class Home implements PagesHome {
     return ` (nothing else was lost? then  echo ${only.slice('pages-'.length)} > ${join(this.#directory, CURRENT)}  names it again)`;
   }
 
+  #newTarget(): BuildTarget<Pages> {
+    this.#removeOthers();
+    const generation = ++this.#newest;
+    return createTarget(this.#pathOf(generation), () => this.#stage(generation));
+  }
+
   #stage(generation: number): Pages {
     this.#created = this.#open(generation);
     this.#created.staged = true;
@@ -172,7 +193,7 @@ class Home implements PagesHome {
   }
 
   #open(generation: number): LmdbPages {
-    const pages = new LmdbPages(this.#pathOf(generation), this.#mapBytesMax, this.#salt);
+    const pages = new LmdbPages(this.#pathOf(generation), this.#mapBytesMax, this.#salt, this.#copyThread);
     this.#syncDirectory();
     return pages;
   }

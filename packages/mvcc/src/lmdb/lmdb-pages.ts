@@ -10,10 +10,12 @@ import { open, type RootDatabase } from 'lmdb';
 import { CorruptRecordError } from '../errors.js';
 import { RECORDS, TABLES } from '../page-keys.js';
 import type { Pages, PagesView, PageWrite } from '../pages.js';
+import type { CopyThread } from './copy/thread.js';
 import { TableWriter } from './lmdb-table.js';
 import { LmdbView, unreadableView } from './lmdb-view.js';
 import { internalsOf, type Table } from './native.js';
 import { PageGuard, type Roots } from './page-guard.js';
+import { writeError } from './write-error.js';
 import { type CommitOutcome, WriteTransaction } from './write-transaction.js';
 
 /** A slice takes about a millisecond on this thread. */
@@ -71,7 +73,7 @@ export class LmdbPages implements Pages {
   #failure: Error | undefined;
   #state: 'open' | 'closing' | 'closed' = 'open';
 
-  constructor(path: string, mapBytesMax: number, salt: number) {
+  constructor(path: string, mapBytesMax: number, salt: number, thread?: CopyThread) {
     this.#path = path;
     const encoding = { encoding: 'binary', keyEncoding: 'binary' } as const;
     this.#env = open({
@@ -86,7 +88,7 @@ export class LmdbPages implements Pages {
     for (const name of TABLES) this.#tables.set(name, this.#env.openDB({ name, ...encoding }));
     for (const [name, table] of this.#tables) this.#writers.set(name, new TableWriter(table));
     this.#env.resetReadTxn();
-    this.#guard = new PageGuard(path, salt);
+    this.#guard = new PageGuard(path, salt, thread);
   }
 
   view(): PagesView {
@@ -241,9 +243,6 @@ export class LmdbPages implements Pages {
     this.#env.close().then(closed, closed);
   }
 }
-
-export const writeError = (cause: Error): Error =>
-  new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause });
 
 function sizeOf({ reader, tables }: Roots): ReturnType<Pages['sizeBytes']> {
   let used = 0;

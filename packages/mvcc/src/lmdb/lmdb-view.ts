@@ -2,7 +2,9 @@
 // and a value that `get` finds is handed out as a view of lmdb's own buffer.
 import { assert, EMPTY_BYTES } from '@reknit/base';
 import type { Transaction } from 'lmdb';
+import type { StoredState } from '../meta.js';
 import type { PageRange, PagesView } from '../pages.js';
+import type { PieceReader, ThreadReadableView } from '../snapshot.js';
 import { LmdbCursor, noteValueBuffer } from './lmdb-cursor.js';
 import { internalsOf, type Table } from './native.js';
 import type { PageGuard, Roots } from './page-guard.js';
@@ -31,7 +33,7 @@ interface Seekable {
   iterate(): Iterator<LmdbEntry>;
 }
 
-export class LmdbView implements PagesView {
+export class LmdbView implements ThreadReadableView {
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #transaction: Transaction;
   readonly #getOptions: { readonly transaction: Transaction };
@@ -77,6 +79,10 @@ export class LmdbView implements PagesView {
     const leaves = this.#guard.leaves(this.#roots, name, new Uint8Array(range.from ?? FIRST_KEY));
     const checked = range.verified === true || this.#guard.affords(name) ? nextLeaf(leaves) : undefined;
     return new EntryIterator(seekable(this.#table(name), options).iterate(), leaves, checked);
+  }
+
+  readInThread(state: StoredState, bytes: number): PieceReader | undefined {
+    return this.#guard.readInThread(this.#roots, state, bytes);
   }
 
   close(): void {

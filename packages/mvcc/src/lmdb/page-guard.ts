@@ -8,7 +8,11 @@
 import { close, closeSync, fstatSync, openSync } from 'node:fs';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { CorruptRecordError } from '../errors.js';
-import { META } from '../page-keys.js';
+import type { StoredState } from '../meta.js';
+import { META, RECORDS } from '../page-keys.js';
+import type { PieceReader } from '../snapshot.js';
+import type { CopyThread } from './copy/thread.js';
+import { ThreadReader } from './copy/thread-reader.js';
 import { DirectEntries, LeafWalk } from './leaf-walk.js';
 import { newPage, type Page, PageDamage, type Tree } from './page-layout.js';
 import { type Entry, PageReader } from './page-reader.js';
@@ -26,6 +30,7 @@ export class PageGuard {
   readonly #path: string;
   readonly #file: number;
   readonly #salt: number;
+  readonly #thread: CopyThread | undefined;
   /** Look-ups that were checked in this second, by table. */
   readonly #spent = new Map<string, number>();
   #refill: NodeJS.Timeout | undefined;
@@ -34,7 +39,8 @@ export class PageGuard {
   #size = 0;
   #damaged = false;
 
-  constructor(path: string, salt: number) {
+  constructor(path: string, salt: number, thread?: CopyThread) {
+    this.#thread = thread;
     this.#path = path;
     this.#file = openSync(path, 'r');
     this.#salt = salt;
@@ -91,6 +97,22 @@ export class PageGuard {
     } catch (error) {
       throw explain(error);
     }
+  }
+
+  /** Has the copy thread read a snapshot from these roots, with the same checks. Returns undefined if there is no thread. */
+  readInThread({ reader, tables }: Roots, state: StoredState, bytes: number): PieceReader | undefined {
+    const job = this.#thread?.begin({
+      kind: 'read',
+      file: this.#file,
+      head: reader.head,
+      tables,
+      salt: this.#salt,
+      state,
+      bytes,
+    });
+    const explain = (error: Error): Error =>
+      error instanceof PageDamage ? this.#explain(error, RECORDS, new Uint8Array(1)) : error;
+    return job && new ThreadReader(job, explain);
   }
 
   /** Call this after LMDB has closed the file. If it was removed, the last close frees its space, which takes long. */

@@ -47,7 +47,17 @@ export interface LongValue {
 
 export type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
+/** What the meta page of one transaction says. */
+export interface FileHead {
+  readonly pageBytes: number;
+  readonly pages: number;
+  readonly free: Tree;
+  readonly main: Tree;
+  readonly transaction: number;
+}
+
 export class PageReader {
+  readonly head: FileHead;
   readonly pageBytes: number;
   /** The number of pages that the transaction has allocated. */
   readonly pages: number;
@@ -57,25 +67,19 @@ export class PageReader {
   readonly #file: number;
   readonly #salt: number;
 
-  /** @param salt the salt of the index checksums */
-  constructor(file: number, salt: number) {
+  /**
+   * @param salt the salt of the index checksums
+   * @param head of an earlier transaction, whose pages the caller keeps from being reused
+   */
+  constructor(file: number, salt: number, head: FileHead = readHead(file)) {
     this.#file = file;
     this.#salt = salt;
-    const first = readMeta(file, 0, 0);
-    this.pageBytes = first.readUInt32LE(48);
-    if (this.pageBytes < PAGE_BYTES_MIN || this.pageBytes > PAGE_BYTES_MAX || !Number.isInteger(Math.log2(this.pageBytes)))
-      throw new PageDamage(`it says that its pages have ${this.pageBytes} bytes`);
-    const second = readMeta(file, 1, this.pageBytes);
-    if (second.readUInt32LE(48) !== this.pageBytes)
-      throw new PageDamage('its first two pages do not agree on the size of a page');
-    // The two meta pages are written alternately, and LMDB selects one by the parity of the transaction's number.
-    const newest = readU64(second, 152) > readU64(first, 152) ? second : first;
-    this.transaction = readU64(newest, 152);
-    if (!Number.isSafeInteger(this.transaction) || this.transaction % 2 !== readU64(newest, 0))
-      throw new PageDamage('the number of its last transaction is wrong');
-    this.pages = readU64(newest, 144) + 1;
-    this.free = readTree(newest, 48, 'the list of free pages');
-    this.main = readTree(newest, 96, 'the list of tables');
+    this.head = head;
+    this.pageBytes = head.pageBytes;
+    this.transaction = head.transaction;
+    this.pages = head.pages;
+    this.free = head.free;
+    this.main = head.main;
   }
 
   readAhead(): ReadAhead {
@@ -188,6 +192,22 @@ export class PageReader {
     if (readU64(into, 0) !== number || readU64(into, 8) > this.transaction)
       throw new PageDamage(`page ${number} is not what was written there`);
   }
+}
+
+function readHead(file: number): FileHead {
+  const first = readMeta(file, 0, 0);
+  const pageBytes = first.readUInt32LE(48);
+  if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX || !Number.isInteger(Math.log2(pageBytes)))
+    throw new PageDamage(`it says that its pages have ${pageBytes} bytes`);
+  const second = readMeta(file, 1, pageBytes);
+  if (second.readUInt32LE(48) !== pageBytes) throw new PageDamage('its first two pages do not agree on the size of a page');
+  // The two meta pages are written alternately, and LMDB selects one by the parity of the transaction's number.
+  const newest = readU64(second, 152) > readU64(first, 152) ? second : first;
+  const transaction = readU64(newest, 152);
+  if (!Number.isSafeInteger(transaction) || transaction % 2 !== readU64(newest, 0))
+    throw new PageDamage('the number of its last transaction is wrong');
+  const [free, main] = [readTree(newest, 48, 'the list of free pages'), readTree(newest, 96, 'the list of tables')];
+  return { pageBytes, pages: readU64(newest, 144) + 1, free, main, transaction };
 }
 
 function readMeta(file: number, number: number, offset: number): Buffer {

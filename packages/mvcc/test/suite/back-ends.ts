@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { memoryPagesHome, type PagesHome } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { atEnd, scratchDirectory } from '../../../../tests/support/scratch.js';
+import { testThread } from '../support/copy-thread.js';
 
 export interface BackEnd {
   readonly name: string;
@@ -16,6 +17,12 @@ export function backEnds(): readonly BackEnd[] {
     { name: 'memory', newHome: () => memoryPagesHome() },
     { name: 'LMDB', newHome: () => lmdbPagesHome({ directory: mkdtempSync(join(root, 'home-')) }) },
   ];
+}
+
+export function backEndWithThread(): BackEnd {
+  const root = scratchDirectory();
+  const { copyThread } = testThread();
+  return { name: 'LMDB and a thread', newHome: () => lmdbPagesHome({ directory: mkdtempSync(join(root, 'home-')), copyThread }) };
 }
 
 /** Closes it when the test ends, the newest first. */

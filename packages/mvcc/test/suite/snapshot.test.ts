@@ -19,7 +19,7 @@ import {
   putOf,
   rangeOf,
 } from '../support/requests.js';
-import { backEnds, closing } from './back-ends.js';
+import { backEnds, backEndWithThread, closing } from './back-ends.js';
 
 const LONG = 'l'.repeat(2000);
 
@@ -48,7 +48,7 @@ const install = (space: KeySpace, taken: readonly Uint8Array[], index = 604): Pr
     sink.finish(done);
   });
 
-describe.each(backEnds())('snapshots on $name', ({ newHome }) => {
+describe.each([...backEnds(), backEndWithThread()])('snapshots on $name', ({ newHome }) => {
   test('leases are taken in as their pieces arrive, and can be revoked afterwards', async () => {
     const source = openSpace(newHome());
     for (let id = 1n; id <= 300n; id++) {

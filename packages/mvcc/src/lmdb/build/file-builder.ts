@@ -3,10 +3,10 @@
 import { fdatasync, openSync, rmSync, write } from 'node:fs';
 import { promisify } from 'node:util';
 import { TABLES } from '../../page-keys.js';
-import type { Pages, PagesBuilder, TableName } from '../../pages.js';
-import { writeError } from '../lmdb-pages.js';
+import type { PagesBuilder, TableName } from '../../pages.js';
+import { writeError } from '../write-error.js';
 import { endFile, HEAD_BYTES } from './file-head.js';
-import { FileOutput } from './file-output.js';
+import { FileOutput, type OutputKind } from './file-output.js';
 import { RowSorter } from './row-sorter.js';
 import { TreeWriter } from './tree-writer.js';
 
@@ -15,9 +15,28 @@ const ROWS_PER_SLICE = 4096;
 
 type Done = (error: Error | undefined) => void;
 
-export class FileBuilder implements PagesBuilder {
-  readonly #path: string;
-  readonly #open: () => Pages;
+export interface BuildTarget<Built> {
+  /** The empty file, which the builder closes. */
+  readonly file: number;
+  /** Scratch files are made beside it. */
+  readonly path: string;
+  readonly kind: OutputKind;
+  /** Opens the finished file. */
+  open(): Built;
+  /** Removes a failed one. */
+  remove(): void;
+}
+
+export const createTarget = <Built>(path: string, open: () => Built): BuildTarget<Built> => ({
+  file: openSync(path, 'wx', 0o600),
+  path,
+  kind: 'durable',
+  open,
+  remove: () => tryRemove(path),
+});
+
+export class FileBuilder<Built> implements PagesBuilder<Built> {
+  readonly #target: BuildTarget<Built>;
   readonly #output: FileOutput;
   readonly #trees: ReadonlyMap<TableName, TreeWriter>;
   readonly #sorters = new Map<TableName, RowSorter>();
@@ -26,11 +45,9 @@ export class FileBuilder implements PagesBuilder {
   #failure: Error | undefined;
   #state: 'adding' | 'finishing' | 'ended' = 'adding';
 
-  /** @param open opens the finished file */
-  constructor(path: string, open: () => Pages) {
-    this.#path = path;
-    this.#open = open;
-    this.#output = new FileOutput(openSync(path, 'wx', 0o600), 'durable');
+  constructor(target: BuildTarget<Built>) {
+    this.#target = target;
+    this.#output = new FileOutput(target.file, target.kind);
     this.#output.add(new Uint8Array(HEAD_BYTES));
     this.#trees = new Map(TABLES.map((table) => [table, new TreeWriter(this.#output)]));
   }
@@ -58,7 +75,7 @@ export class FileBuilder implements PagesBuilder {
     void this.#drained.then(() => outsidePromise(() => done(this.#failure)));
   }
 
-  finish(done: (built: Pages | Error) => void): void {
+  finish(done: (built: Built | Error) => void): void {
     if (this.#state === 'adding') this.#state = 'finishing';
     void this.#writeRest()
       .catch((error: unknown) => this.#fail(error))
@@ -80,7 +97,7 @@ export class FileBuilder implements PagesBuilder {
 
   #newSorter(table: TableName): RowSorter {
     this.#treeOf(table);
-    const sorter = new RowSorter(`${this.#path}-${table}`);
+    const sorter = new RowSorter(`${this.#target.path}-${table}`);
     this.#sorters.set(table, sorter);
     return sorter;
   }
@@ -117,15 +134,15 @@ export class FileBuilder implements PagesBuilder {
   }
 
   /** A failed file is removed while it is open, so that its space is freed off the event loop. */
-  #end(): Pages | Error {
+  #end(): Built | Error {
     const wasEnded = this.#state === 'ended';
     this.#state = 'ended';
     try {
-      if (this.#failure === undefined) return this.#open();
+      if (this.#failure === undefined) return this.#target.open();
     } catch (error) {
       this.#fail(error);
     } finally {
-      if (this.#failure !== undefined && !wasEnded) tryRemove(this.#path);
+      if (this.#failure !== undefined && !wasEnded) this.#target.remove();
       for (const output of [this.#output, ...this.#sorters.values()]) output.close();
     }
     return this.#failure!;

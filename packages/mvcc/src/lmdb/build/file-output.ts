@@ -6,15 +6,23 @@ import { setImmediate } from 'node:timers';
 const BUFFER_BYTES = 1024 * 1024;
 /** With this many buffers waiting, the disk has work until its writer is called again. */
 const WAITING_BUFFERS_MAX = 8;
-/** Syncing as it goes keeps the disk busy, and spares the log's syncs a wait behind gigabytes. */
-const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
-const UNSYNCED_BYTES_MAX = 8 * SYNC_EVERY_BYTES;
+/** Syncing as it goes keeps the disk busy. A sync of the log waits for the one under way, so beside a log they are small. */
+const SYNC_EVERY_BYTES: Readonly<Record<OutputKind, number>> = {
+  durable: 16 * 1024 * 1024,
+  'beside-log': 2 * 1024 * 1024,
+  scratch: 0,
+};
+/** A disk that is slower than the writer gets syncs of up to this many times that size. */
+const UNSYNCED_TIMES_MAX = 8;
+
+export type OutputKind = 'durable' | 'beside-log' | 'scratch';
 
 type Done = (error: Error | undefined) => void;
 
 export class FileOutput {
   readonly file: number;
   readonly #durable: boolean;
+  readonly #syncEvery: number;
   readonly #free: Uint8Array[] = [];
   /** The first of them may be partly written. */
   readonly #full: Uint8Array[] = [];
@@ -31,9 +39,10 @@ export class FileOutput {
   #failure: Error | undefined;
 
   /** It owns the file from now on. A `scratch` file is never synced. */
-  constructor(file: number, kind: 'durable' | 'scratch') {
+  constructor(file: number, kind: OutputKind) {
     this.file = file;
-    this.#durable = kind === 'durable';
+    this.#durable = kind !== 'scratch';
+    this.#syncEvery = SYNC_EVERY_BYTES[kind];
   }
 
   get length(): number {
@@ -55,7 +64,8 @@ export class FileOutput {
 
   /** Calls `done` in a later turn, once little waits for the disk. Calls are answered in their order. */
   drain(done: Done): void {
-    this.#wait(() => this.#full.length <= WAITING_BUFFERS_MAX && this.#written - this.#synced <= UNSYNCED_BYTES_MAX, done);
+    const unsyncedMax = UNSYNCED_TIMES_MAX * this.#syncEvery;
+    this.#wait(() => this.#full.length <= WAITING_BUFFERS_MAX && this.#written - this.#synced <= unsyncedMax, done);
   }
 
   /** Calls `done` once everything is in the file. Nothing may be added afterwards. */
@@ -121,7 +131,7 @@ export class FileOutput {
 
   #sync(): void {
     const written = this.#written;
-    const isDue = written - this.#synced >= (this.#flushing && written === this.#added ? 1 : SYNC_EVERY_BYTES);
+    const isDue = this.#durable && written - this.#synced >= (this.#flushing && written === this.#added ? 1 : this.#syncEvery);
     if (this.#syncing || !isDue || this.#failure !== undefined) return;
     this.#syncing = true;
     fdatasync(this.file, (error) => {
