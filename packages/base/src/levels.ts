@@ -83,6 +83,7 @@ export type Feature =
   | 'log-positions'
   | 'withdrawals'
   | 'users'
+  | 'copy-links'
   | 'deferred-voters'
   | 'fleet-rollouts'
   | 'hash-checks'
@@ -106,6 +107,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'hash-checks': 4,
   /** An older member would drop the shard table from the cluster's record. */
   keyspaces: 5,
+  /** An older member would refuse a session that carries only snapshots. */
+  'copy-links': 6,
   /** An older agent would never remove the record of a lost host, so its instances would not move. */
   'hold-promises': 6,
   /** An older agent would take the steps of all hosts in its configuration for its own, and would not wait for their turn. */

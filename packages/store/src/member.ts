@@ -22,6 +22,7 @@ import { levelOf } from './cluster/level.js';
 import { type Membership, openMembership } from './cluster/membership.js';
 import type { Quarantine } from './cluster/quarantine.js';
 import type { Reconfiguration } from './configuration/reconfiguration.js';
+import { CopyPace } from './group/copy-pace.js';
 import type { Group } from './group/group.js';
 import type { BegunTurn, GroupHost, SharedByGroups, Storing } from './group/group-host.js';
 import { GroupSet } from './group/group-set.js';
@@ -74,6 +75,7 @@ export class StoreMember {
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
   readonly #states = new StoredStates();
+  readonly #copyPace = new CopyPace();
   readonly #links: PeerLinks;
   readonly #commitNotices: CommitNotices;
   readonly #monitor: PeerMonitor;
@@ -258,6 +260,7 @@ export class StoreMember {
     const now = this.runtime.clock.now();
     const late = this.#monitor.tick(now);
     this.options.meters?.loopDelay(late);
+    this.#copyPace.onTick(late, now);
     this.#diskSpacePolicy.tick(now);
     this.#clock.ticks(late);
     this.shards.sleep.tick(now, this.#monitor.ownTime(now));
@@ -358,6 +361,7 @@ export class StoreMember {
       wal: this.wal,
       states: this.#states,
       links: this.#links,
+      copyPace: this.#copyPace,
       diskSpace: this.diskSpace,
       damage: this.scrubber,
       ownTime: () => this.#clock.own,

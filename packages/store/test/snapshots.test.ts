@@ -17,7 +17,7 @@ function receiver(): { readonly space: KeySpace; readonly snapshots: Snapshots; 
     roundIn: () => 0,
     flushSoon: () => undefined,
     request: () => undefined,
-    piece: () => undefined,
+    pause: (_bytes, _rate, then) => then(),
     acknowledge: () => void seen.push('acknowledged'),
     beforeInstall: () => void seen.push('installing'),
     installed: () => void seen.push('installed'),
@@ -149,12 +149,16 @@ class Transfer {
       matched: () => undefined,
       flushSoon: () => undefined,
       request: (_to, transfer, piece) => void this.requests.push(new ByteWriter().u32(transfer).u32(piece).copy()),
-      piece: (_to, write) => {
-        this.piecesSent++;
-        const writer = new ByteWriter();
-        write(writer);
-        this.pieces.push(writer.copy());
-      },
+      connect: () => ({
+        send: (write) => {
+          this.piecesSent++;
+          const writer = new ByteWriter();
+          write(writer);
+          this.pieces.push(writer.copy());
+        },
+        close: () => undefined,
+      }),
+      pause: (_bytes, _rate, then) => then(),
       acknowledge: (_to, transfer, piece) => void this.acknowledgements.push(new ByteWriter().u32(transfer).u32(piece).copy()),
       beforeInstall: () => undefined,
       installed: (_position, heard) => void this.outcomes.push(heard === ROUND ? 'installed' : `of round ${heard}`),

@@ -12,6 +12,7 @@ import type { PeerLinks } from '../peers/peer-links.js';
 import type { BudgetShare } from '../shards/budget.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { OpenStateOptions } from '../storage/open-state.js';
+import type { CopyLimit } from './copy-pace.js';
 import type { LeaseClock } from './leases/lessor.js';
 import type { DamageReports } from './state-damage.js';
 
@@ -25,7 +26,8 @@ export interface GroupHost {
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly states: { open(options: OpenStateOptions): KeySpace };
-  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush'>;
+  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush' | 'openCopy'>;
+  readonly copyPace: CopyLimit;
   readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes' | 'permit'>;
   readonly damage: DamageReports;
   /** The shards of a member share their limits. `default` and `_system` have their own. */

@@ -2,6 +2,7 @@
 import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
 import type { Epoch, NodeId, Outbound, Protocol } from '@reknit/consensus';
 import type { LogIdentity } from '@reknit/wal';
+import type { CopyChannel } from '../peers/copy-link.js';
 import { beginPart, endPart, PartKind, writeAddress } from '../peers/frames.js';
 import { checkEnvelope } from './envelope.js';
 import type { GroupHost } from './group-host.js';
@@ -49,17 +50,29 @@ export class GroupSender {
   send(to: NodeId, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): boolean {
     const writer = this.#links.writer(to);
     if (writer === undefined) return false;
-    const lengthAt = beginPart(writer, kind);
-    const identity = this.#identity();
-    writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
-    write(writer);
-    endPart(writer, lengthAt);
+    this.#writePart(writer, kind, write, epoch);
     return true;
   }
 
   /** Sends a part without waiting for the end of the turn, so that the peer can work while this member goes on. */
   sendAtOnce(to: NodeId, kind: number, write: (writer: ByteWriter) => void): void {
     if (this.send(to, kind, write)) this.#links.flush();
+  }
+
+  /** Sends a piece of a snapshot at once. It is lost if the channel has no session. */
+  sendPiece(channel: CopyChannel, write: (writer: ByteWriter) => void): void {
+    const writer = channel.writer();
+    if (writer === undefined) return;
+    this.#writePart(writer, PartKind.snapshotPiece, write);
+    channel.flush();
+  }
+
+  #writePart(writer: ByteWriter, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): void {
+    const lengthAt = beginPart(writer, kind);
+    const identity = this.#identity();
+    writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
+    write(writer);
+    endPart(writer, lengthAt);
   }
 }
 

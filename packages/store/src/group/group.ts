@@ -372,8 +372,10 @@ export class Group implements Timed {
   /** Names the learners of one epoch. Nothing happens in any other. */
   setLearners(epoch: number, members: readonly NodeId[]): void {
     if (epoch !== this.#replica.epoch) return;
-    const { voters } = this.#replica.status().stage;
-    this.#step({ kind: 'learners', learners: members.filter((id) => !voters.includes(id)) });
+    const { role, stage } = this.#replica.status();
+    const learners = members.filter((id) => !stage.voters.includes(id));
+    if (role === 'leader' && learners.some((id) => !stage.learners.includes(id))) this.#machine.maintenance.preferSnapshot();
+    this.#step({ kind: 'learners', learners });
   }
 
   /** A leader starts the pre-flight of that epoch. It repeats, and the status shows its result. */

@@ -3,13 +3,15 @@
 import type { Millis } from '@reknit/base';
 import type { Index, NodeId, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
 import type { AppliedPosition } from '@reknit/mvcc';
+import { speaks } from '../cluster/level.js';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';
+import type { CopyLimit } from './copy-pace.js';
 import { holds } from './fit-log.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
 import type { GroupSender } from './group-messages.js';
 import type { LogWriter } from './log-writer.js';
-import { Snapshots } from './snapshots.js';
+import { type PieceChannel, Snapshots } from './snapshots.js';
 
 export interface InstallerCallbacks {
   /** Returns this member's round, or 0 if it is in another epoch. */
@@ -52,7 +54,9 @@ export class SnapshotInstaller {
       flushSoon: () => callbacks.flushSoon(),
       matched: (peer) => callbacks.matched(peer),
       request: (to, transfer, piece) => sender.send(to, PartKind.snapshotRequest, (bytes) => bytes.u32(transfer).u32(piece)),
-      piece: (to, write) => sender.sendAtOnce(to, PartKind.snapshotPiece, write),
+      connect: (to, onOpen) => this.#connect(sender, to, onOpen),
+      pause: (bytes, rate, then) => this.#pause(bytes, rate, then),
+      unreadable: (cause) => host.runtime.log.log('warn', 'a snapshot could not be read', { keyspace: options.name, cause }),
       acknowledge: (to, transfer, piece) =>
         sender.sendAtOnce(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),
       beforeInstall: (position) => writer.installNotes.begin(position, space.flushed),
@@ -72,6 +76,23 @@ export class SnapshotInstaller {
     this.#beganAt = runtime.clock.now();
     runtime.log.log('info', 'fetching a snapshot', { keyspace: this.#options.name, from: offer.from, index: offer.index });
     this.snapshots.fetch(offer.from, offer.index, this.#host.ownTime());
+  }
+
+  /** Members of an older version take pieces only on the main link. */
+  #connect(sender: GroupSender, to: NodeId, onOpen: () => void): PieceChannel {
+    const { directory, links } = this.#host;
+    const channel = speaks(directory.configuration, 'copy-links') ? links.openCopy(to, onOpen) : undefined;
+    if (channel === undefined)
+      return { send: (write) => sender.sendAtOnce(to, PartKind.snapshotPiece, write), close: () => undefined };
+    return { send: (write) => sender.sendPiece(channel, write), close: () => channel.close() };
+  }
+
+  #pause(bytes: number, rate: CopyLimit | undefined, then: () => void): void {
+    const { clock } = this.#host.runtime;
+    const now = clock.now();
+    const pause = Math.max(this.#host.copyPace.spend(bytes, now), rate?.spend(bytes, now) ?? 0);
+    if (pause > 0) clock.after(pause, then);
+    else clock.soon(then);
   }
 
   #onInstalled(position: AppliedPosition, heard: Round): void {

@@ -5,17 +5,21 @@
 // A piece is acknowledged when it arrives, unless too many wait for the disk: what is under way stays bounded where the disk is slower
 // than the network. While the disk works, the receiver repeats its acknowledgement, so the sender knows that its log is still needed.
 //
+// Each side pauses after each piece, for as long as its limits say (copy-pace.ts): the sender before it reads the next one, and the
+// receiver before it acknowledges. Pieces travel on a session of their own, and requests and acknowledgements on the main link.
+//
 // A transfer outlives its link: whatever the receiver misses it asks for again, and the sender still holds what is not
 // acknowledged. A sender that no longer knows of the transfer begins another under the same number, at piece 0.
 
 import { assert, type ByteReader, type ByteWriter, EMPTY_BYTES, type Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import type { AppliedPosition, KeySpace, SnapshotSink, SnapshotSource } from '@reknit/mvcc';
+import { type AppliedPosition, CorruptRecordError, type KeySpace, type SnapshotSink, type SnapshotSource } from '@reknit/mvcc';
 import { PartKind } from '../peers/frames.js';
+import type { CopyLimit } from './copy-pace.js';
 import { KeptLog, LOG_KEPT_FOR } from './kept-log.js';
 import { unlessDamaged } from './state-damage.js';
 
-/** A piece is large enough to amortise a frame, and small enough not to delay a heartbeat behind it. */
+/** A piece is large enough to amortise a frame, and small enough to be handled between two requests. */
 const PIECE_BYTES = 256 * 1024;
 /** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte on the link. */
 const WINDOW = 4;
@@ -38,6 +42,9 @@ interface Sending {
   readonly to: NodeId;
   readonly transfer: number;
   readonly source: SnapshotSource;
+  readonly channel: PieceChannel;
+  /** A piece is being read, or the pause after it has not ended. */
+  busy: boolean;
   next: number;
   /** These are in order, and at most WINDOW. */
   unacknowledged: Piece[];
@@ -57,8 +64,9 @@ interface Receiving {
   /** The sender's round in the position's epoch. */
   heard: number;
   expected: number;
-  /** These count pieces from the first on: those given to the sink, those that it has written, and those acknowledged. */
+  /** These count pieces from the first on: those given to the sink, written by it, paused for, and acknowledged. */
   added: number;
+  paced: number;
   written: number;
   acknowledged: number;
   /** The count of written pieces at the last tick, and since when the disk has been awaited without a change of it. */
@@ -81,7 +89,12 @@ export interface SnapshotCallbacks {
   damaged(damage: string): void;
   /** Asks for the pieces from this one on. The request is lost if the peer cannot be reached now. */
   request(to: NodeId, transfer: number, piece: number): void;
-  piece(to: NodeId, write: (writer: ByteWriter) => void): void;
+  /** @param onOpen called whenever the channel gets a new session. Pieces that were sent before may be lost. */
+  connect(to: NodeId, onOpen: () => void): PieceChannel;
+  /** Calls `then` in a later turn, once the member's pace and this rate allow more bytes. */
+  pause(bytes: number, rate: CopyLimit | undefined, then: () => void): void;
+  /** Reading has failed for another reason than damage. The receiver asks again. */
+  unreadable(cause: string): void;
   acknowledge(to: NodeId, transfer: number, piece: number): void;
   /** Durably notes that a state ahead of the log is about to become current; called before it does. */
   beforeInstall(position: AppliedPosition): void;
@@ -93,9 +106,9 @@ export interface SnapshotCallbacks {
   sent?(took: Millis): void;
 }
 
-export interface SendRate {
-  allows(): boolean;
-  spend(bytes: number): void;
+export interface PieceChannel {
+  send(write: (writer: ByteWriter) => void): void;
+  close(): void;
 }
 
 export const isTransfer = (kind: number): boolean =>
@@ -110,7 +123,7 @@ export class Snapshots {
   #nextTransfer = 1;
   #couldNotStore = false;
   /** Snapshots for this peer keep to the rate. */
-  limit: { readonly peer: NodeId; readonly rate: SendRate } | undefined;
+  limit: { readonly peer: NodeId; readonly rate: CopyLimit } | undefined;
 
   constructor(space: KeySpace, callbacks: SnapshotCallbacks) {
     this.#space = space;
@@ -156,6 +169,7 @@ export class Snapshots {
       heard: 0,
       expected: 0,
       added: 0,
+      paced: 0,
       written: 0,
       acknowledged: 0,
       disk: { written: 0, since: now },
@@ -187,6 +201,8 @@ export class Snapshots {
       to: from,
       transfer,
       source,
+      channel: this.#callbacks.connect(from, () => this.#repeat(sending)),
+      busy: false,
       next: 0,
       unacknowledged: [],
       finished: false,
@@ -233,21 +249,18 @@ export class Snapshots {
     if (last) return this.#finish(receiving);
     const { sink } = receiving;
     receiving.added++;
-    sink.add(bytes, () => {
+    const count = (step: 'written' | 'paced'): void => {
       if (this.#receiving !== receiving || receiving.sink !== sink) return;
-      receiving.written++;
+      receiving[step]++;
       this.#acknowledge(receiving);
-    });
-    this.#acknowledge(receiving);
+    };
+    sink.add(bytes, () => count('written'));
+    this.#callbacks.pause(bytes.length, undefined, () => count('paced'));
   }
 
   /** Asks again for what may be lost, and gives up what no longer moves. */
   tick(now: Millis): void {
-    for (const sending of this.#sending.values()) {
-      if (now - sending.progressAt > LOG_KEPT_FOR) this.#stopSending(sending.to);
-      // No acknowledgement is due if the rate has held the next piece back.
-      else this.#pump(sending);
-    }
+    for (const { to, progressAt } of this.#sending.values()) if (now - progressAt > LOG_KEPT_FOR) this.#stopSending(to);
     this.#kept.tick(now, this.#space.applied.index, this.#callbacks.matched);
     const receiving = this.#receiving;
     if (receiving === undefined) return;
@@ -274,21 +287,38 @@ export class Snapshots {
   }
 
   #pump(sending: Sending): void {
-    const rate = this.limit?.peer === sending.to ? this.limit.rate : undefined;
-    while (!sending.finished && sending.unacknowledged.length < WINDOW && rate?.allows() !== false) {
-      const next = (): Piece => ({ number: sending.next++, bytes: sending.source.next(PIECE_BYTES) });
-      const piece = unlessDamaged(next, this.#callbacks.damaged);
-      if (piece === undefined) return this.#stopSending(sending.to);
-      sending.finished = piece.bytes === undefined;
-      sending.sentBytes += piece.bytes?.length ?? 0;
-      rate?.spend(piece.bytes?.length ?? 0);
-      sending.unacknowledged.push(piece);
-      this.#send(sending, piece);
-    }
+    if (sending.busy || sending.finished || sending.unacknowledged.length >= WINDOW) return;
+    sending.busy = true;
+    sending.source.read(PIECE_BYTES, (read) =>
+      read instanceof Error ? this.#onUnreadable(sending, read) : this.#onRead(sending, read),
+    );
   }
 
-  #send({ to, transfer, source }: Sending, { number, bytes }: Piece): void {
-    this.#callbacks.piece(to, (writer) => {
+  #onRead(sending: Sending, bytes: Uint8Array | undefined): void {
+    const piece = { number: sending.next++, bytes };
+    sending.finished = bytes === undefined;
+    sending.sentBytes += bytes?.length ?? 0;
+    sending.unacknowledged.push(piece);
+    this.#send(sending, piece);
+    if (bytes === undefined) return;
+    this.#callbacks.pause(bytes.length, this.limit?.peer === sending.to ? this.limit.rate : undefined, () => {
+      sending.busy = false;
+      if (this.#sending.get(sending.to) === sending) this.#pump(sending);
+    });
+  }
+
+  #onUnreadable({ to }: Sending, error: Error): void {
+    this.#stopSending(to);
+    if (error instanceof CorruptRecordError) this.#callbacks.damaged(error.message);
+    else this.#callbacks.unreadable(error.message);
+  }
+
+  #repeat(sending: Sending): void {
+    for (const lost of sending.unacknowledged) this.#send(sending, lost);
+  }
+
+  #send({ channel, transfer, source }: Sending, { number, bytes }: Piece): void {
+    channel.send((writer) => {
       writer.u32(transfer).u32(number);
       if (number === 0) writePosition(writer, source.position).u64(this.#callbacks.roundIn(source.position.epoch));
       writer.bool(bytes === undefined).bytes(bytes ?? EMPTY_BYTES);
@@ -298,7 +328,7 @@ export class Snapshots {
   /** A request for a piece acknowledges all earlier ones. */
   #resume(sending: Sending, piece: number, now: Millis): void {
     this.#acknowledged(sending, piece, now);
-    for (const lost of sending.unacknowledged) this.#send(sending, lost);
+    this.#repeat(sending);
     this.#pump(sending);
   }
 
@@ -309,7 +339,7 @@ export class Snapshots {
   }
 
   #acknowledge(receiving: Receiving): void {
-    const count = Math.min(receiving.added, receiving.written + UNWRITTEN_MAX);
+    const count = Math.min(receiving.paced, receiving.written + UNWRITTEN_MAX);
     if (count <= receiving.acknowledged) return;
     receiving.acknowledged = count;
     this.#callbacks.acknowledge(receiving.from, receiving.transfer, count - 1);
@@ -338,7 +368,15 @@ export class Snapshots {
   /** The sender begins anew. */
   #forget(receiving: Receiving): void {
     const { sink } = receiving;
-    Object.assign(receiving, { sink: undefined, position: undefined, expected: 0, added: 0, written: 0, acknowledged: 0 });
+    Object.assign(receiving, {
+      sink: undefined,
+      position: undefined,
+      expected: 0,
+      added: 0,
+      paced: 0,
+      written: 0,
+      acknowledged: 0,
+    });
     sink?.abort();
   }
 
@@ -347,7 +385,9 @@ export class Snapshots {
   }
 
   #stopSending(peer: NodeId): void {
-    this.#sending.get(peer)?.source.close();
+    const sending = this.#sending.get(peer);
+    sending?.source.close();
+    sending?.channel.close();
     this.#sending.delete(peer);
   }
 

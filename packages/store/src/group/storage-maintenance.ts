@@ -19,6 +19,9 @@ const PERMIT_PAUSE: Millis = 20;
 /** The pause after each millisecond of counting, while entries are being applied. */
 const COUNT_PAUSE_BUSY: Millis = 10;
 
+/** A smaller state reaches a new replica by the log before that can delay anything else. */
+const SNAPSHOT_PREFERRED_BYTES = 4 * 1024 * 1024;
+
 /** Limits how many groups do one kind of work at once. */
 export interface Permit {
   /** Returns false if the work must wait. The holder may take it again. */
@@ -124,6 +127,14 @@ export class StorageMaintenance {
     const { applied, flushed } = this.#space;
     if (flushed.index >= index) this.#moveBase(index);
     else if (applied.index >= index) this.flushSoon();
+  }
+
+  /**
+   * Drops the first entry of a large state's log, so that an empty replica gets a snapshot. The whole log would travel on the main
+   * link, at no limited rate, and be written twice.
+   */
+  preferSnapshot(): void {
+    if (this.#space.statistics().inUseBytes >= SNAPSHOT_PREFERRED_BYTES) this.dropLogThrough(1);
   }
 
   get flushing(): boolean {

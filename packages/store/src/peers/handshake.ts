@@ -8,6 +8,7 @@
 // Who joins a cluster does not know it yet: its Hello names no cluster, but its own name and peer URLs, and instead of Welcome
 // it is told what it needs to be a member (Admitted). A member that is refused as unknown, by one that was away when it was let in,
 // tells it who belongs to the cluster now (News).
+// A session for snapshots (copy-link.ts) is greeted in the same way, but begins with CopyHello.
 // After Welcome the acceptor sends only Receipts, which say that bytes arrive. Welcome announces them in a last byte; a version
 // that knows neither reads past both.
 // Proofs are HMAC-SHA256 over the whole exchange under the cluster secret, so neither side can be replayed or impersonated.
@@ -50,8 +51,11 @@ export type RefusalReason =
   | 'removed'
   | 'not-ready';
 
+/** The first frame says what the session is for. */
+export type HelloKind = 'hello' | 'copy-hello';
+
 export type HandshakeFrame =
-  | { readonly kind: 'hello'; readonly version: number; readonly introduction: Introduction }
+  | { readonly kind: HelloKind; readonly version: number; readonly introduction: Introduction }
   | { readonly kind: 'challenge'; readonly introduction: Introduction; readonly proof: Uint8Array }
   | { readonly kind: 'proof'; readonly proof: Uint8Array }
   | { readonly kind: 'welcome'; readonly sendsReceipts: boolean }
@@ -68,12 +72,24 @@ export interface News {
   readonly configuration: Uint8Array;
 }
 
-const KINDS = ['hello', 'challenge', 'proof', 'welcome', 'refused', 'admitted', 'news', 'objection', 'receipt'] as const;
+const KINDS = [
+  'hello',
+  'challenge',
+  'proof',
+  'welcome',
+  'refused',
+  'admitted',
+  'news',
+  'objection',
+  'receipt',
+  'copy-hello',
+] as const;
 
 export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
   const writer = new ByteWriter().u32(MAGIC).u8(KINDS.indexOf(frame.kind));
   switch (frame.kind) {
     case 'hello':
+    case 'copy-hello':
       writer.u16(frame.version);
       writeIntroduction(writer, frame.introduction);
       break;
@@ -114,6 +130,7 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeFrame | undefined {
     case undefined:
       return undefined;
     case 'hello':
+    case 'copy-hello':
       return { kind, version: reader.u16(), introduction: readIntroduction(reader) };
     case 'challenge':
       return { kind, introduction: readIntroduction(reader), proof: reader.bytesView().slice() };

@@ -67,6 +67,7 @@ export class IncomingLink implements SessionHandlers {
   readonly #handlers: IncomingHandlers;
   readonly #greetingTimer: Timer;
   #state: State = { kind: 'expecting-hello' };
+  #isForCopies = false;
   #owesReceipt = false;
   #nextReceiptAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -76,6 +77,11 @@ export class IncomingLink implements SessionHandlers {
     this.#directory = directory;
     this.#handlers = handlers;
     this.#greetingTimer = runtime.clock.after(GREETING_TIMEOUT, () => session.close());
+  }
+
+  /** The session carries only the pieces of snapshots. */
+  get isForCopies(): boolean {
+    return this.#isForCopies;
   }
 
   onProgress(): void {
@@ -124,7 +130,10 @@ export class IncomingLink implements SessionHandlers {
 
   #greet(frame: HandshakeFrame | undefined): void {
     const state = this.#state;
-    if (frame?.kind === 'hello' && state.kind === 'expecting-hello') return this.#onHello(frame.version, frame.introduction);
+    if ((frame?.kind === 'hello' || frame?.kind === 'copy-hello') && state.kind === 'expecting-hello') {
+      this.#isForCopies = frame.kind === 'copy-hello';
+      return this.#onHello(frame.version, frame.introduction);
+    }
     if (frame?.kind === 'proof' && state.kind === 'challenged') return this.#onProof(state.hello, state.challenge, frame.proof);
     if (frame?.kind === 'news' && state.kind === 'stranger') this.#handlers.onNews(frame);
     if (frame?.kind === 'objection' && state.kind === 'challenged') this.#onObjection(state, frame);

@@ -13,6 +13,7 @@ import {
   decodeHandshake,
   encodeHandshake,
   type HandshakeFrame,
+  type HelloKind,
   type Introduction,
   isProvenBy,
   NONCE_BYTES,
@@ -35,6 +36,8 @@ const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 const MAY_END: ReadonlySet<RefusalReason> = new Set<RefusalReason>(['incarnation', 'removed', 'not-me']);
 
 export interface OutgoingHandlers {
+  /** The default is 'hello'. */
+  readonly greeting?: HelloKind;
   onOpen(): void;
   onClose(): void;
   /** This is called once for each new cause, not for each attempt. */
@@ -150,8 +153,9 @@ export class OutgoingLink {
     const { clusterId, self, incarnation, bootId } = this.#directory;
     const hello: Introduction = { clusterId, from: self, to: this.peer, incarnation, bootId, nonce };
     const greeting: Greeting = { session, hello, challenged: false };
+    const kind = this.#handlers.greeting ?? 'hello';
     return {
-      onOpen: () => session.send([encodeHandshake({ kind: 'hello', version: PEER_PROTOCOL_VERSION, introduction: hello })]),
+      onOpen: () => session.send([encodeHandshake({ kind, version: PEER_PROTOCOL_VERSION, introduction: hello })]),
       onFrame: (frame) => {
         if (this.#established?.session === session) this.#onReceipt(this.#established);
         else this.#onGreetingFrame(greeting, frame);
@@ -195,6 +199,7 @@ export class OutgoingLink {
       case 'receipt':
       case 'news':
       case 'hello':
+      case 'copy-hello':
       case 'proof':
       case 'admitted':
       case 'objection':

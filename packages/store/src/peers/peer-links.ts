@@ -7,7 +7,8 @@ import { assert, ByteReader, type ByteWriter, type Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { CloseReason, Listener, Runtime, Session, SessionHandlers } from '@reknit/runtime';
 import { StartError } from '../start-error.js';
-import { readParts } from './frames.js';
+import { type CopyChannel, CopyLink } from './copy-link.js';
+import { PartKind, readParts } from './frames.js';
 import type { News, RefusalReason } from './handshake.js';
 import { type AdmissionAnswer, type Applicant, IncomingLink } from './incoming-link.js';
 import { OutgoingLink } from './outgoing-link.js';
@@ -31,6 +32,7 @@ const SEQUENCE_BYTES = 4;
 interface Peer {
   readonly outgoing: OutgoingLink;
   incoming: IncomingLink | undefined;
+  readonly copies: CopyLink;
   /** The highest sequence number seen on the incoming session. */
   lastFrame: number;
   up: boolean;
@@ -72,7 +74,7 @@ export class PeerLinks {
     for (const [id, address] of addresses) {
       const peer = this.#peers.get(id);
       if (peer === undefined) this.#add(id, address);
-      else peer.outgoing.moveTo(address);
+      else for (const link of [peer.outgoing, peer.copies]) link.moveTo(address);
     }
   }
 
@@ -108,8 +110,9 @@ export class PeerLinks {
   }
 
   get traffic(): PeerTraffic[] {
-    return [...this.#peers].map(([peer, { up, outgoing, receivedBytes, sendFailures, receiveFailures }]) => {
-      return { peer, up, sentBytes: outgoing.sentBytes, receivedBytes, sendFailures, receiveFailures };
+    return [...this.#peers].map(([peer, { up, outgoing, copies, receivedBytes, sendFailures, receiveFailures }]) => {
+      const bytes = { sentBytes: outgoing.sentBytes + copies.sentBytes, receivedBytes: receivedBytes + copies.receivedBytes };
+      return { peer, up, ...bytes, sendFailures, receiveFailures };
     });
   }
 
@@ -127,6 +130,11 @@ export class PeerLinks {
     return writer;
   }
 
+  /** See `CopyLink.open`. Returns undefined for a node that is no peer. */
+  openCopy(peer: NodeId, onOpen: () => void): CopyChannel | undefined {
+    return this.#peers.get(peer)?.copies.open(onOpen);
+  }
+
   /** Bytes that wait for a peer to take them. */
   unsentTo(peer: NodeId): number {
     return this.#peers.get(peer)?.outgoing.unsentBytes ?? 0;
@@ -134,8 +142,9 @@ export class PeerLinks {
 
   /** Call this about ten times a second. @param own the member's own time, which leaves out its stalls */
   tick(own: Millis): void {
-    for (const { outgoing, incoming } of this.#peers.values()) {
+    for (const { outgoing, incoming, copies } of this.#peers.values()) {
       incoming?.sendDueReceipt();
+      copies.tick(own);
       outgoing.tick(own);
     }
   }
@@ -159,6 +168,7 @@ export class PeerLinks {
     for (const peer of this.#peers.values()) {
       peer.outgoing.close();
       peer.incoming?.close();
+      peer.copies.close();
     }
   }
 
@@ -171,6 +181,7 @@ export class PeerLinks {
     this.#peers.set(id, {
       outgoing,
       incoming: undefined,
+      copies: new CopyLink(id, address, this.#runtime, this.#directory),
       lastFrame: 0,
       up: false,
       receivedBytes: 0,
@@ -181,10 +192,11 @@ export class PeerLinks {
   }
 
   #drop(id: NodeId): void {
-    const { outgoing, incoming, up } = this.#peer(id);
+    const { outgoing, incoming, copies, up } = this.#peer(id);
     this.#peers.delete(id);
     outgoing.close();
     incoming?.close();
+    copies.close();
     if (up) this.#handlers.onLost(id);
   }
 
@@ -195,6 +207,7 @@ export class PeerLinks {
       onObjection: (id, reason, detail) => this.#onObjection(id, reason, detail),
       onOpen: (link, id) => {
         const peer = this.#peer(id);
+        if (link.isForCopies) return peer.copies.accept(link);
         if (peer.incoming !== undefined) {
           peer.incoming.close();
           this.#onIncomingClosed(id, 'closed-here');
@@ -208,10 +221,14 @@ export class PeerLinks {
         if (this.#peers.get(id)?.incoming === link) this.#handlers.onFrame(id);
       },
       onFrame: (link, id, frame) => {
-        if (this.#peers.get(id)?.incoming === link) this.#onFrame(id, frame);
+        const peer = this.#peers.get(id);
+        if (peer?.incoming === link) this.#onFrame(id, frame);
+        else peer?.copies.onFrame(link, frame, (reader) => this.#handlers.onPart(id, PartKind.snapshotPiece, reader, true));
       },
       onClose: (link, id, reason) => {
-        if (this.#peers.get(id)?.incoming === link) this.#onIncomingClosed(id, reason);
+        const peer = this.#peers.get(id);
+        if (peer?.incoming === link) this.#onIncomingClosed(id, reason);
+        else peer?.copies.onClose(link);
       },
     });
   }
@@ -236,6 +253,8 @@ export class PeerLinks {
   #onIncomingClosed(id: NodeId, reason: CloseReason): void {
     const peer = this.#peer(id);
     peer.incoming = undefined;
+    // If the peer's machine has lost power, nothing else would end that session.
+    peer.copies.closeIncoming();
     if (reason !== 'closed-here') peer.receiveFailures++;
     this.#runtime.log.log('debug', 'a peer session ended', { peer: id, reason });
     this.#changed(id);

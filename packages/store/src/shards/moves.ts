@@ -4,9 +4,9 @@
 // A move is: record, open, copy as a learner, one stop-sign, a read barrier in the new epoch, and the closing record.
 import type { Millis } from '@reknit/base';
 import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
+import type { CopyLimit } from '../group/copy-pace.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate, transferTarget } from '../group/leadership.js';
-import type { SendRate } from '../group/snapshots.js';
 import { type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
 
 /** A leader hands over to the preferred replica after this long, and tries again at the same interval. */
@@ -31,14 +31,14 @@ interface Copy {
 export class ShardDriver {
   readonly #self: NodeId;
   readonly #group: Group;
-  readonly #rate: SendRate;
+  readonly #rate: CopyLimit;
   #proving = false;
   /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
   #proven: ConfigurationEpoch | undefined;
   #leadsSince: Millis | undefined;
   #copy: Copy | undefined;
 
-  constructor(self: NodeId, group: Group, rate: SendRate) {
+  constructor(self: NodeId, group: Group, rate: CopyLimit) {
     this.#rate = rate;
     this.#self = self;
     this.#group = group;

@@ -6,6 +6,7 @@ import type { KeySpace } from '@reknit/mvcc';
 import { DiskError } from '@reknit/runtime';
 import type { GroupId } from '@reknit/wal';
 import { EtcdErrors } from '../errors.js';
+import { CopyRate } from '../group/copy-pace.js';
 import type { Group } from '../group/group.js';
 import type { GroupHost, ShardOptions, SharedByGroups } from '../group/group-host.js';
 import type { GroupSet } from '../group/group-set.js';
@@ -14,7 +15,6 @@ import type { DamageReports } from '../group/state-damage.js';
 import { DEFAULT_COPY_BYTES_PER_SECOND } from '../options.js';
 import { StartError } from '../start-error.js';
 import { ShardBudget, type Spender } from './budget.js';
-import { CopyRate } from './copy-rate.js';
 import { ShardDriver } from './moves.js';
 import { removeReplicaFiles, storedReplicas } from './replica-files.js';
 import { awaitsTakeOver, takeOver } from './survivor.js';
@@ -82,9 +82,9 @@ export class Replicas {
   #closed = false;
 
   constructor(host: ReplicasHost) {
-    const { options, ownTime } = host.shared;
+    const { options } = host.shared;
     this.#host = host;
-    this.#copyRate = new CopyRate(options.copyBytesPerSecond ?? DEFAULT_COPY_BYTES_PER_SECOND, ownTime);
+    this.#copyRate = new CopyRate(options.copyBytesPerSecond ?? DEFAULT_COPY_BYTES_PER_SECOND);
   }
 
   of(shardId: number): Replica | undefined {

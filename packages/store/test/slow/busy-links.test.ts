@@ -43,7 +43,8 @@ it.each(['raft', 'paxos', 'zab'] as const)(
 );
 
 it('each piece of a snapshot leaves before the next is read, so that both members work at the same time', () => {
-  const cluster = new TestCluster(3, { snapshotCount: 20, catchupEntries: 5 }).started();
+  // At this level no session has to be dialled first.
+  const cluster = new TestCluster(3, { snapshotCount: 20, catchupEntries: 5, level: 5 }).started();
   const [leader, absent] = [cluster.leader(), cluster.follower()];
   absent.machine.kill();
   const calls = callsOf(cluster, leader);
