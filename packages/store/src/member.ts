@@ -10,17 +10,16 @@
 //
 // Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/, and
 // the groups that come and go in shards/.
-import { assert, type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
+import { type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
 import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupId, Wal } from '@reknit/wal';
-import { publish } from './cluster/attributes.js';
-import { catchUp } from './cluster/catch-up.js';
 import { ClusterCoordinator } from './cluster/coordinator.js';
 import type { Cluster, ClusterMember } from './cluster/identity.js';
 import { levelOf } from './cluster/level.js';
 import { type Membership, openMembership } from './cluster/membership.js';
 import type { Quarantine } from './cluster/quarantine.js';
+import { Readiness } from './cluster/readiness.js';
 import type { Reconfiguration } from './configuration/reconfiguration.js';
 import { CopyPace } from './group/copy-pace.js';
 import type { Group } from './group/group.js';
@@ -82,10 +81,9 @@ export class StoreMember {
   readonly #clock: MemberClock;
   readonly #coordinator: ClusterCoordinator;
   readonly #diskSpacePolicy: DiskSpacePolicy;
+  readonly #readiness: Readiness;
   #turnScheduled = false;
   #nextExpiry: Millis = 0;
-  #published = false;
-  #ready = false;
   #closed = false;
 
   /** Opens the data directory and the log, but listens on nothing yet. Throws StartError. */
@@ -158,6 +156,13 @@ export class StoreMember {
       level: () => levelOf(directory.configuration),
       fail: (error) => this.fail(error),
     });
+    this.#readiness = new Readiness({
+      ...common,
+      self,
+      passedInitialCheck: () => this.housekeeping.passedInitialCheck,
+      wake: () => this.#scheduleTurn(),
+      ready: () => events.ready(),
+    });
   }
 
   // 1. Receive
@@ -194,7 +199,7 @@ export class StoreMember {
   #turn(): void {
     if (this.#closed) return;
     // An idle member has at most a pulse to send.
-    if (!this.#groups.hasWork() && this.#ready) return this.#links.flush();
+    if (!this.#groups.hasWork() && this.isReady) return this.#links.flush();
 
     // 2. Replicate. A group that gets new input during this turn waits for the next one.
     const batch: { group: Group; storing: Storing }[] = [];
@@ -211,7 +216,7 @@ export class StoreMember {
     this.#applyAndReply(begun);
     for (const { group } of begun) this.#groups.shards.noteDeadline(group);
     if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
-    if (!this.#ready) this.#checkReady();
+    if (!this.isReady) this.#readiness.check();
   }
 
   // 4. Apply and 5. reply, while the disk and the peers work. Only a lone write is answered before the frames leave.
@@ -339,16 +344,7 @@ export class StoreMember {
     this.#states.close();
     if (this.#closed) return;
     for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
-    const system = this.group('_system');
-    assert(system !== undefined, 'attributes are published once the groups run');
-    const { advertiseClientUrls: clientURLs, advertiseKeyspaceUrls: keyspaceURLs } = this.options;
-    const attributes = { name: this.self.name, clientURLs, keyspaceURLs };
-    const context = { system, clock: this.runtime.clock, closed: () => this.#closed };
-    const done = (): void => {
-      this.#published = true;
-      this.#scheduleTurn();
-    };
-    publish(context, this.self.id, attributes, () => (this.isLearner ? catchUp(context, this.group('default')!, done) : done()));
+    this.#readiness.begin();
     this.#scheduleTurn();
   }
 
@@ -379,14 +375,6 @@ export class StoreMember {
       epochChanged: () => this.#coordinator.onEpochChanged(),
       configurationChanged: (configuration) => this.#coordinator.onConfiguration(configuration),
     };
-  }
-
-  #checkReady(): void {
-    if (!this.#published || !this.started || this.#membership.isPending) return;
-    if (!this.housekeeping.passedInitialCheck) return;
-    for (const group of this.#groups.core) if (!group.hasLeader) return;
-    this.#ready = true;
-    this.#events.ready();
   }
 
   /** Tells the host that this member cannot or must not continue. */
@@ -458,7 +446,7 @@ export class StoreMember {
   }
 
   get isReady(): boolean {
-    return this.#ready;
+    return this.#readiness.isReady;
   }
 
   get vitals(): Vitals {
