@@ -66,6 +66,30 @@ describe('an incident', () => {
     );
   });
 
+  it.each([
+    ['its own probe', 20, undefined],
+    ['another instance', 12, 7],
+  ])('counts the repair that held, when clients were first served by %s', (_who, servedAgain, mttm) => {
+    const verifying = (incident: Incident, id: string) =>
+      enter(incident, { kind: 'verifying', at: 15, by: 'engine', boot: boot(id) });
+    const readings = [{ check: 'probe', attempt: 0, at: 20, ok: true, detail: '' }] as const;
+    const proven = amend(verifying(opened(), 'a'), { readings, moments: { servedAgain, redundancyRestored: 20 } });
+    expect(verifying(proven, 'a').times).toMatchObject({ mttm: servedAgain - 5, mttr: 15 });
+    const failures = [
+      verifying(proven, 'b'),
+      enter(proven, { kind: 'recovering', at: 30, step: 0, attempt: 1 }),
+      enter(proven, { kind: 'escalated', at: 30, reason: '' }),
+    ];
+    for (const failed of failures) {
+      expect([failed.times.mttm, failed.times.mttr]).toEqual([mttm, undefined]);
+      const held = amend(verifying(failed, 'c'), { moments: { servedAgain: 80_005, redundancyRestored: 80_005 } });
+      expect(enter(held, { kind: 'resolved', at: 90_000, by: 'engine', boot: boot('c') }).times).toMatchObject({
+        mttm: mttm ?? 80_000,
+        mttr: 80_000,
+      });
+    }
+  });
+
   it('merges to the further copy, in whatever order copies meet', () => {
     fc.assert(
       fc.property(fc.array(anyPhase, { maxLength: 20 }), fc.nat(20), fc.nat(20), (phases, a, b) => {

@@ -119,7 +119,7 @@ export interface KeptEvidence {
   readonly text: string;
 }
 
-/** Wall-clock milliseconds at which each was first true. */
+/** Wall-clock milliseconds at which each was first true. What a boot has proven counts only until its verification fails. */
 export interface Moments {
   readonly onset: number;
   readonly onsetSource: OnsetSource;
@@ -262,11 +262,25 @@ export function enter(incident: Incident, phase: Phase): Incident {
   const attempt = phase.kind === 'recovering' ? phase.attempt : incident.attempt;
   return {
     ...incident,
+    ...(failsVerification(from, phase) && withoutProofs(incident)),
     change: incident.change + 1,
     attempt,
     phase,
     history: firstAndLast([...incident.history, { phase: phase.kind, at: phase.at, attempt }]),
   };
+}
+
+function failsVerification(from: Phase, to: Phase): boolean {
+  if (from.kind !== 'verifying' || to.kind === 'resolved' || to.kind === 'expired') return false;
+  return to.kind !== 'verifying' || !sameBoot(from.boot, to.boot);
+}
+
+/** A repair that has not held is no repair. Clients still count as served if that did not rest on the subject's own probe. */
+function withoutProofs({ moments: before, readings }: Incident): Pick<Incident, 'moments' | 'times'> {
+  const { redundancyRestored: _restored, servedAgain, ...rest } = before;
+  const wasProbed = readings.some(({ check, ok, at }) => check === 'probe' && ok && at === servedAgain);
+  const moments = { ...rest, ...optional('servedAgain', wasProbed ? undefined : servedAgain) };
+  return { moments, times: timesOf(moments) };
 }
 
 /** The parts that may change without a change of phase; each keeps what earlier changes set. */
