@@ -6,6 +6,7 @@ export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */
 const LINES_MAX = 12;
 const LINE_CHARACTERS_MAX = 240;
+const TOO_LONG = `(a line of more than ${LAST_BYTES_MAX / 1024} KiB, which  reknit logs  shows)`;
 const STACK_FRAME = /^\s+at /;
 /** Matches the line in which a runtime says what went wrong. The lines after it only say where. */
 const TELLS_WHY = /^\s*(?:[\w.]*(?:Error|Exception)\b|error\b|fatal\b|panic\b)/i;
@@ -15,6 +16,7 @@ export function linesOf(end: string, bytes: number, redact: (text: string) => st
   // A line that has lost its beginning may have lost the word by which a secret is known. If it is the only one, one word is dropped.
   const cut = end.trimEnd().includes('\n') ? /^[^\n]*\n/ : /^\S*\s(?:\s*'.*')?/;
   const text = bytes > LAST_BYTES_MAX ? end.replace(cut, '') : end;
+  if (text.trim() === '' && end.trim() !== '') return [TOO_LONG];
   return redact(stripVTControlCharacters(text))
     .split(/[\r\n]+/)
     .filter((line) => line.trim() !== '' && !STACK_FRAME.test(line))
