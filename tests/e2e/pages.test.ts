@@ -64,5 +64,9 @@ test('channels are tested with and without an agent, and no output holds their s
     code: 0,
     output: expect.stringContaining('no agent runs'),
   });
+  declare(webhook, { webhook: webhook.webhook });
+  expect((await run('pages', 'test', '-f', 'reknit.yaml')).output).toMatch(
+    /✔ .*HOOK \(entry 1\).*\n.*✘ .*HOOK \(entry 2\): .*401/,
+  );
   expect([bundle, up.output, ...outputs].join()).not.toContain('hidden');
 });

@@ -32,8 +32,13 @@ function show({ dataDir, sentBy, isApplied, channels }: PagesOutcome, file: stri
   terminal.line(
     sentBy === 'agent' ? `Sent by the agent in ${dataDir}:` : `Sent by this command, as no agent runs in ${dataDir}:`,
   );
-  for (const channel of channels) terminal.line(`  ${lineOf(channel)}`);
+  for (const channel of channels) terminal.line(`  ${lineOf(channel, channels)}`);
   if (sentBy === 'agent' && !isApplied) terminal.line(`The agent uses other channels until you run  reknit apply -f ${file}`);
 }
 
-const lineOf = ({ name, accepted, reason }: ChannelResult): string => (accepted ? `✔ ${name}: accepted` : `✘ ${name}: ${reason}`);
+/** A name holds only the host, because the rest of a URL is secret. Two channels of one service differ by their place in the file. */
+function lineOf(channel: ChannelResult, all: readonly ChannelResult[]): string {
+  const isAmbiguous = all.some((other) => other !== channel && other.name === channel.name);
+  const name = isAmbiguous ? `${channel.name} (entry ${all.indexOf(channel) + 1})` : channel.name;
+  return channel.accepted ? `✔ ${name}: accepted` : `✘ ${name}: ${channel.reason}`;
+}
