@@ -47,6 +47,10 @@ describe.each(['darwin', 'win32'])('on %s', (platform) => {
     await expectCleanStop(demo);
   });
 
+  test.each(['status', 'down'])('%s does not advise an agent that cannot run', (command) => {
+    expect(bench.run(command).errors).toMatch(/only on Linux.*--endpoints/s);
+  });
+
   test('the lab is served and the simulator runs', async () => {
     const url = await bench.start('lab', '--no-open').said(/http:\/\/127\.0\.0\.1:\d+/);
     expect((await fetch(url)).status).toBe(200);

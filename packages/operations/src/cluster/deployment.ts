@@ -8,6 +8,7 @@ import { readAgentConfig } from './agent-config.js';
 import { chooseLastUp, DATA_DEFAULT } from './default-choice.js';
 import { type Layout, readLayout } from './layout.js';
 import { NoDeployment } from './nearby-fleet.js';
+import { adviceToStart } from './require-linux.js';
 import { readSettingsFile } from './settings.js';
 
 export { DATA_DEFAULT };
@@ -53,7 +54,7 @@ export function deploymentIn(directory: string): Deployment {
   if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
   throw new NoDeployment(
     `nothing was started in ${dataDir}`,
-    'name the data directory with --data, or start one with  reknit up -f FILE',
+    adviceToStart('name the data directory with --data, or start one with  reknit up -f FILE'),
     'unreachable',
   );
 }

@@ -10,6 +10,7 @@ import { chooseLastUp } from './default-choice.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
 import { NoDeployment } from './nearby-fleet.js';
+import { adviceToStart } from './require-linux.js';
 
 export interface FoundCluster extends ClusterAccess {
   readonly dataDir: string | undefined;
@@ -34,7 +35,7 @@ export function findCluster(given: ClusterChoice): FoundCluster {
   if (last !== undefined) return withAccess(last);
   throw new NoDeployment(
     'no cluster is known here',
-    'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
+    adviceToStart('start one with  reknit up , or name one with --endpoints 127.0.0.1:2379'),
     'unreachable',
   );
 }
