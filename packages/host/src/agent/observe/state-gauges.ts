@@ -1,7 +1,7 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
 import { type EngineStatus, type HealthCondition, healthOf, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
-import { Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 
 const MS_PER_SECOND = 1000;
@@ -9,9 +9,15 @@ const US_PER_SECOND = 1_000_000;
 
 /** prom-client's own process metrics run a timer every ten milliseconds, which would keep an idle agent busy. */
 function addProcessGauges(registry: Registry): void {
-  gauge(registry, 'process_cpu_seconds_total', 'CPU time of the agent.', () => {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / US_PER_SECOND;
+  new Counter({
+    name: 'process_cpu_seconds_total',
+    help: 'CPU time of the agent.',
+    registers: [registry],
+    collect() {
+      const { user, system } = process.cpuUsage();
+      this.reset();
+      this.inc((user + system) / US_PER_SECOND);
+    },
   });
   gauge(registry, 'process_resident_memory_bytes', 'Memory of the agent.', () => process.memoryUsage.rss());
   gauge(
