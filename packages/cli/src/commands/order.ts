@@ -53,12 +53,13 @@ async function warnOfLosses(terminal: Terminal, target: string, { endpoints, for
 }
 
 function printRestart({ line, paint }: Terminal, incident: Incident): void {
-  const { subject, id, phase, moments } = incident;
+  const { subject, id, phase, moments, request } = incident;
   const follow = `reknit incident ${id}`;
+  const age = formatElapsed(phase.at - moments.onset);
+  // An order for a subject that has failed continues the incident of that failure.
+  const took = request === undefined ? `${age} after it failed` : `in ${age}`;
   if (phase.kind === 'resolved')
-    return line(
-      `  ${paint.green('✔')} ${subject} is restarted (pid ${phase.boot.process.pid}) and verified, in ${formatElapsed(phase.at - moments.onset)}`,
-    );
+    return line(`  ${paint.green('✔')} ${subject} is restarted (pid ${phase.boot.process.pid}) and verified, ${took}`);
   if (!isClosed(incident)) return line(`  ${subject} is being restarted: follow it with  ${follow}`);
   const reason = 'reason' in phase ? `: ${phase.reason}` : '';
   line(`  ${paint.red('✗')} the restart of ${subject} ended as ${phase.kind}${reason}; see  ${follow}`);
