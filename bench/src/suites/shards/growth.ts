@@ -40,7 +40,7 @@ export async function measureGrowth(trial: Trial): Promise<void> {
     }
     if (members === MEMBERS.at(-1)) {
       await keyspace.put(warmUpFor(keys), keyspace.unrouted);
-      const relayed = await microsOfPuts(keyspace, Math.ceil(keys / 2), (count) => keyspace.put(count, keyspace.unrouted));
+      const relayed = await microsOfPuts(keyspace, keys, (count) => keyspace.put(count, keyspace.unrouted));
       note(`${members} members, relayed: CPU µs a put, all together`, sum(relayed));
     }
     await keyspace.verify();
@@ -59,9 +59,10 @@ function noteCost(note: Trial['note'], members: number, { busiest, all, rate }: 
 }
 
 async function costOfPuts({ keys, leaveOut }: Trial, store: Store): Promise<Cost> {
-  // Each member sees only its share of the puts, and compiles its code by itself.
-  await store.put((warmUpFor(keys) * store.pids.length) / REPLICAS);
-  const micros = await microsOfPuts(store, keys, (count) => store.put(count));
+  // Each member applies equally many puts in a cluster of any size, because it compiles its code by itself.
+  const times = store.pids.length / REPLICAS;
+  await store.put(warmUpFor(keys) * times);
+  const micros = await microsOfPuts(store, keys * times, (count) => store.put(count));
   const cost = { busiest: Math.max(...micros), all: sum(micros) };
   const lift = limitCpu(store.pids, CORE_SHARE);
   if (typeof lift !== 'string') return { ...cost, rate: await store.putFor(LIMITED_SECONDS).finally(lift) };

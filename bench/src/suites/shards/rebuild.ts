@@ -13,10 +13,11 @@ const MEMBERS = 4;
 const REPLICAS = 3;
 const LARGE_VALUE_BYTES = 64 * 1024;
 const LARGE_IN_FLIGHT = 32;
-const PUTS_PER_SECOND = 500;
+/** Each lone put takes three members about a millisecond, so many more would leave two slow cores no room for the copy. */
+const PUTS_PER_SECOND = 200;
 /** Lone puts run through other code than the batches that have filled the shards. */
-const WARM_UP_SECONDS = 4;
-const AT_REST_SECONDS = 6;
+const WARM_UP_SECONDS = 12;
+const AT_REST_SECONDS = 10;
 /** The puts during the copy are stopped long before this. */
 const COPY_SECONDS_MAX = 600;
 

@@ -21,5 +21,5 @@ export interface Trial {
   leaveOut(reason: string): void;
 }
 
-/** V8 compiles code only after some thousand runs. */
-export const warmUpFor = (keys: number): number => Math.min(keys, 20_000);
+/** V8's compiler takes as much processor time as the requests for a member's first 30,000, and little after 70,000. */
+export const warmUpFor = (keys: number): number => Math.min(keys, 70_000);
