@@ -16,6 +16,9 @@ import { OutgoingCall } from './relayed-call.js';
 /** After all replicas were asked in vain, the call waits this long for a newer table or link. */
 const RETRY_AFTER: Millis = 25;
 
+/** These ask about the replica of the member that is called, so even one that is about to go answers them. */
+const ABOUT_THE_REPLICA = /^\/etcdserverpb\.Maintenance\/(?:Status|Hash|HashKV)$/;
+
 const DELETED: Failure = { code: Status.notFound, message: 'reknit: no keyspace of this name any more; it was deleted' };
 
 const stillFilling = ({ name, keyspace }: PlacedShard): Failure => ({
@@ -81,9 +84,10 @@ export class ShardCall implements Source, Sink {
 
   #choose(shard: ShardRecord, local: Replica | undefined): void {
     const { self } = this.#member;
-    const { first } = this.#call;
+    const { first, path } = this.#call;
     // A replica that is about to go would end its calls with an unknown outcome.
-    const prefersLocal = local !== undefined && (first === undefined ? shard.move?.from !== self.nodeId : first === self.nodeId);
+    const passesOn = shard.move?.from === self.nodeId && !ABOUT_THE_REPLICA.test(path);
+    const prefersLocal = local !== undefined && (first === undefined ? !passesOn : first === self.nodeId);
     const peer = prefersLocal ? undefined : relayTarget(this.#member, shard, this.#asked, first);
     if (peer !== undefined) return this.#relayTo(peer);
     if (local === undefined) return this.#wait();
