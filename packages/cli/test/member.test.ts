@@ -44,6 +44,7 @@ test('a change that is under way is listed, and can be taken back', async () => 
   expect(output).toMatch(/It votes once it has started/);
   expect(output).toMatch(/reknit node --name n4 .*--initial-cluster-state existing .*n4=http:\/\/127.0.0.1:1/);
   expect(output).toContain('--secret-file');
+  expect(output).toContain('--failure-domain');
   output = '';
   expect(await reknit('member', 'list')).toBe(0);
   expect(output).toMatch(/under way .*adding member .*: planned/);

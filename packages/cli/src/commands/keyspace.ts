@@ -9,6 +9,7 @@ import {
   type DrainOptions,
   deleteKeyspace,
   describeKeyspace,
+  describeMissingDomains,
   describeMoves,
   describeProgress,
   disarmKeyspace,
@@ -72,6 +73,8 @@ export async function describe(name: string, options: QueryOptions): Promise<num
   });
   terminal.line();
   printTable(terminal, ['member', 'failure domain', 'weight', 'replicas', 'size'], members);
+  const forgotten = describeMissingDomains(keyspace);
+  if (forgotten !== undefined) terminal.line(`  ${terminal.paint.yellow(forgotten)}`);
   printRebalancing(terminal, draining, isHeld);
   if (keyspace.shards.some((shard) => shard.error !== undefined && lacksMajority(shard)))
     terminal.line(`  a shard has no majority: bring its members back, or see the plan of  reknit keyspace recover ${name}`);

@@ -25,6 +25,7 @@ const SHARD = {
       from: v.optional(text()),
       to: v.optional(text()),
       copiedBytes: v.optional(integer("about this many of the shard's bytes are on the target; absent while the copy waits")),
+      unreachable: mark('the target cannot be reached'),
     }),
   ),
   error: v.optional(text('why the shard does not answer, or refuses writes')),

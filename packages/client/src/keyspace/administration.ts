@@ -40,6 +40,8 @@ export interface ShardDescription {
     readonly to?: string;
     /** About this many of the shard's `bytes` are on the target. It is absent while the copy waits for its turn. */
     readonly copiedBytes?: number;
+    /** The target cannot be reached. */
+    readonly unreachable?: true;
   };
   /** Why the shard does not answer, or refuses writes. */
   readonly error?: string;

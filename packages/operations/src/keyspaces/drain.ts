@@ -55,8 +55,19 @@ export const describeMoves = (moves: readonly SizedMove[]): string =>
   `${plural(moves.length, 'replica')} (${formatBytes(moves.reduce((sum, { bytes = 0 }) => sum + bytes, 0))})`;
 
 /** Says how far the copy of a moving shard is. */
-export const describeProgress = ({ move, bytes = 0 }: ShardDescription): string =>
-  move?.copiedBytes === undefined ? 'waiting' : `${formatBytes(move.copiedBytes)} of ${formatBytes(bytes)}`;
+export function describeProgress({ move, bytes = 0 }: ShardDescription): string {
+  if (move?.unreachable === true) return 'cannot be reached';
+  return move?.copiedBytes === undefined ? 'waiting' : `${formatBytes(move.copiedBytes)} of ${formatBytes(bytes)}`;
+}
+
+/** Says what is left of a drain. A shard may be busy with the move of another member's replica, which is no progress of this one. */
+export function describeDrain(member: string, left: readonly (readonly [string, ShardDescription])[]): string {
+  const own = left.filter(([, { move }]) => move?.from === member && (move.copiedBytes ?? move.unreachable) !== undefined);
+  const all = left.reduce((sum, [, { bytes = 0 }]) => sum + bytes, 0);
+  const copied = own.reduce((sum, [, { move }]) => sum + (move?.copiedBytes ?? 0), 0);
+  const moves = own.map(([name, shard]) => `${name} to ${shard.move?.to}: ${describeProgress(shard)}`);
+  return [`${plural(left.length, 'replica')} (${formatBytes(all - copied)}) left on ${member}`, ...moves].join(', ');
+}
 
 async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, onStep }: DrainOptions): Promise<void> {
   const deadline = uptimeMs() + timeout;
@@ -72,15 +83,11 @@ async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, on
     if (!draining.includes(member))
       throw new OperationError(`the drain of ${member} was cancelled, or the member was removed`, 'see  reknit member list');
     refuseToAwaitLost(shards, left, 'move');
-    const moving = left.flatMap((name) => {
-      const shard = shards.get(name)!;
-      return shard.move?.copiedBytes === undefined ? [] : [`${name} to ${shard.move.to}: ${describeProgress(shard)}`];
-    });
-    const bytes = left
-      .map((name) => shards.get(name)!)
-      .reduce((sum, each) => sum + (each.bytes ?? 0) - (each.move?.copiedBytes ?? 0), 0);
-    const notes = [...moving, ...(held ? ['rebalancing is held back'] : [])];
-    const state = [`${plural(left.length, 'replica')} (${formatBytes(bytes)}) left on ${member}`, ...notes].join(', ');
+    const progress = describeDrain(
+      member,
+      left.map((name) => [name, shards.get(name)!]),
+    );
+    const state = held ? `${progress}, rebalancing is held back` : progress;
     if (uptimeMs() >= deadline)
       throw new OperationError(
         `not done yet: ${state}`,

@@ -12,3 +12,4 @@ export {
 export { describeLeftOut } from './left-out.js';
 export { noSurvivor, type RecoverOptions, recoverKeyspace } from './recover.js';
 export type { RecoveryPlan } from './recovery-plan.js';
+export { describeMissingDomains, describeMissingReplicas } from './warnings.js';

@@ -39,9 +39,15 @@ export interface ShardDescription extends Omit<ShardReport, 'copiedBytes'> {
   readonly unavailable: readonly string[];
   /** The shard refuses clients until it is filled. */
   readonly filling?: true | undefined;
-  readonly move?:
-    | { readonly from?: string | undefined; readonly to?: string | undefined; readonly copiedBytes?: number | undefined }
-    | undefined;
+  readonly move?: MoveDescription | undefined;
+}
+
+interface MoveDescription {
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly copiedBytes?: number | undefined;
+  /** The target cannot be reached. */
+  readonly unreachable?: true | undefined;
 }
 
 /** These fields are absent if no replica has answered. */
@@ -115,7 +121,12 @@ export function describeShard(member: ApiMember, shard: ShardRecord, index: numb
     ...{ index, id, epoch, protocol },
     members: replicas.map((replica) => nameOf(member, replica.member)),
     unavailable: unavailable.map((replica) => nameOf(member, replica.member)),
-    move: move && { from: move.from && nameOf(member, move.from), to: move.to && nameOf(member, move.to.member), copiedBytes },
+    move: move && {
+      from: move.from && nameOf(member, move.from),
+      to: move.to && nameOf(member, move.to.member),
+      copiedBytes,
+      ...(move.to !== undefined && !member.shards.answers(move.to.member) && { unreachable: true }),
+    },
     ...figures,
     ...(shard.opensAt !== undefined && { filling: true, error: figures.error ?? 'being restored' }),
   };

@@ -132,6 +132,22 @@ describe('a copy', () => {
     return { cluster, from, target: cluster.named(cluster.describe().shards[0]!.move!.to!) };
   }
 
+  it('leaves the replica that is about to go open to a comparison', () => {
+    const { cluster, from } = copying();
+    const client = cluster.client(from, 'orders/0');
+    expect(client.status().value.header.memberId).toBe(from.member.self.id);
+    expect(client.hash(0).value.header.memberId).toBe(from.member.self.id);
+  });
+
+  it('says that its target cannot be reached', () => {
+    const { cluster, target } = copying();
+    const move = () => cluster.describe().shards[0]!.move;
+    expect(move()).not.toHaveProperty('unreachable');
+    target.machine.kill();
+    cluster.until(() => move()?.unreachable === true, 'the loss is described');
+    expect(move()!.to).toBe(target.name);
+  });
+
   it("goes to another member when its target's disk runs full", () => {
     const { cluster, from, target } = copying();
     target.machine.disk.capacityBytes = target.machine.disk.usedBytes() + 64 * 1024;
