@@ -58,6 +58,19 @@ test('a lost member degrades its keyspace, guards the other replicas, and is reb
   );
 });
 
+test('a repair says that the shard of its member is still being copied', async () => {
+  const port = await freePortBlock();
+  bench.write('reknit.yaml', { cluster: { nodes: 3, clientPort: port, copyRate: '1MiB', keyspaces: { orders: { shards: 1 } } } });
+  await bench.begin();
+  await using client = createClient({ endpoints: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
+  // The copy takes a minute.
+  for (let key = 0; key < 60; key++) await client.keyspace('orders').put(`key/${key}`, 'v'.repeat(2 ** 20));
+  expect(bench.run('repair', 'n2')).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/rebuilt.*still missing in 1 shard/s),
+  });
+});
+
 test('declared keyspaces are created, outlive their declaration, and return from the backup when all disks are lost', async () => {
   const port = await freePortBlock();
   const declare = (keyspaces: string): void =>

@@ -3,6 +3,7 @@
 import { directoryOfComponent } from '@reknit/operations/apply';
 import { databaseWarnings, findCluster, type OrderKind } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
+import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
@@ -38,6 +39,8 @@ export async function order(kind: OrderKind, target: string, flags: OrderFlags):
       else printOutcome(terminal, incident, DONE[kind]);
       if (!ok) return EXIT.failed;
     }
+    const missing = kind === 'repair' ? await describeMissingReplicas(flags) : undefined;
+    if (missing !== undefined) note(terminal, missing);
     return EXIT.ok;
   } finally {
     const incident = incidents.at(-1);
