@@ -1,4 +1,5 @@
 // Clusters of 3, 6 and 9 members, and three clusters of etcd. Each runs alone, because idle members would be charged for the others' time.
+import type { Cluster } from '../../cluster/cluster.js';
 import { limitCpu } from '../../cluster/cpu-limits.js';
 import { HashedClusters } from './hashed-clusters.js';
 import { heldBy, Keyspace, megabytesOf } from './keyspaces.js';
@@ -12,7 +13,7 @@ const MEMBERS = [3, 6, 9] as const;
 const CORE_SHARE = 0.15;
 /** Every member flushes at least once in this time. */
 const LIMITED_SECONDS = 10;
-/** A member that has waited longer than this for a processor serves no shard until it has confirmed its table. */
+/** Members of both systems wait for a processor. After a longer wait etcd elects a leader, and Reknit confirms its table first. */
 const ELECTION_TIMEOUT = '--election-timeout=5000';
 
 interface Cost {
@@ -47,7 +48,8 @@ export async function measureGrowth(trial: Trial): Promise<void> {
     await keyspace.stop();
   }
   if (startEtcd === undefined) return;
-  const etcd = new HashedClusters([await startEtcd(), await startEtcd(), await startEtcd()]);
+  const startOne = (): Promise<Cluster> => startEtcd([ELECTION_TIMEOUT]);
+  const etcd = new HashedClusters([await startOne(), await startOne(), await startOne()]);
   noteCost((row, value) => note(row, value, 'etcd'), etcd.pids.length, await costOfPuts(trial, etcd));
   await etcd.verify();
 }

@@ -55,7 +55,7 @@ async function measurePart(settings: ShardsSettings, system: System, round: numb
       copyRate,
       start: (members, flags = []) => start(withFlags(system, ...flags), members),
       startBaseline: async () => (baseline === undefined ? undefined : start(builtIn(baseline, system), 3)),
-      startEtcd: etcd && (() => start(etcd, 3)),
+      startEtcd: etcd && ((flags) => start(withFlags(etcd, ...flags), 3)),
       note: (row, value, name = system.name) => {
         noted.set(name, { ...noted.get(name), [row]: value });
         report(name, `${row}: ${value.toFixed(2)}`);

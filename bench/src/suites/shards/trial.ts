@@ -14,7 +14,7 @@ export interface Trial {
   /** Starts three members of the version to compare with, if one was given. */
   startBaseline(): Promise<Cluster | undefined>;
   /** Starts three members of etcd. It is undefined if etcd is not compared. */
-  readonly startEtcd: (() => Promise<Cluster>) | undefined;
+  readonly startEtcd: ((flags: readonly string[]) => Promise<Cluster>) | undefined;
   /** @param system by default the Reknit that is measured */
   note(row: string, value: number, system?: SystemName): void;
   /** Says on the page why a row is missing. */
