@@ -15,6 +15,10 @@ test.each(READMES.map((file) => [basename(file), file]))('%s quotes the publishe
   expect(text).toBe(withHeadlines(text, headlinesOf(publishedResults())));
 });
 
+test('each figure that the README quotes rests on at least three rounds', () => {
+  expect(headlinesOf(publishedResults()).filter(({ rounds }) => rounds < 3)).toEqual([]);
+});
+
 test('quoted figures are replaced in their order, labels stay, and a README with other figures is refused', () => {
   const readme = (first: string, second: string, pause: string): string =>
     `Node.js 20\n\n| case | Reknit | etcd 3.7 |\n|---|---:|---:|\n| 100 in flight | ${first} | ${second} ms |\n\nAfter ${pause} s.\n\n3 more\n`;
