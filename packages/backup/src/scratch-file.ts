@@ -1,6 +1,6 @@
 // A local file without a name. The kernel frees it when the process ends, so a killed process leaves no plain data behind.
 import { randomBytes } from 'node:crypto';
-import { readSync } from 'node:fs';
+import { constants, readSync } from 'node:fs';
 import { type FileHandle, mkdir, open, statfs, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError, codeOf, messageOf } from './errors.js';
@@ -16,6 +16,8 @@ const DEFAULT_RESERVE_BYTES = 256 * 1024 * 1024;
 /** The free space is read again after this many bytes. */
 const CHECK_BYTES = 16 * 1024 * 1024;
 const CHUNK_BYTES = 1024 * 1024;
+/** Node.js does not name this flag of Linux, which makes a file that is in no directory. */
+const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
 
 export async function demandRoom(
   { scratchDirectory, reserveBytes = DEFAULT_RESERVE_BYTES }: ScratchOptions,
@@ -40,6 +42,20 @@ export function explainLocal(directory: string, error: unknown): unknown {
     : new BackupError('bad-setting', `${cause} Check the folder and its owner.`);
 }
 
+/** Returns undefined where the platform or the file system cannot do that. Any other error comes again with the other way. */
+async function openUnnamed(directory: string): Promise<FileHandle | undefined> {
+  if (process.platform !== 'linux') return undefined;
+  return await open(directory, O_TMPFILE | constants.O_RDWR | constants.O_APPEND, 0o600).catch(() => undefined);
+}
+
+/** A process that is killed between the two steps leaves an empty file. */
+async function openAndUnlink(directory: string): Promise<FileHandle> {
+  const path = join(directory, `.reknit-scratch-${randomBytes(8).toString('hex')}`);
+  const file = await open(path, 'ax+', 0o600);
+  await unlink(path);
+  return file;
+}
+
 export class ScratchFile {
   readonly #file: FileHandle;
   readonly #options: ScratchOptions;
@@ -53,12 +69,9 @@ export class ScratchFile {
 
   static async create(options: ScratchOptions): Promise<ScratchFile> {
     const { scratchDirectory } = options;
-    const path = join(scratchDirectory, `.reknit-scratch-${randomBytes(8).toString('hex')}`);
     try {
       await mkdir(scratchDirectory, { recursive: true, mode: 0o700 });
-      const file = await open(path, 'ax+', 0o600);
-      await unlink(path);
-      return new ScratchFile(file, options);
+      return new ScratchFile((await openUnnamed(scratchDirectory)) ?? (await openAndUnlink(scratchDirectory)), options);
     } catch (error) {
       throw explainLocal(scratchDirectory, error);
     }
