@@ -192,9 +192,10 @@ export abstract class EngineReplica<
     const { log, commit, role, forwarded } = state;
     if (log.last !== commit || state.delivered !== commit || log.hasUnstored) return true;
     if (state.storedSequence !== state.storeSequence || state.readOutcomes.length > 0 || !state.outbox.isEmpty) return true;
-    if (state.refused.size > 0 || state.installing !== undefined || forwarded.count > 0) return true;
+    if (state.installing !== undefined || forwarded.count > 0) return true;
     if (role.kind === 'leader') return role.heartbeatDue || role.transfer !== undefined || role.reads.count > 0;
-    return role.kind !== 'follower' && role.kind !== 'learner';
+    // A leader's refused probes are no work, because it grants none before it has stepped down.
+    return state.refused.size > 0 || (role.kind !== 'follower' && role.kind !== 'learner');
   }
 
   nextDeadline(): Millis {
