@@ -19,6 +19,16 @@ class Recorder {
     this.#planned = specifications.map(({ moduleId }) => moduleId);
   }
 
+  /** vitest prints the errors only at the end, which may be an hour later. */
+  onTestCaseResult(test) {
+    const { state, errors } = test.result();
+    if (state !== 'failed') return;
+    const [error] = errors;
+    console.log(
+      `== ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${error?.stack ?? error?.message}`,
+    );
+  }
+
   onTestRunEnd(modules, errors) {
     const byPath = new Map(modules.map((module) => [module.moduleId, module]));
     const blamed = new Set(errors.map((error) => error.VITEST_TEST_PATH));
