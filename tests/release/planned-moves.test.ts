@@ -26,7 +26,7 @@ it.each([
       await applying;
       const last = version === 'crash' ? 'v1' : version;
       await fleet.until(async () => `${await fleet.versions()}` === `${last},${last}`, 1000);
-      expect(fleet.outageMs).toBe(0);
+      expect(fleet.outages.length).toBe(0);
     }),
 );
 
@@ -35,14 +35,14 @@ it('a drain waits for a rollout', () =>
     const applying = fleet.apply(web('v2'));
     await fleet.untilStep('web-1', undefined);
     expect(await drain(fleet, 'b')).toMatchObject({ ok: true });
-    expect([await fleet.versions(), fleet.outageMs]).toEqual([['v2', 'v2'], 0]);
+    expect([await fleet.versions(), fleet.outages.length]).toEqual([['v2', 'v2'], 0]);
     await applying;
   }));
 
 it('instances that stop first take turns, also when two hosts are drained at once', () =>
   inFleet(web('v1', { whenCutOff: 'stop' }), async (fleet) => {
     expect(await Promise.all([drain(fleet, 'a'), drain(fleet, 'b')])).toMatchObject([{ ok: true }, { ok: true }]);
-    expect([(await fleet.world.look()).serving, fleet.outageMs]).toEqual([{ 'web-1': 'c', 'web-2': 'c' }, 0]);
+    expect([(await fleet.world.look()).serving, fleet.outages.length]).toEqual([{ 'web-1': 'c', 'web-2': 'c' }, 0]);
   }));
 
 it('an instance with one host fails its drain, and is paged after its stop until it is back', () =>
@@ -84,7 +84,11 @@ it('a copy that fails its probes on the target is stopped in order, and not fenc
     await fleet.world.wait(2000);
     target.setProgram('web-1', '503');
     expect((await draining).ok).toBe(false);
-    expect([target.runs('web-1'), fleet.outageMs, fleet.log.filter((line) => line.includes('fenced'))]).toEqual([false, 0, []]);
+    expect([target.runs('web-1'), fleet.outages.length, fleet.log.filter((line) => line.includes('fenced'))]).toEqual([
+      false,
+      0,
+      [],
+    ]);
   }));
 
 it.each(SEEDS)('a move survives the loss of an agent, a host or the network, seed %i', async (seed) => {
