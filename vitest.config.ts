@@ -78,6 +78,8 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       name,
       include: files.filter((_, at) => groups[at] === name),
       sequence: { groupOrder },
+      // These tests share a machine. A project does not get this from the root, because it reads the root in another mode.
+      bail: mode === 'systemd' ? 1 : 0,
       ...(mode === 'long' ? { env: { REKNIT_TESTS: 'long' } } : { setupFiles: ['tests/support/fixed-seed.ts'] }),
       ...options,
     },
@@ -91,7 +93,6 @@ export default defineConfig(({ mode }) => ({
     pool: 'forks',
     experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
     maxWorkers: '100%',
-    bail: mode === 'systemd' ? 1 : 0,
     // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
     testTimeout: 600_000,
     hookTimeout: 300_000,
