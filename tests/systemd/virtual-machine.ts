@@ -11,6 +11,12 @@ const KERNEL_ARGUMENTS = [
   ...['systemd-udev-trigger.service', 'getty.target'].map((unit) => `systemd.mask=${unit}`),
 ].join(' ');
 
+/**
+ * While the machine computes, its clock counts instructions, one for each nanosecond. With the host's clock it would seem about
+ * 30 times as slow as a real one, or slower on a busy host, and the agent would rightly replace a member that stalls.
+ */
+const CLOCK = '-icount shift=0,sleep=on';
+
 export interface Outcome {
   readonly code: number;
   readonly output: string;
@@ -25,7 +31,7 @@ export class VirtualMachine {
 
   constructor({ kernel, initrd, disk }: Image) {
     this.#console = `${disk}.console`;
-    const machine = '-accel tcg -cpu Westmere -smp 1 -m 2G -nic none -display none -monitor none'.split(' ');
+    const machine = `-accel tcg ${CLOCK} -cpu Westmere -smp 1 -m 2G -nic none -display none -monitor none`.split(' ');
     const boot = ['-kernel', kernel, '-initrd', initrd, '-append', KERNEL_ARGUMENTS];
     const devices = ['-drive', `file=${disk},format=raw,if=virtio`, '-serial', `file:${this.#console}`, '-serial', 'stdio'];
     this.#qemu = spawn('qemu-system-x86_64', [...machine, ...boot, ...devices], { stdio: ['pipe', 'pipe', 'inherit'] });
