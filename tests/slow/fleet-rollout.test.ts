@@ -135,6 +135,33 @@ test('an instance that fails on one host after a verified deploy moves to anothe
     ]);
   }));
 
+test('a restart replaces an instance whose host was cut off when it was planned', () =>
+  inFleet(web('v1'), async (fleet) => {
+    const { world } = fleet;
+    const { processes } = await world.look();
+    await world.apply({ kind: 'cut-off', host: 'a' });
+    const restarting = fleet.run(() => restartInFleet('web', OPERATOR), 'c');
+    await fleet.untilStep('web-1', undefined, 'c');
+    await world.apply({ kind: 'reconnect' });
+    expect(stepsOf(await restarting)).toEqual(['restart web-1 on a: done', 'restart web-2 on b: done']);
+    expect((await world.look()).processes['web-1']).not.toBe(processes['web-1']);
+  }));
+
+test('a restart names a host whose instance it has missed, although that host is back at the end', () =>
+  inFleet(
+    undefined,
+    async (fleet) => {
+      const { world } = fleet;
+      await world.apply({ kind: 'cut-off', host: 'c' });
+      await world.wait(10_000);
+      const restarting = fleet.run(() => restartInFleet('db', OPERATOR));
+      await fleet.until(() => fleet.configOf('a').rollout !== undefined);
+      await world.apply({ kind: 'reconnect' });
+      expect(await restarting).toMatchObject({ rollout: { phase: 'applied' }, behind: [{ host: 'c' }] });
+    },
+    { workload: 'postgres' },
+  ));
+
 test('a host takes a large revision, but no earlier record, no earlier order, and nothing from another secret', () =>
   inFleet(web('v1'), async (fleet) => {
     const send = (order: HostOrder, secret = SECRET) =>

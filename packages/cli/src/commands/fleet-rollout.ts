@@ -45,6 +45,7 @@ export async function rollOutInFleet(command: FleetCommand): Promise<number | un
   const later = name === 'restart' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
   for (const { host, reason } of behind)
     createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);
+  if (name === 'restart' && rollout?.steps?.some(({ outcome }) => outcome === 'skipped') === true) return EXIT.failed;
   return behind.length === 0 && (rollout === undefined || isApplied(rollout) || isUnderWay(rollout)) ? EXIT.ok : EXIT.failed;
 }
 

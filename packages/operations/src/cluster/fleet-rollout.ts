@@ -128,7 +128,10 @@ export async function restartInFleet(name: string, options: ChangeOptions & { re
   const peers = components.find((each) => each.name === name)?.replication?.peers.map(({ subject }) => subject) ?? [];
   const isReached = (subject: string): boolean =>
     result.rollout?.steps?.some((step) => step.subject === subject && step.outcome !== 'skipped') === true;
-  return [...subjects, ...peers].every(isReached) ? { ...result, behind: [] } : result;
+  if ([...subjects, ...peers].every(isReached)) return { ...result, behind: [] };
+  // Nobody makes up for a restart on a host that has come back meanwhile.
+  const behind = new Map([...begun.behind, ...result.behind].map((each) => [each.host, each]));
+  return { ...result, behind: [...behind.values()] };
 }
 
 type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: readonly Share[] };

@@ -9,7 +9,7 @@ import {
   currentStep,
   inheritedFrom,
   isUnderWay,
-  processName,
+  processToReplace,
   type Rollout,
   type RolloutRecord,
   type Step,
@@ -214,7 +214,7 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     .status()
     .subjects.filter(({ subject }) => subjects.includes(subject))
     .toSorted((a, b) => turnOf(a) - turnOf(b))
-    .map(({ subject, process }): Step => ({ action: 'restart', subject, replaces: process ? processName(process) : '' }));
+    .map((each): Step => ({ action: 'restart', subject: each.subject, replaces: processToReplace(each) }));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
   const revision = record.revision + 1;
   return {

@@ -56,7 +56,7 @@ export interface Step {
   readonly subject: string;
   /** In the rollout of a fleet, this is the host that has finished the step. */
   readonly host?: string;
-  /** In a restart that changes nothing, this names the process that must end. It is empty if there was none. */
+  /** In a restart that changes nothing, this names the process that must end. It is empty if there was none, or `UNSEEN`. */
   readonly replaces?: string;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
@@ -112,6 +112,17 @@ export const verifiedOf = ({ declaration, revision, previous, rollout }: Rollout
   (rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous) || { revision, ...declaration };
 
 export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
+
+/** The instance's host did not answer when the restart was planned. The controller names the process before the step begins. */
+export const UNSEEN = '?';
+
+export const processToReplace = ({
+  state,
+  process,
+}: {
+  readonly state: string;
+  readonly process?: ProcessIdentity | undefined;
+}): string => (process !== undefined ? processName(process) : state === 'elsewhere' ? UNSEEN : '');
 
 /** Returns the instances that this rollout, or an earlier one, has left out of their proxy. */
 export function drainedSubjects({ drained = [], steps = [] }: Rollout): readonly string[] {

@@ -13,13 +13,23 @@ import type { StoreClient } from '../../store-client.js';
 import type { ComponentRules, Declaration, Share } from '../components.js';
 import type { Progress } from '../contract.js';
 import { isSame } from '../difference.js';
-import { compareStamps, currentStep, type FleetRecord, isUnderWay, NO_STAMP, type RolloutRecord, type Step } from '../record.js';
+import {
+  compareStamps,
+  currentStep,
+  type FleetRecord,
+  isUnderWay,
+  NO_STAMP,
+  processToReplace,
+  type RolloutRecord,
+  type Step,
+  UNSEEN,
+} from '../record.js';
 import { type Assignment, assign, type Question } from './assign.js';
 import { shareOf } from './follow.js';
 import { Head, type Sign } from './head.js';
 import type { Ages, FleetAnswer, FleetRequest, HostAnswers, HostOrder, HostSurvey } from './protocol.js';
 import { checkedShares, decideApply, decideRestart, type Fleet, isBehind, presentRecord, presentShares } from './requests.js';
-import { type Decision, decide, ownerOf, subjectsAmong } from './whole.js';
+import { type Decision, decide, ownerOf, statusOn, subjectsAmong } from './whole.js';
 
 export interface KnownHost {
   readonly name: string;
@@ -182,6 +192,11 @@ export class FleetController {
       for (const subject of next.out ?? []) this.#outAt.set(subject, now);
       this.#tell(next.progress);
       return SOON;
+    }
+    if (next.kind === 'attempt' && step.replaces === UNSEEN) {
+      const replaces = processToReplace(statusOn(ownerOf(hosts, step.subject), step.subject)!);
+      const steps = record.rollout.steps!.map((each) => (each === step ? { ...step, replaces } : each));
+      return await this.#issue({ record: { ...record, rollout: { ...record.rollout, steps } }, logs: [] }, hosts);
     }
     if (next.kind === 'attempt') {
       await this.#options.order(next.host, { kind: 'attempt', stamp: record.stamp, backAgoMs });
