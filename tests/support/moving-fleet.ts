@@ -104,6 +104,8 @@ export function moveThroughFault(seed: number): Promise<string | undefined> {
     await ended;
     await world.wait(40_000);
     if (fleet.doubled.has(SINGLETON)) return `${story}: ${SINGLETON} ran twice`;
+    if (host !== 'a' && world.machineOn('a').cutShort.has(SINGLETON))
+      return `${story}: ${SINGLETON} was killed in its grace period`;
     const isPaged = cause === 'stop' && world.pages().some(({ text }) => text.includes('could not move'));
     const mayBeStranded = cause === 'stop' && (broken.length > 0 || (host === 'a' && fault === 'cut-off'));
     const misplaced = fleet.misplaced().filter((each) => !mayBeStranded || (each === SINGLETON && !isPaged));

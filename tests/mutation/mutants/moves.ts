@@ -4,7 +4,7 @@ import type { Mutant } from '../mutant.js';
 export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'handover-before-exit',
-    why: 'The source passes a singleton on once it has sent the stop signal, so the target starts it during its grace period.',
+    why: 'The source passes a singleton on once it has sent the stop signal, so it is killed or runs twice during its grace period.',
     reference: {
       text: 'the forced deletion of pods in Kubernetes',
       url: 'https://kubernetes.io/docs/tasks/run-application/force-delete-stateful-set-pod/',

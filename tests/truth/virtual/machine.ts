@@ -42,6 +42,9 @@ export class HostMachine {
   readonly migrated: string[] = [];
   /** The time that a program takes to exit after SIGTERM. */
   stopMs: Millis = 0;
+  /** The programs that got SIGKILL during that time. */
+  readonly cutShort: Set<string> = new Set();
+  readonly #stopping: Set<number> = new Set();
   /** The time that a job works. */
   jobMs: Millis = 0;
   readonly #world: World;
@@ -156,8 +159,10 @@ export class HostMachine {
           const end = (): void => this.#running.get(leader.pid)?.process.end({ code: undefined, signal }, 'ended');
           if (running !== undefined && signal === 'SIGTERM' && this.stopMs > 0) {
             running.listens = false;
+            this.#stopping.add(leader.pid);
             this.#world.after(this.stopMs, end);
           } else if (signal !== 'SIGCONT') end();
+          if (running !== undefined && signal === 'SIGKILL' && this.#stopping.has(leader.pid)) this.cutShort.add(running.subject);
           return running !== undefined;
         },
         marked: (name) => this.#marked(name),
