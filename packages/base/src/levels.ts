@@ -29,6 +29,7 @@ export type Format =
   | 'reknit/backup-places/'
   | 'reknit/canary/'
   | 'reknit/controller'
+  | 'reknit/fleet'
   | 'reknit/incidents/'
   | 'reknit/placement/'
   | 'reknit/roles/'
@@ -66,6 +67,8 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/backup-places/': [{ level: 1, format: 1 }],
   'reknit/canary/': [{ level: 1, format: 1 }],
   'reknit/controller': [{ level: 1, format: 1 }],
+  /** Older versions do not read it, and it is needed before the level rises. */
+  'reknit/fleet': [{ level: 1, format: 1 }],
   'reknit/incidents/': [{ level: 1, format: 1 }],
   'reknit/placement/': [{ level: 1, format: 1 }],
   /** An older controller would misjudge the incident of a failover, so no role is taken below this level. */

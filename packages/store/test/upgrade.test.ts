@@ -67,12 +67,14 @@ const finish = (cluster: TestCluster, asked = cluster.leader()): unknown => {
   return typeof outcome === 'string' ? outcome : levelOf(outcome);
 };
 
-const announce = (cluster: TestCluster, name: string, record: object): void => {
-  const put = createPutRequest({ key: utf8Encode(`reknit/agents/${name}`), value: utf8Encode(JSON.stringify(record)) });
+const announce = (cluster: TestCluster, name: string, record: object): void => store(cluster, `reknit/agents/${name}`, record);
+
+const store = (cluster: TestCluster, key: string, record: object): void => {
+  const put = createPutRequest({ key: utf8Encode(key), value: utf8Encode(JSON.stringify(record)) });
   let written = false;
   const waiter = { applied: () => void (written = true), failed: () => undefined };
   cluster.leader('_system').member.group('_system')!.write(Operation.put, encodePutRequest(put), waiter);
-  cluster.until(() => written, 'the agent is announced');
+  cluster.until(() => written, 'the record is written');
 };
 
 it('On several hosts nothing new is written until the upgrade is finished, so the older version can be started again', () => {
@@ -146,14 +148,26 @@ it('Without an operator the level rises on one host, in a new cluster, and up to
   const speak = (...levels: readonly (number | undefined)[]): readonly UpgradeParticipant[] =>
     levels.map((level) => ({ kind: 'member', name: 'n', level }));
   const agent = { kind: 'agent', name: 'agent', level: NEXT } as const;
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), agent])).toBe(NEXT);
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, level: RELEASED }])).toBeUndefined();
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, host: 'b' }])).toBeUndefined();
-  expect(risesTo(at('127.0.0.1', RELEASED), speak(NEXT, undefined))).toBeUndefined();
-  expect(risesTo(at('10.0.0.1', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
-  expect(risesTo(at('127.0.0.1.example.com', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
-  expect(risesTo(at('10.0.0.1'), speak(NEXT, NEXT))).toBe(NEXT);
-  expect(risesTo(at('10.0.0.1', 1), speak(NEXT, NEXT))).toBe(FIRST_RELEASED_LEVEL);
+  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), agent], false)).toBe(NEXT);
+  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, level: RELEASED }], false)).toBeUndefined();
+  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, host: 'b' }], false)).toBeUndefined();
+  expect(risesTo(at('127.0.0.1', RELEASED), speak(NEXT, undefined), false)).toBeUndefined();
+  expect(risesTo(at('10.0.0.1', RELEASED), speak(NEXT, NEXT), false)).toBeUndefined();
+  expect(risesTo(at('127.0.0.1.example.com', RELEASED), speak(NEXT, NEXT), false)).toBeUndefined();
+  expect(risesTo(at('10.0.0.1'), speak(NEXT, NEXT), false)).toBe(NEXT);
+  expect(risesTo(at('10.0.0.1', 1), speak(NEXT, NEXT), false)).toBe(FIRST_RELEASED_LEVEL);
+});
+
+it.each([
+  ['reknit/fleet', RELEASED],
+  ['reknit/other', NEXT],
+])('With %s and no agent, a member on the loopback comes to level %i', (key, level) => {
+  const cluster = new TestCluster(1, { ...OLD, initialCluster: [{ name: 'n1', peerUrls: ['http://127.0.0.1:2380'] }] }).started();
+  cluster.until(() => levelsIn(cluster)[0] === RELEASED, 'the level of the older version is in use');
+  store(cluster, key, {});
+  restart(cluster, cluster.leader(), NEW);
+  cluster.run(10 * LINKED_AFTER);
+  expect([levelsIn(cluster), finish(cluster)]).toEqual([[level], NEXT]);
 });
 
 it('A member that cannot read the records of the agents reports the damage and does not finish the upgrade', () => {
@@ -165,7 +179,7 @@ it('A member that cannot read the records of the agents reports the damage and d
   expect(finish(cluster, victim)).toMatch(/records of the agents are damaged/);
   const { reconfiguration, rot } = victim.member;
   const withoutOperator = { ...reconfiguration.applied!, level: undefined };
-  expect(risesTo(withoutOperator, reconfiguration.participants(withoutOperator))).toBeUndefined();
+  expect(risesTo(withoutOperator, reconfiguration.participants(withoutOperator), false)).toBeUndefined();
   expect(rot).toEqual([expect.stringContaining('keyspace _system')]);
   expect(levelsIn(cluster)).toEqual([RELEASED, RELEASED, RELEASED]);
 });

@@ -11,7 +11,7 @@ import { Lease, repeatRounds } from '../lease.js';
 import { NO_STORE } from '../no-store.js';
 import type { CallOptions, Committed, Condition, KeyValue, LeaseId, StoreClient, Write } from '../store-client.js';
 import { AgentsLevel } from './agents-level.js';
-import { agentKey, CONTROLLER_KEY } from './keys.js';
+import { agentKey, CONTROLLER_KEY, FLEET_KEY } from './keys.js';
 
 /** A dead controller is replaced after this time. It is longer than an election of the store's own leader. */
 const SESSION_MS: Millis = 5000;
@@ -159,7 +159,8 @@ export class ControllerElection {
     if (this.#ended) return void lease.revoke();
     const value = JSON.stringify({ agentId, observer, subjects, session: lease.id, level: newestLevel(), host });
     const write: Write = { kind: 'put', key: agentKey(agentId), value, lease: lease.id };
-    await store.transact('_system', { when: [], writes: [write] }, CALL);
+    const ofFleet: readonly Write[] = host === undefined ? [] : [{ kind: 'put', key: FLEET_KEY, value: '{}' }];
+    await store.transact('_system', { when: [], writes: [write, ...ofFleet] }, CALL);
     this.#lease = lease;
     this.#role = { kind: 'candidate', session: lease.id, controller: undefined };
   }

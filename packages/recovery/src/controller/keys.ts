@@ -5,3 +5,5 @@ export const BACKUP_KEY = 'reknit/backup';
 export const agentKey = (agentId: string): string => `reknit/agents/${agentId}`;
 /** This key holds the level of the agents' records if they are kept in an existing etcd. */
 export const LEVEL_KEY = 'reknit/level';
+/** It outlasts the sessions, and tells the members that an upgrade waits for an operator even while no agent runs. */
+export const FLEET_KEY = 'reknit/fleet';

@@ -9,6 +9,7 @@ import { unlessDamaged } from '../group/state-damage.js';
 const FROM = utf8Encode('reknit/agents/');
 /** This is the end of the prefix range, because `0` follows `/`. */
 const TO = utf8Encode('reknit/agents0');
+const FLEET_KEY = utf8Encode('reknit/fleet');
 /** This is far more than there are hosts, and a thousand records are read in less than a millisecond. */
 const AGENTS_MAX = 1000;
 
@@ -19,6 +20,15 @@ export function agentsIn({ name, space, damage }: Group): readonly UpgradePartic
   );
   if (outcome === undefined) return [UNREADABLE_AGENTS];
   return outcome.ok ? outcome.value.kvs.map(({ key, value }) => agentOf(utf8Decode(key.subarray(FROM.length)), value)) : [];
+}
+
+/** Whether an agent of a fleet has ever been here. If that cannot be read, it may have. */
+export function hasFleet({ name, space, damage }: Group): boolean {
+  const outcome = unlessDamaged(
+    () => space.range(createRangeRequest({ key: FLEET_KEY })),
+    (cause) => damage.note(`keyspace ${name}: ${cause}`),
+  );
+  return outcome?.ok !== true || outcome.value.kvs.length > 0;
 }
 
 function agentOf(id: string, bytes: Uint8Array): UpgradeParticipant {

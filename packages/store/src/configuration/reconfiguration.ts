@@ -4,7 +4,7 @@
 import { type ByteReader, type ByteWriter, FIRST_LEVEL, type Millis } from '@reknit/base';
 import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
-import { agentsIn } from '../cluster/agents.js';
+import { agentsIn, hasFleet } from '../cluster/agents.js';
 import { levelOf } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate } from '../group/leadership.js';
@@ -149,8 +149,9 @@ export class Reconfiguration {
     const now = this.applied;
     if (this.#proposing || now === undefined || now.plan !== undefined) return;
     const own = this.#host.levelOf(this.#host.self) ?? FIRST_LEVEL;
-    if (this.#host.group('_system')?.status.role !== 'leader' || levelOf(now) >= own) return;
-    const level = risesTo(now, this.participants(now));
+    const system = this.#host.group('_system');
+    if (system?.status.role !== 'leader' || levelOf(now) >= own) return;
+    const level = risesTo(now, this.participants(now), hasFleet(system));
     if (level === undefined) return;
     this.#proposing = true;
     this.#requests.propose(

@@ -37,10 +37,10 @@ export function upgradeOf(now: Configuration, participants: readonly UpgradePart
 }
 
 /** Returns the level to which the cluster may now rise without an operator, if any. */
-export function risesTo(now: Configuration, participants: readonly UpgradeParticipant[]): number | undefined {
+export function risesTo(now: Configuration, participants: readonly UpgradeParticipant[], isFleet: boolean): number | undefined {
   const spoken = Math.min(...participants.map(({ level = 0 }) => level));
   // A new cluster has no older version to go back to.
-  const isFree = now.level === undefined || isOnOneHost(now, participants);
+  const isFree = now.level === undefined || (!isFleet && isOnOneHost(now, participants));
   const level = isFree ? spoken : Math.min(spoken, FIRST_RELEASED_LEVEL);
   return level > levelOf(now) ? level : undefined;
 }
