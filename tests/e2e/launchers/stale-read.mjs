@@ -4,6 +4,7 @@ import { runDemo } from 'reknit';
 
 const STALE_AFTER_READS = 200;
 let reads = 0;
+let hasTampered = false;
 const olderByKey = new Map();
 
 function tampered(options) {
@@ -11,19 +12,19 @@ function tampered(options) {
   /** Whoever overwrites a key learns what it was: true before, stale from now on. */
   const put = async (input, callOptions) => {
     const answer = await client.kv.put(input, callOptions);
-    if (answer.prevKv !== undefined)
-      olderByKey.set(input.key, { header: answer.header, kvs: [answer.prevKv], more: false, count: 1 });
+    const older = { kvs: [answer.prevKv], more: false, count: 1 };
+    // A read that begins before the history has this answer may still see the older value.
+    if (answer.prevKv !== undefined) setImmediate(() => olderByKey.set(input.key, older));
     return answer;
   };
   const range = async (input, callOptions) => {
     const older = olderByKey.get(input.key);
-    if (++reads < STALE_AFTER_READS || reads > STALE_AFTER_READS + 100 || older === undefined) {
-      return client.kv.range(input, callOptions);
-    }
-    reads += 1000;
+    // The read may fail, because the leader is killed meanwhile.
+    const answer = await client.kv.range(input, callOptions);
+    if (++reads < STALE_AFTER_READS || hasTampered || older === undefined) return answer;
+    hasTampered = true;
     console.log(`gave an older answer for ${input.key}`);
-    const { header } = await client.kv.range(input, callOptions);
-    return { ...older, header };
+    return { ...older, header: answer.header };
   };
   return { ...client, kv: { ...client.kv, put, range } };
 }
