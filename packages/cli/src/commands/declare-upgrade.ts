@@ -14,7 +14,7 @@ Steps (use the reknit command of the newer version):
   3. Until the upgrade is finished,  reknit upgrade --back  returns to the older version in the same way, with all data.
   4. reknit upgrade finish   enables the new formats. From then on older versions are refused.
 
-A cluster whose members all reach each other on the loopback is on one host, and finishes by itself.
+A cluster without a fleet whose members all reach each other on the loopback finishes by itself.
 
 Examples:
   $ reknit upgrade
