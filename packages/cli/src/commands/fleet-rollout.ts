@@ -1,7 +1,7 @@
 // `apply`, `scale` and `rollback` with `--fleet`, and the `restart` of a component on several hosts: one rollout for all of them.
 import { isUnderWay, type Step } from '@reknit/host/agent';
 import type { ChangeOptions } from '@reknit/operations/apply';
-import { isApplied, readAgentConfig } from '@reknit/operations/cluster';
+import { isApplied, notRestarted, readAgentConfig } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import {
   applyToFleet,
@@ -45,7 +45,7 @@ export async function rollOutInFleet(command: FleetCommand): Promise<number | un
   const later = name === 'restart' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
   for (const { host, reason } of behind)
     createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);
-  if (name === 'restart' && rollout?.steps?.some(({ outcome }) => outcome === 'skipped') === true) return EXIT.failed;
+  if (rollout !== undefined && notRestarted(rollout).length > 0) return EXIT.failed;
   return behind.length === 0 && (rollout === undefined || isApplied(rollout) || isUnderWay(rollout)) ? EXIT.ok : EXIT.failed;
 }
 

@@ -8,6 +8,7 @@ import {
   type RolloutReport,
   type Step,
 } from '@reknit/host/agent';
+import { notRestarted } from '@reknit/operations/cluster';
 import { tell } from './events.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -111,9 +112,12 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
     for (const words of lastWords) line(`    ${words}`);
     line();
   }
-  const mark = phase === 'applied' ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
+  const skipped = phase === 'applied' ? notRestarted(rollout) : [];
+  const mark =
+    phase === 'applied' && skipped.length === 0 ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
   const isRestart = steps.some(({ replaces }) => replaces !== undefined);
-  line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${endOf(rollout, isRestart)}`);
+  const end = skipped.length === 0 ? endOf(rollout, isRestart) : `has left out ${skipped.join(', ')}.`;
+  line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${end}`);
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);

@@ -16,7 +16,7 @@ import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
 import { restartInFleet } from '../cluster/fleet-rollout.js';
 import { approvePlan, giveOrder, type OrderResult } from '../cluster/orders.js';
-import { isApplied, isCancelled } from '../cluster/rollout-client.js';
+import { isApplied, isCancelled, notRestarted } from '../cluster/rollout-client.js';
 import { switchOver } from '../cluster/switchover.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';
@@ -194,6 +194,8 @@ export async function restartOnAllHosts(component: string, actor: Actor): Promis
   } = result;
   if (rollout !== undefined && !isApplied(rollout)) throw failureOf(rollout);
   if (left !== undefined) throw new OperationError(`host ${left.host} is left out: ${left.reason}`, 'see  reknit status');
+  const [skipped] = rollout === undefined ? [] : notRestarted(rollout);
+  if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
   return { message: `${component} is restarted and verified` };
 }
 
