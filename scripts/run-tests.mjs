@@ -24,9 +24,7 @@ class Recorder {
     const { state, errors } = test.result();
     if (state !== 'failed') return;
     const [error] = errors;
-    console.log(
-      `== ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${error?.stack ?? error?.message}`,
-    );
+    console.log(`✗ ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${error?.stack ?? error?.message}`);
   }
 
   onTestRunEnd(modules, errors) {

@@ -94,9 +94,10 @@ describe('a suite in CI', () => {
     expect(sum(2)).toEqual({ status: 1, lines: ['2 passed, 2 failed'] });
   });
 
-  it('repeats nothing elsewhere', () => {
+  it('repeats nothing elsewhere, and names a failure at once', () => {
     const { status, lines } = suite('failing', {});
     expect(status).toBe(1);
     expect(lines.filter((line) => line.startsWith('=='))).toEqual([]);
+    expect(lines).toContain('✗ failing.test.mjs fails at "fails":');
   });
 });
