@@ -199,7 +199,7 @@ test('the unit of a user who is not root starts at boot, with its limit', async 
     su - ada -c 'export XDG_RUNTIME_DIR=/run/user/1000
       reknit unit -f reknit.yaml > reknit.service && systemctl --user enable "$PWD/reknit.service"'`);
   await machine.reboot();
-  const limit = () => machine.try('cat "/sys/fs/cgroup$(cut -d: -f3 /proc/$(pgrep -u ada -x sleep)/cgroup)/memory.max"');
+  const limit = () => machine.try('cat "/sys/fs/cgroup$(cut -d: -f3 /proc/$(pgrep -u ada -xf "sleep 1d")/cgroup)/memory.max"');
   await expect.poll(limit, SLOWLY).toMatchObject({ output: LIMIT });
   await machine.run(`su - ada -c 'XDG_RUNTIME_DIR=/run/user/1000 systemctl --user stop reknit'`);
   expect(await running()).toBe('');
