@@ -43,7 +43,9 @@ test.skipIf(RELEASED === undefined)(
     await roll(LAUNCHER, 'b', 'c');
     expect(await create(endpoints[0]!)).toMatchObject(refusal(/has no keyspaces.*reknit upgrade/s));
     expect(await create(endpoints[1]!)).toMatchObject(levelTooLow);
-    expect(await reknit('upgrade finish')).toMatchObject(refusal(/n1.*older version/s));
+    expect(await reknit('upgrade finish')).toMatchObject(
+      refusal(/^reknit: the upgrade cannot be finished: .*n1.*older version/s),
+    );
     await roll(LAUNCHER, 'a');
     expect(await create(endpoints[0]!)).toMatchObject(levelTooLow);
     await expectLevels(RELEASED_LEVEL, newestLevel());

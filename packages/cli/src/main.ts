@@ -51,11 +51,13 @@ async function printError(error: unknown): Promise<number> {
   const { printable } = await import('@reknit/base');
   const { isCliError } = await import('./cli-error.js');
   const { reasonOf } = await import('@reknit/operations/common');
+  // A member's refusal has the prefix already.
+  const line = `reknit: ${printable(reasonOf(error)).replace(/^reknit: /, '')}`;
   if (isCliError(error)) {
-    console.error(`reknit: ${printable(error.message)}`);
+    console.error(line);
     return error.exitCode;
   }
   if (process.env.REKNIT_TRACE !== undefined) console.error(error);
-  else console.error(`reknit: ${printable(reasonOf(error))}; set REKNIT_TRACE=1 for a stack trace`);
+  else console.error(`${line}; set REKNIT_TRACE=1 for a stack trace`);
   return EXIT.failed;
 }
