@@ -149,7 +149,9 @@ test.skipIf(RELEASED === undefined || !canHaveMachines())(
 
     load.signal('SIGUSR2');
     const last = await leader();
-    expect(await site.type('reknit upgrade')).toMatch(new RegExp(`saved \\d+ keys[^]*3\\. ${last}: leader[^]*Next: start`));
+    expect(await site.type('reknit upgrade')).toMatch(
+      new RegExp(`saved \\d+ keys[^]*3\\. ${last}: leader[^]*Next: start.*upgrade finish`),
+    );
     const refusal = (flags: string): Promise<string> => site.type(`if reknit upgrade ${flags}; then exit 1; fi`);
     expect(await refusal("--run 'exit 7'")).toMatch(/--run ended with 7 for \w, so no further host is changed/);
     expect(await refusal('--run true --timeout 5s')).toMatch(/\w is not verified, so no further host is changed/);

@@ -7,7 +7,7 @@ export {
   type ControllerRecord,
   type KnownController,
 } from './controller/election.js';
-export { agentKey, BACKUP_KEY, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
+export { agentKey, BACKUP_KEY, CONTROLLER_KEY, FLEET_KEY, LEVEL_KEY } from './controller/keys.js';
 export type * from './database-backup/driver.js';
 export type { BackupListing } from './database-backup/instance-backup.js';
 export { type ProblemKind, problemKindOf } from './database-backup/problem-kinds.js';

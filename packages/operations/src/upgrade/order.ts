@@ -71,6 +71,13 @@ export function hostsToChange(hosts: readonly Host[], goal: Goal): readonly Host
     .toSorted((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
 }
 
+/** Returns an older member that the host's new agent has adopted, and prefers one that leads nothing. */
+export function adoptedMemberOf({ members, agentLevels }: Host, own: ProgramVersion): HostMember | undefined {
+  if (agentLevels.length === 0 || agentLevels.some((level) => level < own.knows)) return undefined;
+  const older = members.filter(({ version }) => version.knows < own.knows);
+  return older.find(({ leads }) => leads.length === 0) ?? older[0];
+}
+
 /** Prefers a voter that need not be restarted any more, so that the leadership moves once. */
 export function successorOf(host: Host, hosts: readonly Host[], goal: Goal): HostMember | undefined {
   return [...hosts.filter((each) => isChanged(each, goal)), ...hostsToChange(hosts, goal).toReversed()]

@@ -11,7 +11,9 @@ import { formatCount, plural } from '../common/format.js';
 import { invalidError, OperationError, reasonOf, systemReason, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
+import { describeLeftOut } from '../keyspaces/left-out.js';
 import {
+  adoptedMemberOf,
   compareVersions,
   describeVersion,
   type Goal,
@@ -92,11 +94,16 @@ async function roll(context: Roll): Promise<Rolled> {
   let now = await verified(context, 'no host may be stopped now');
   refuseNewer(now, own);
   let record = await readRecord(context, own);
-  if (direction === 'back') refuseFinished(now, own, record);
+  if (direction === 'back') await refuseFinished(context, now, own, record);
   else record = await withSnapshot(context, now, own, record);
   const goal: Goal = { direction, own, from: record?.from };
   options.onStep('done', 'every member is healthy, and all have the same data');
   reportOrder(options.onStep, now, goal);
+  if (direction === 'forward' && now.finishesByItself && now.level < own.knows)
+    options.onStep(
+      'note',
+      'This cluster finishes the upgrade by itself once all its members and agents are new. After that only a restore leads back.',
+    );
   const changed: string[] = [];
   for (;;) {
     const [next] = hostsToChange(now.hosts, goal);
@@ -109,7 +116,7 @@ async function roll(context: Roll): Promise<Rolled> {
     changed.push(next.name);
   }
   const remaining = hostsToChange(now.hosts, goal).map(({ name }) => name);
-  options.onStep('note', conclusion(now, goal, remaining[0]));
+  options.onStep('note', conclusion(now, goal));
   return { direction, snapshot: record?.snapshot ?? null, changed, remaining };
 }
 
@@ -148,13 +155,21 @@ function refuseNewer({ hosts }: Survey, own: ProgramVersion): void {
   );
 }
 
-function refuseFinished({ hosts, level }: Survey, own: ProgramVersion, record: UpgradeRecord | undefined): void {
+async function refuseFinished(
+  { client }: Roll,
+  { hosts, level }: Survey,
+  own: ProgramVersion,
+  record: UpgradeRecord | undefined,
+): Promise<void> {
   const older = versionsIn(hosts).find((version) => compareVersions(version, own) < 0) ?? record?.from;
   if (level <= (older?.knows ?? own.knows - 1)) return;
   const snapshot = record === undefined ? 'a backup from before' : `${record.snapshot.file} (on ${record.snapshot.machine})`;
+  const leftOut = record && (await describeLeftOut(client, snapshot));
   throw new OperationError(
     `the upgrade is finished: the cluster uses level ${level}, which older versions cannot read`,
-    `stay with this version; ${snapshot} has the data without any later write`,
+    leftOut === undefined
+      ? `stay with this version; ${snapshot} has the data without any later write`
+      : `stay with this version, or restore a continuous backup; ${leftOut}`,
   );
 }
 
@@ -230,12 +245,19 @@ async function change(context: Roll, host: Host, goal: Goal, changeHost: (host: 
   return now;
 }
 
-function conclusion({ level }: Survey, { direction, own }: Goal, next: string | undefined): string {
-  if (next !== undefined)
-    return direction === 'back'
-      ? `Next: start the older version on ${next}, then run  reknit upgrade --back  again.`
-      : `Next: start ${describeVersion(own)} on ${next}, then run  reknit upgrade  again. At the end:  reknit upgrade finish`;
-  if (direction === 'back') return 'Every host runs the older version.';
-  const finish = level < own.knows ? ' When you no longer need to roll back:  reknit upgrade finish' : '';
+function conclusion({ hosts, level, finishesByItself }: Survey, goal: Goal): string {
+  const { direction, own } = goal;
+  const [next] = hostsToChange(hosts, goal);
+  if (direction === 'back')
+    return next === undefined
+      ? 'Every host runs the older version.'
+      : `Next: start the older version on ${next.name}, then run  reknit upgrade --back  again.`;
+  if (next !== undefined) {
+    const adopted = adoptedMemberOf(next, own);
+    const step = adopted === undefined ? `start ${describeVersion(own)}` : `run  reknit restart ${adopted.name} `;
+    const end = finishesByItself ? '' : ' At the end:  reknit upgrade finish';
+    return `Next: ${step} on ${next.name}, then run  reknit upgrade  again.${end}`;
+  }
+  const finish = level < own.knows && !finishesByItself ? ' When you no longer need to roll back:  reknit upgrade finish' : '';
   return `Every host runs ${describeVersion(own)}.${finish}`;
 }

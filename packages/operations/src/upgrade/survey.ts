@@ -2,8 +2,9 @@
 // It uses only calls that the first release answers, too.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import type { Client } from '@reknit/client';
+import { isLoopback } from '@reknit/config';
 import { createEtcdStoreClient } from '@reknit/drivers';
-import { agentKey, compareReplicas } from '@reknit/recovery';
+import { agentKey, compareReplicas, FLEET_KEY } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
 import { connectionOptions, getFrom } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -23,10 +24,13 @@ export interface Survey {
   readonly hosts: readonly Host[];
   /** The level of formats that the cluster uses. */
   readonly level: number;
+  /** The members will raise the level without `upgrade finish`, by the rule in packages/store/src/configuration/upgrade.ts. */
+  readonly finishesByItself: boolean;
 }
 
 interface Agent {
   readonly host: string | undefined;
+  readonly isOfFleet: boolean;
   readonly level: number;
   readonly subjects: readonly unknown[];
 }
@@ -39,10 +43,11 @@ export const CALL_TIMEOUT_MS = 5000;
 /** Rejects, with the reason, unless every member serves linearizable reads and no change of members is under way. */
 export async function survey(access: UpgradeAccess): Promise<Survey> {
   const options = { timeoutMs: CALL_TIMEOUT_MS };
-  const [{ members }, { plan }, { kvs }] = await Promise.all([
+  const [{ members }, { plan }, { kvs }, fleet] = await Promise.all([
     access.client.cluster.memberList(options),
     access.client.configuration.show(options),
     access.system.kv.range({ key: agentKey(''), prefix: true }, options),
+    access.system.kv.range({ key: FLEET_KEY }, options),
   ]);
   if (plan !== undefined) throw new Error(`a change is under way: ${plan.what}`);
   const seen = await Promise.all(
@@ -53,7 +58,13 @@ export async function survey(access: UpgradeAccess): Promise<Survey> {
     ),
   );
   const agents = kvs.map(({ value }) => agentOf(utf8Decode(value)));
-  return { hosts: groupByHost(access.cluster, seen, agents), level: Math.max(...seen.map(({ level }) => level)) };
+  const isFleet = fleet.count > 0 || agents.some(({ isOfFleet }) => isOfFleet);
+  return {
+    hosts: groupByHost(access.cluster, seen, agents),
+    level: Math.max(...seen.map(({ level }) => level)),
+    finishesByItself:
+      !isFleet && members.flatMap(({ peerURLs }) => peerURLs).every((url) => isLoopback(url.replace(/^https?:\/\//, ''))),
+  };
 }
 
 async function inspect({ cluster, client, system }: UpgradeAccess, listed: Listed): Promise<SeenMember> {
@@ -79,6 +90,7 @@ function agentOf(text: string): Agent {
   return {
     // An agent of the first release has its host only in its name.
     host: typeof host === 'string' ? host : /^agent of (\S+)$/.exec(String(observer))?.[1],
+    isOfFleet: typeof host === 'string',
     level: typeof level === 'number' ? level : FIRST_RELEASED_LEVEL,
     subjects: Array.isArray(subjects) ? subjects : [],
   };

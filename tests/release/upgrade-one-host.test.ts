@@ -1,0 +1,80 @@
+// The upgrade of a cluster on one host from 0.2.0, and both ways back, as docs/upgrading.md describes them.
+import { newestLevel } from '@reknit/base';
+import { createClient } from '@reknit/client';
+import { connectAgent } from '@reknit/host/agent';
+import { expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { isAlive, LAUNCHER, useBench } from '../support/reknit-command.js';
+import { releasedLauncher } from '../support/released-version.js';
+
+const RELEASED = releasedLauncher('31ad1f43');
+
+test.skipIf(RELEASED === undefined)('on one host the upgrade names each step, and says truly what leads back', async () => {
+  const bench = useBench();
+  const port = await freePortBlock(60);
+  const cluster = { nodes: 3, clientPort: port, keyspaces: { orders: { shards: 2, replicas: 3 } } };
+  bench.write('reknit.yaml', { cluster, backup: 'vault', data: 'data' });
+
+  const reknit = (words, launcher = LAUNCHER) => bench.startScript(launcher, ...words.split(' ')).ended();
+  const must = async (words, launcher = LAUNCHER) => {
+    const { code, output, errors } = await reknit(words, launcher);
+    expect(code, `${words}: ${output}${errors}`).toBe(0);
+    return output;
+  };
+  const up = async (launcher) => {
+    const running = bench.startScript(launcher, 'up', '-f', 'reknit.yaml');
+    await running.said(/Ctrl-C stops/);
+    return running;
+  };
+  const inEach = (keyspaces, call) =>
+    Promise.all(
+      keyspaces.map(async (keyspace) => {
+        await using client = createClient({ endpoints: `127.0.0.1:${port}`, keyspace, timeoutMs: 60_000 });
+        return await call(client);
+      }),
+    );
+  const read = (...keyspaces) => inEach(keyspaces, (client) => client.get('key'));
+  const write = async (value, ...keyspaces) => {
+    await inEach(keyspaces, (client) => client.put('key', value));
+    const [now, agent] = [Date.now(), await connectAgent(bench.path('data'))];
+    const promised = async () => Date.now() - 1000 * ((await agent.status()).backup?.lostSeconds ?? Infinity);
+    await expect.poll(promised, { interval: 250 }).toBeGreaterThan(now);
+    agent.close();
+  };
+  const level = async () => (await (await fetch(`http://127.0.0.1:${port}/version`)).json()).reknit.level;
+
+  let running = await up(RELEASED);
+  await write('before', 'default', 'orders');
+  const advice = await must('upgrade --snapshot before.db');
+  expect(advice).toMatch(/finishes the upgrade by itself.*Next: start /s);
+  expect(advice).not.toContain('upgrade finish');
+
+  const { pid } = JSON.parse((await reknit('status --json')).output).agent;
+  await running.kill('SIGKILL');
+  process.kill(pid, 'SIGTERM');
+  await expect.poll(() => isAlive(pid)).toBe(false);
+  running = await up(LAUNCHER);
+  await expect.poll(() => must('upgrade')).toContain('reknit restart');
+  for (let older = cluster.nodes; older > 0; older--) {
+    expect(await level()).toBe(5);
+    await must(/Next: run {2}reknit (restart n\d)/.exec(await must('upgrade'))[1]);
+  }
+  await expect.poll(level).toBe(newestLevel());
+  expect(await reknit('upgrade --back')).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/restore a continuous backup; .*\.db .* holds only the keyspace default, and not orders/),
+  });
+
+  // A restored keyspace uses formats that 0.2.0 does not know.
+  await must('keyspace restore orders --as copy');
+  await write('after', 'default', 'orders');
+  await running.kill('SIGINT');
+  await must('restore --from vault -f reknit.yaml --force', RELEASED);
+  running = await up(RELEASED);
+  expect(await read('default', 'orders', 'copy')).toEqual(['after', 'after', 'before']);
+
+  await running.kill('SIGINT');
+  await must('restore before.db -f reknit.yaml --force', RELEASED);
+  await up(RELEASED);
+  expect(await read('default', 'orders')).toEqual(['before', undefined]);
+});
