@@ -53,7 +53,10 @@ test('a primary without persistence that is killed and restarts empty erases not
   await expect.poll(copies, PATIENCE).toEqual(['hello', 'hello', 'hello']);
   killQuietly(Number(/process_id:(\d+)/.exec(String(await send(7390, 'INFO', 'server')))![1]));
   await running.said(/a write through the proxy is acknowledged/);
-  expect(await send(7390, 'KEYS', '*')).toEqual(['greeting']);
+  const keys = () => send(7390, 'KEYS', '*');
+  // The example's first backup may be under way, and its known write lasts for up to 10 s.
+  expect((await keys()).filter((key) => !key.startsWith('reknit:backup:'))).toEqual(['greeting']);
+  await expect.poll(keys, PATIENCE).toEqual(['greeting']);
   await expect.poll(copies, PATIENCE).toEqual(['hello', 'hello', 'hello']);
 
   declare('maxmemory: 256mb }\n    replication: { proxy: 7390', 'appendonly: no, save: "" }\n    replication: { proxy: 7395');
