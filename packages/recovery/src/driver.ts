@@ -4,6 +4,7 @@
 // Only `DriverCore` is required. Each further ability is a small interface, and driver-defaults.ts says what holds without it.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
+import type { Examination, ExaminationRequest, SubjectNotice } from './causes/root-cause.js';
 import type { ConnectOutcome, ContextFacts, Effort, ExitMark, ExitStatus, HealthOutcome, Vitals } from './detect/facts.js';
 import type { Signal } from './detect/signal.js';
 import type { Boot, Incident } from './incidents/incident.js';
@@ -99,6 +100,18 @@ export interface Inspects {
   look(process: ProcessIdentity): readonly Seen[];
 }
 
+/** Finds root causes. */
+export interface Examines {
+  /**
+   * Reads the subject's log, the state of the system and its history. It changes nothing, never rejects, and takes 3 s at most.
+   * Await it before a living process is ended. After an exit, call it before the next start and do not wait for it.
+   * @returns undefined, at once, if this subject cannot be examined
+   */
+  examine(subject: string, request: ExaminationRequest): Promise<Examination> | undefined;
+  /** Returns its present notices, without any I/O. */
+  notices(subject: string): readonly SubjectNotice[];
+}
+
 /** Has detectors of its own. */
 export interface Detects {
   /** Returns the newest signal of each of its detectors. */
@@ -164,6 +177,7 @@ export interface HasQuorum {
 export interface DriverAbilities
   extends FindsProcesses,
     Inspects,
+    Examines,
     Detects,
     Verifies,
     Repairs,

@@ -1,4 +1,6 @@
 export { type AgentCore, createAgentCore } from './agent-core.js';
+export type * from './causes/root-cause.js';
+export { NOTICE_KINDS } from './causes/root-cause.js';
 export { type DutyHolder, DutyLease, type DutyLeaseOptions } from './controller/duty-lease.js';
 export {
   ControllerElection,
