@@ -185,7 +185,7 @@ test('the upgrade by hand leaves no old process, also if systemd has lost the ma
   await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/new.tar.gz`);
   await servesItsData();
   expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
-  expect(await machine.run(VERSION)).toContain('"knows":6');
+  expect(await machine.run(VERSION)).toContain('"knows":7');
   await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
   await replacesMain('KILL');
   await machine.run('systemctl disable --now reknit');

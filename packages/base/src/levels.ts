@@ -93,6 +93,7 @@ export type Feature =
   | 'keyspaces'
   | 'hold-promises'
   | 'host-drains'
+  | 'instance-names'
   | 'postgres-roles'
   | 'shard-hash-checks'
   | 'shard-recovery'
@@ -126,6 +127,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'shard-recovery': 6,
   /** An older member reads no list of quiet shards, and would replace a leader that sends no heartbeats. */
   'sleeping-shards': 6,
+  /** An older version names the instances of a database by the positions of their hosts. */
+  'instance-names': 7,
 };
 
 /** The level that this version speaks. */

@@ -66,7 +66,7 @@ test.skipIf(RELEASED === undefined || !canHaveMachines())(
     await site.type('reknit/bin/reknit install --back');
     expect(await known()).toEqual([5, 5, 5]);
     expect(await site.type(INSTALL)).toContain('The upgrade is not finished');
-    expect(await versions()).toMatchObject(HOSTS.map(() => ({ knows: 6, level: 5 })));
+    expect(await versions()).toMatchObject(HOSTS.map(() => ({ knows: 7, level: 5 })));
     expect(await pids('sleep 1d')).toEqual(before);
   },
   WITHIN_MS,
