@@ -43,6 +43,7 @@ export { loadShard } from './restore/restored-shards.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
 export type { Placement, ShardTable } from './shards/table.js';
 export { StartError, type StartErrorCode } from './start-error.js';
+export { unusable as unusableDirectory } from './storage/data-directory.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
 export { forceNewCluster } from './unsafe-recovery/force-new-cluster.js';
 export { lastResortOf, proveRecoveryOrder, type RecoveryOrder } from './unsafe-recovery/order.js';

@@ -9,7 +9,7 @@ import { exposedSecretWarning, followSecretFile } from '../secret-file.js';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { agentDirectory, killSwitchFile, killSwitchPath, readSecret } from './agent-files.js';
-import { takeLock } from './agent-lock.js';
+import { startAlone } from './agent-lock.js';
 import { openAgentTls } from './agent-tls.js';
 import { backupLauncher } from './backup/launcher.js';
 import { createAgent, type RunningAgent } from './create-agent.js';
@@ -42,28 +42,29 @@ export async function runAgent(
   const tls = openAgentTls(config, runtime.log);
   const objection = findOwnershipProblem(agentDirectory(config.dataDir));
   if (objection !== undefined) throw new AgentError('bad-config', `${objection.cause}; ${objection.cure}`);
-  await takeLock(config.dataDir, runtime);
-  const afterGroupStop = takeGroupStop(config.dataDir);
-  onLocked?.();
-  return await createAgent(config, {
-    runtime,
-    hostName: hostname(),
-    secret,
-    tls,
-    store,
-    configFile: ownFile(config, configFile),
-    afterGroupStop,
-    killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
-    askAsWitness: createWitnessProbe(createNodePlatform(tls)),
-    instruments: createInstruments(runtime.log),
-    nodes: provingPlatform(createNodePlatform(tls), secret),
-    createFencingWatchdog,
-    openDatabases: (processes) => new ReplicationDrivers(processes),
-    launchBackup: backupLauncher(config, runtime.clock),
-    channelOf,
-    openRoutes: (engine) =>
-      new PrimaryRoutes({ primaries: engine, clock: runtime.clock, report: (notice) => engine.notify(notice) }),
-    startServices: (sources) => startNodeServices(config, { runtime, secret, tls }, sources, loadDashboard),
+  return await startAlone(config.dataDir, runtime, () => {
+    const afterGroupStop = takeGroupStop(config.dataDir);
+    onLocked?.();
+    return createAgent(config, {
+      runtime,
+      hostName: hostname(),
+      secret,
+      tls,
+      store,
+      configFile: ownFile(config, configFile),
+      afterGroupStop,
+      killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
+      askAsWitness: createWitnessProbe(createNodePlatform(tls)),
+      instruments: createInstruments(runtime.log),
+      nodes: provingPlatform(createNodePlatform(tls), secret),
+      createFencingWatchdog,
+      openDatabases: (processes) => new ReplicationDrivers(processes),
+      launchBackup: backupLauncher(config, runtime.clock),
+      channelOf,
+      openRoutes: (engine) =>
+        new PrimaryRoutes({ primaries: engine, clock: runtime.clock, report: (notice) => engine.notify(notice) }),
+      startServices: (sources) => startNodeServices(config, { runtime, secret, tls }, sources, loadDashboard),
+    });
   });
 }
 

@@ -33,7 +33,7 @@ import { receiveBytesMax } from '../member/limits.js';
 import { loadNativeChecksum } from '../native-checksum.js';
 import { type MemberTls, openMemberTls } from '../tls/member-tls.js';
 import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';
-import type { MemberStorage } from './storage.js';
+import { claimStorage, type MemberStorage } from './storage.js';
 
 /** Segments are smaller than the 64 MiB of a member process, because an embedded member shares its memory and disk with an application. */
 const SEGMENT_BYTES = 16 * 1024 * 1024;
@@ -123,7 +123,33 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
   const writes = new PendingWrites();
   const tls = await openTls(options);
   const node = createNodeRuntime({ log: options.log ?? SILENT, tls: tls?.peer });
-  const runtime: Runtime = { ...node, disk: trackedDisk(options.storage.disk(node), writes) };
+  const warn = (text: string): void => (options.log === undefined ? process.emitWarning(text) : options.log.log('warn', text));
+  const { disk, release } = claimStorage(options.storage, node, warn);
+  let released: Promise<void> | undefined;
+  const releaseStorage = (): Promise<void> => {
+    released ??= writes.idle().then(release);
+    return released;
+  };
+  try {
+    return await serve(options, { runtime: { ...node, disk: trackedDisk(disk, writes) }, tls, writes, releaseStorage });
+  } catch (error) {
+    await releaseStorage();
+    throw error;
+  }
+}
+
+interface Resources {
+  readonly runtime: Runtime;
+  readonly tls: MemberTls | undefined;
+  readonly writes: PendingWrites;
+  /** It waits for the pending writes first. */
+  releaseStorage(): Promise<void>;
+}
+
+async function serve(
+  options: EmbeddedMemberOptions,
+  { runtime, tls, writes, releaseStorage }: Resources,
+): Promise<EmbeddedMember> {
   const { promise: ready, resolve, reject } = deferred();
   const failed = (error: StartError): void => {
     runtime.log.log('error', 'the member cannot go on', { code: error.code, cause: error.message });
@@ -147,7 +173,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
     if (!member.closed) member.close();
     reject(new Error('the member was stopped'));
     await server.close(how === 'graceful' ? GRACE_MS : 0);
-    await writes.idle();
+    await releaseStorage();
   };
   try {
     await new Promise<void>((read) => member.readStates(read));

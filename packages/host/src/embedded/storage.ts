@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers';
 import { memoryPagesHome, type PagesHome } from '@reknit/mvcc';
 import { type Clock, createMemoryDisk, type Disk, type Runtime } from '@reknit/runtime';
 import { checkDirectory } from '../member/check-directory.js';
+import { claimDirectory, inUseHere } from '../member/claim-directory.js';
 import { memberPagesHome } from '../member/pages-home.js';
 
 export interface MemberStorage {
@@ -39,4 +40,19 @@ export function memoryStorage(): MemberStorage {
     },
     forgetPages: (keyspace) => void homes.delete(keyspace),
   };
+}
+
+const disksInUse = new WeakSet<Disk>();
+
+/** Gives the storage to one member, until that calls `release`, which it does once. Throws StartError. */
+export function claimStorage(
+  storage: MemberStorage,
+  runtime: Runtime,
+  warn: (text: string) => void,
+): { readonly disk: Disk; readonly release: () => void } {
+  const disk = storage.disk(runtime);
+  if (disk === runtime.disk) return { disk, release: claimDirectory(storage.directory, warn) };
+  if (disksInUse.has(disk)) throw inUseHere('this storage');
+  disksInUse.add(disk);
+  return { disk, release: () => void disksInUse.delete(disk) };
 }

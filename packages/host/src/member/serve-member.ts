@@ -1,9 +1,11 @@
 // The life of a member process, from its settings to its exit: check, open, listen, announce, stop.
+import { existsSync } from 'node:fs';
 import type { GrpcServer } from '@reknit/grpc';
-import type { Runtime } from '@reknit/runtime';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import type { Logger, Runtime } from '@reknit/runtime';
+import { createNodeDisk, createNodeRuntime } from '@reknit/runtime/node';
 import {
   carryOutRecovery,
+  finishSwap,
   forceNewCluster,
   httpHandler,
   joinCluster,
@@ -15,7 +17,6 @@ import {
   servicesOf,
 } from '@reknit/store';
 import { loadNativeChecksum } from '../native-checksum.js';
-import { finishRestore } from '../restore/replace-directory.js';
 import { takeSystemd } from '../systemd.js';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceHttps, dialBothWays, hasPlainPeerUrl } from '../tls/move-to-tls.js';
@@ -23,6 +24,7 @@ import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
 import { checkDirectory } from './check-directory.js';
 import { checkPorts } from './check-ports.js';
+import { claimDirectory } from './claim-directory.js';
 import { createClientServer } from './client-listeners.js';
 import { writeExitRecord } from './exit-journal.js';
 import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault-switches.js';
@@ -51,12 +53,15 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     return exitCode;
   }
   checkDirectory(dataDirectory);
-  finishRestore(dataDirectory);
+  // A start with wrong flags leaves no new directory behind.
+  const hasDirectory = existsSync(dataDirectory);
+  if (hasDirectory) await takeDirectory(settings, log);
   const bootstrap = chooseBootstrap(settings, log, warnings);
   const options = memberOptions(settings, bootstrap);
   if (settings.variables.length > 0) log.log('info', 'using settings from the environment', { variables: settings.variables });
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   await checkPorts(settings);
+  if (!hasDirectory) await takeDirectory(settings, log);
   const cause = await loadNativeChecksum();
   if (cause !== undefined) log.log('info', 'computing checksums in JavaScript, which is slower for large values', { cause });
   const tls = await openMemberTls({ ...settings.tls, dataDirectory, log });
@@ -150,3 +155,15 @@ async function listen(member: StoreMember, server: GrpcServer, { listeners }: Me
 
 const completion = (start: (done: (error: StartError | undefined) => void) => void): Promise<void> =>
   new Promise((resolve, reject) => start((error) => (error === undefined ? resolve() : reject(error))));
+
+/** The member keeps it until it exits. */
+async function takeDirectory(settings: MemberSettings, log: Logger): Promise<void> {
+  try {
+    claimDirectory(settings.dataDirectory, (text) => log.log('warn', text));
+  } catch (error) {
+    // If the same command runs twice, the taken port leads to the first process.
+    await checkPorts(settings);
+    throw error;
+  }
+  finishSwap(createNodeDisk(), settings.dataDirectory);
+}

@@ -1,7 +1,6 @@
 // The locks by which members and agents claim their directories. A restore holds them only while it runs.
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { borrowLock } from '@reknit/runtime/node';
+import { borrowLock, lockWarning } from '@reknit/runtime/node';
 import { StartError } from '@reknit/store';
 
 export class DirectoryLocks {
@@ -10,10 +9,14 @@ export class DirectoryLocks {
   /** Throws StartError if the directory is in use, and DiskError. */
   take(directory: string): void {
     if (this.#releases.has(directory)) return;
-    const borrowed = borrowLock(join(directory, 'lock'));
-    if (typeof borrowed === 'function') return void this.#releases.set(directory, borrowed);
-    // A member of this process never gives its lock back, and a new directory may inherit the lock of a deleted one.
-    if (borrowed === 'held-here' && !existsSync(join(directory, 'lock'))) return;
+    const path = join(directory, 'lock');
+    const borrowed = borrowLock(path);
+    if (typeof borrowed === 'function') {
+      const warning = this.#releases.size === 0 ? lockWarning(path) : undefined;
+      if (warning !== undefined) process.emitWarning(warning);
+      this.#releases.set(directory, borrowed);
+      return;
+    }
     throw new StartError(
       'data-directory-in-use',
       `${directory} is in use by a member, an agent or another restore`,

@@ -1,7 +1,11 @@
 // Two agents of one data directory, one after the other, in virtual time: who holds the lock and who answers is the test's.
+
+import { deferred } from '@reknit/base';
+import { createNodeRuntime } from '@reknit/runtime/node';
 import { createWorld } from '@reknit/runtime/simulated';
 import { beforeEach, expect, test } from 'vitest';
-import { takeLock } from '../../src/agent/agent-lock.js';
+import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import { startAlone, takeLock } from '../../src/agent/agent-lock.js';
 
 const world = createWorld({ seed: 'agent lock' });
 const { clock } = world.machine('a').boot();
@@ -62,4 +66,21 @@ test('for one that never ends nobody waits for ever', async () => {
   const taken = take();
   await advance(11_000);
   expect(await taken).toBe('already-running');
+});
+
+test('a second agent of one process starts only once the first has ended', async () => {
+  const [dataDir, runtime] = [scratchDirectory(), createNodeRuntime({ log: { log: () => undefined } })];
+  const { promise: ended, resolve: end } = deferred();
+  const events: string[] = [];
+  await expect(startAlone(dataDir, runtime, () => Promise.reject(new Error('a failed start')))).rejects.toThrow('failed start');
+  await startAlone(dataDir, runtime, async () => ({ ended }));
+  setImmediate(() => {
+    events.push('the first ends');
+    end();
+  });
+  await startAlone(dataDir, runtime, async () => {
+    events.push('the second starts');
+    return { ended };
+  });
+  expect(events).toEqual(['the first ends', 'the second starts']);
 });

@@ -1,7 +1,7 @@
 export { createNodeClock } from './clock.js';
 export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
-export { borrowLock } from './lock.js';
+export { borrowLock, lockWarning } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
 export { createNodeProcesses, supervisionObstacle } from './processes.js';
 export { createNodeRandom } from './random.js';

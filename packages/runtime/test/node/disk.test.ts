@@ -1,11 +1,14 @@
 // What only real files can show: modes, full disks, and locks that end with their holder.
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openFilesIn } from '../../../../tests/support/open-files.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import type { DiskError } from '../../src/index.js';
-import { createNodeDisk } from '../../src/node/index.js';
+import { borrowLock, createNodeDisk, lockWarning } from '../../src/node/index.js';
 import { BUILT, build, endChildren, runScript } from './child.js';
 
 const disk = createNodeDisk();
@@ -97,3 +100,51 @@ test('of many that race for the lock of a killed process one gets it', async () 
   const answers = await Promise.all(rivals.map((rival) => rival.line()));
   expect(answers.sort()).toEqual(['false', 'false', 'false', 'true']);
 });
+
+const CONTAINER = ['--map-root-user', '--net'];
+
+test.runIf(spawnSync('unshare', [...CONTAINER, 'true']).status === 0)('a lock excludes another network namespace', () => {
+  const lock = `${directory}/lock`;
+  const script = [process.execPath, '--input-type=module', '-e', `${LOCKER} process.exit()`, lock];
+  const tryInContainer = () => `${spawnSync('unshare', [...CONTAINER, ...script]).stdout}`;
+  const release = borrowLock(lock) as () => void;
+  expect([tryInContainer(), lockWarning(lock)]).toEqual([expect.stringContaining('false'), undefined]);
+  release();
+  expect(tryInContainer()).toContain('true');
+});
+
+test('a child that outlives the holder does not keep the lock', async () => {
+  const lock = `${directory}/lock`;
+  const child = `(await import('node:child_process')).spawn('sleep', ['60'], { detached: true, stdio: 'ignore' })`;
+  const holder = runScript(`${LOCKER} console.log(String(${child}.pid));`, lock);
+  expect(await holder.line()).toBe('true');
+  const pid = Number(await holder.line());
+  onTestFinished(() => void process.kill(pid));
+  holder.process.kill('SIGKILL');
+  await holder.exited;
+  expect(disk.lock(lock)).toBe(true);
+});
+
+test('a worker thread holds a lock until it is terminated', async () => {
+  const lock = `${directory}/lock`;
+  const script = `const { parentPort, workerData } = require('node:worker_threads');
+    import('${BUILT}').then(({ createNodeDisk }) => parentPort.postMessage(createNodeDisk().lock(workerData)));
+    setInterval(() => {}, 1000);`;
+  const worker = new Worker(script, { eval: true, execArgv: [], workerData: lock });
+  expect([await once(worker, 'message'), disk.lock(lock)]).toEqual([[true], false]);
+  await worker.terminate();
+  expect(disk.lock(lock)).toBe(true);
+});
+
+test.runIf(process.platform === 'linux')(
+  'a file system without locks gives a warning, and the socket still excludes',
+  async () => {
+    const lock = `${directory}/lock`;
+    fs.writeFileSync(`${directory}/flock`, '#!/bin/sh\necho "flock: No locks available" >&2; exit 1', { mode: 0o755 });
+    vi.stubEnv('PATH', directory);
+    const isTaken = disk.lock(lock);
+    vi.unstubAllEnvs();
+    expect([isTaken, lockWarning(lock)]).toEqual([true, expect.stringMatching(/other containers.*No locks available/)]);
+    expect(await runScript(LOCKER, lock).line()).toBe('false');
+  },
+);

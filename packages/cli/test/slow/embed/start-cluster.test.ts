@@ -148,6 +148,24 @@ describe('an embedded member', () => {
     await member.stop();
   });
 
+  test.each(['directory', 'memory'])('is the only writer of its %s until it has stopped', async (kind) => {
+    const options = { ...(await single()), ...(kind === 'directory' && { storage: directoryStorage(scratchDirectory()) }) };
+    const inUse = { code: 'data-directory-in-use' };
+    const first = opened(await startMember(options));
+    await first.ready;
+    const client = createClient({ endpoints: [first.endpoint] });
+    onTestFinished(() => client.close());
+    await expect(startMember(options)).rejects.toMatchObject(inUse);
+    await client.put('order', 'paid');
+    await first.stop('at-once');
+    const stranger = { ...options, token: 'another cluster' };
+    await expect(startMember(stranger)).rejects.toMatchObject({ code: 'data-directory-foreign' });
+    await opened(await startMember(options)).ready;
+    await first.stop();
+    await expect(startMember(options)).rejects.toMatchObject(inUse);
+    expect(await client.get('order')).toBe('paid');
+  });
+
   test('reports a size in use while it is empty, because the gateway omits a zero', async () => {
     const directory = scratchDirectory();
     await using member = await startMember({ ...(await single()), storage: directoryStorage(directory) });
