@@ -17,6 +17,7 @@ import {
   type State,
   type Status,
   type Step,
+  UNMIGRATED,
 } from './truth/world.js';
 
 // The histories are written in seconds. The write with number N is acknowledged at second N.
@@ -304,14 +305,30 @@ test('a drain must empty its host, and a rebalance must leave none without an in
   expect(kindsOf({ steps: { 100: { kind: 'rebalance' } }, down: { 'web-2': [90, 120] } })).toEqual(['false-outcome']);
 });
 
+test('a late page of a failed job is excused only by the loss of its host right after the failure', () => {
+  const isNeedless = ({ how = UNMIGRATED, host = 'c', lostAt = 106, pagedAt = 302 }): boolean => {
+    const steps = {
+      100: { kind: 'apply-broken', component: 'web', how },
+      [lostAt]: { kind: 'lose-hosts', hosts: [host] },
+      300: { kind: 'start-hosts', hosts: [host] },
+    } as Story['steps'];
+    return kindsOf({ steps, pages: paged(['component/migrate'], pagedAt, pagedAt + 1) }).includes('needless-page');
+  };
+  expect(isNeedless({})).toBe(false);
+  for (const change of [{ how: 'crash' }, { host: 'a' }, { lostAt: 200 }, { pagedAt: 250 }, { pagedAt: 400 }])
+    expect(isNeedless(change), JSON.stringify(change)).toBe(true);
+});
+
 describe('rounds', () => {
   const plans = range(100).map((seed) => drawPlan(seed + 1, 900_000));
 
-  test('the seeds of a default soak draw every command that changes something', () => {
+  test('the seeds of a default soak draw every command that changes something, except those for database backups', () => {
     const drawn = plans.flatMap(({ rounds }) => rounds.flatMap(({ operation }) => OPERATIONS[operation].sends));
     // A command that the socket does not take only wraps others.
     const changing = Object.entries(COMMANDS).filter(([, { changes, callers }]) => changes && callers.includes('socket'));
-    expect(new Set([...drawn, ...SENT_FOR_DATABASE_BACKUPS])).toEqual(new Set(changing.map(([kind]) => kind)));
+    const kinds = changing.map(([kind]) => kind);
+    expect(kinds).toEqual(expect.arrayContaining(drawn));
+    expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual(SENT_FOR_DATABASE_BACKUPS);
   });
 
   test('a seed always gives the same rounds, and they mend what they break', () => {

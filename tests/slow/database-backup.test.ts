@@ -1,5 +1,6 @@
 // Restores of a database in virtual time. tests/release/redis-backup.test.ts has real servers.
 import { expect, test } from 'vitest';
+import { SENT_FOR_DATABASE_BACKUPS } from '../truth/database-backup.js';
 import { inSite } from '../truth/virtual/backed-up-site.js';
 
 test('a restore needs an approval, keeps the old data until a trial passes, and reaches a host that was away', () =>
@@ -34,6 +35,7 @@ test('a restore needs an approval, keeps the old data until a trial passes, and 
     await checker.awaitVerified();
     await world.wait(2000);
     expect(databases.all.map(({ hasDataAside }) => hasDataAside)).toEqual([false, false, false]);
+    expect([...world.sent]).toEqual(expect.arrayContaining([...SENT_FOR_DATABASE_BACKUPS]));
   }));
 
 test('the place of another database is neither written to nor pruned, and is restored only with force', () =>

@@ -4,7 +4,7 @@ import type { PlaceFault } from './world.js';
 
 export const PLACE_FAULTS: readonly PlaceFault[] = ['remove', 'swap', 'fill', 'damage'];
 
-/** The entries of the command table that its virtual seeds reach. */
+/** No round draws these commands. tests/slow/database-backup.test.ts checks that its scenario sends them. */
 export const SENT_FOR_DATABASE_BACKUPS = ['restore-database'] as const;
 
 export interface BackedUpWorld {
