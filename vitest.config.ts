@@ -1,13 +1,17 @@
 // A test's place decides its tier, and each tier is a mode. CONTRIBUTING.md has the table, and scripts/run-tests.mjs runs a tier.
 import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
+import { tierOf } from './scripts/testing/tiers.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
+import { setCertificatesAside } from './tests/support/environment.js';
+import { LongestFirst } from './tests/support/longest-first.js';
 import { threadsFromSources } from './tests/support/threads-from-sources.js';
 
-type Tier = 'quick' | 'gate' | 'release' | 'systemd';
-type Group = 'pure' | 'mocked' | 'unit' | 'real' | 'alone';
+type Group = 'pure' | 'virtual' | 'mocked' | 'isolated' | 'unit' | 'real' | 'alone';
 
 const ROOT = new URL('.', import.meta.url);
+
+setCertificatesAside();
 
 function testFilesIn(folder: string): string[] {
   return readdirSync(new URL(folder, ROOT), { withFileTypes: true }).flatMap((entry) => {
@@ -19,39 +23,42 @@ function testFilesIn(folder: string): string[] {
 
 const contains = (path: string, pattern: RegExp): boolean => pattern.test(readFileSync(new URL(path, ROOT), 'utf8'));
 
-function tierOf(path: string): Tier {
-  if (path.startsWith('tests/release/')) return 'release';
-  if (path.startsWith('tests/systemd/')) return 'systemd';
-  return /\/slow\/|^tests\/(?!smoke\/).+\//.test(path) ? 'gate' : 'quick';
-}
-
 /** The tests of these packages keep to their own memory and files. A browser needs real time. */
 const PURE =
   /^packages\/(base|consensus|etcd-api|failure-detector|hashring|mvcc|recovery|simulator|store|wal)\/(?!.*\/browser\/)/;
+
+/** A file that changes what belongs to its whole process gets a process of its own. */
+const CHANGES_PROCESS =
+  /\bvi\s*\.(spyOn|useFakeTimers|setSystemTime|stub\w+|resetModules)\(|\bprocess\.(chdir|umask|env\S+ =)[( ]|setFlagsFromString/;
 
 function groupOf(path: string): Group {
   if (contains(path, /\bvi\.(mock|doMock)\(/)) return 'mocked';
   if (/^tests\/(smoke|.+\/alone)\//.test(path)) return 'alone';
   if (PURE.test(path)) return 'pure';
-  return /^tests\/(?!slow\/).+\//.test(path) ? 'real' : 'unit';
+  if (/^tests\/(?!slow\/).+\//.test(path)) return 'real';
+  if (path.startsWith('tests/slow/') && contains(path, /\/(truth\/virtual\/|(virtual|moving)-fleet\.js)/)) return 'virtual';
+  // A slow file would gain little from a shared process, and may leave much behind in it.
+  return path.includes('/slow/') || contains(path, CHANGES_PROCESS) ? 'isolated' : 'unit';
 }
 
 /** The gate runs the pure tests with the lowest priority, so they may get a small share of a processor for minutes. */
 const STARVED_TIMEOUT_MS = 1_800_000;
 
-/** The groups run in this order. */
-const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = {
+const SIMULATED: TestProjectInlineConfiguration['test'] = {
   // Most objects of a simulation die young.
-  pure: {
-    isolate: false,
-    execArgv: ['--max-semi-space-size=64'],
-    testTimeout: STARVED_TIMEOUT_MS,
-    hookTimeout: STARVED_TIMEOUT_MS,
-  },
+  execArgv: ['--max-semi-space-size=64'],
+  testTimeout: STARVED_TIMEOUT_MS,
+  hookTimeout: STARVED_TIMEOUT_MS,
+};
+
+/** All groups share one queue, except `alone`, which follows it. */
+const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = {
+  pure: { ...SIMULATED, isolate: false },
+  virtual: SIMULATED,
   mocked: {},
-  unit: {},
-  // A test with real processes mostly waits. Each worker has its own ports.
-  real: { maxWorkers: 3 },
+  isolated: {},
+  unit: { isolate: false },
+  real: {},
   // These judge how a busy cluster reacts to faults, or load two processors.
   alone: { maxWorkers: 1 },
 };
@@ -64,23 +71,25 @@ const FROM_BUILD: ViteUserConfig = { plugins: [compiledPackages], ...resolving('
 /** Without a mode, vitest runs whichever files it is given. `long` has those that draw their cases, or have more of them. */
 function isIn(mode: string, path: string): boolean {
   if (mode === 'long') return /\/slow\//.test(path) || contains(path, /from '(fast-check|\S*\/search-size\.js)'/);
+  if (mode === 'affected') return ['quick', 'gate'].includes(tierOf(path));
   return mode === 'test' || tierOf(path) === mode;
 }
 
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   const files = ['bench', 'packages', 'tests'].flatMap(testFilesIn).filter((path) => isIn(mode, path));
   const groups = files.map(groupOf);
-  return Object.entries(GROUPS).map(([name, options], groupOrder) => ({
+  return Object.entries(GROUPS).map(([name, options]) => ({
     extends: true,
     // Only a source can get a mock in place of what it imports.
     ...(mode === 'test' || name === 'mocked' ? FROM_SOURCES : FROM_BUILD),
     test: {
       name,
       include: files.filter((_, at) => groups[at] === name),
-      sequence: { groupOrder },
+      sequence: { groupOrder: name === 'alone' ? 2 : 1 },
       // These tests share a machine. A project does not get this from the root, because it reads the root in another mode.
       bail: mode === 'systemd' ? 1 : 0,
-      ...(mode === 'long' ? { env: { REKNIT_TESTS: 'long' } } : { setupFiles: ['tests/support/fixed-seed.ts'] }),
+      env: { ...(mode === 'long' && { REKNIT_TESTS: 'long' }), ...(mode !== 'test' && { TESTS_BUILT: 'true' }) },
+      setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
       ...options,
     },
   }));
@@ -92,6 +101,7 @@ export default defineConfig(({ mode }) => ({
     environment: 'node',
     pool: 'forks',
     experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
+    sequence: { sequencer: LongestFirst },
     maxWorkers: '100%',
     // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
     testTimeout: 600_000,

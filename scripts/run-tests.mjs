@@ -4,8 +4,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseCLI, startVitest } from 'vitest/node';
+import { printDearest, RESULTS } from './testing/results.mjs';
 
-const RESULTS = 'tmp/test-results';
 /** More failures at once have a common cause: they would fail again, each after its own time limit. */
 const REPEATED_FILES_MAX = 10;
 
@@ -41,14 +41,18 @@ function summaryOf(path, module, blamed) {
   const state = module?.state();
   const finished = state === 'passed' || state === 'failed' || state === 'skipped';
   const tests = module === undefined ? [] : [...module.children.allTests()];
+  const { setupDuration = 0, collectDuration = 0, duration = 0 } = module?.diagnostic() ?? {};
   const count = (wanted) => tests.filter((test) => test.result().state === wanted).length;
   return {
     path: relative(process.cwd(), path),
     outcome: finished && state !== 'failed' && !blamed ? 'passed' : 'failed',
     finished,
-    seconds: Math.round((module?.diagnostic().duration ?? 0) / 100) / 10,
+    group: module?.project.name,
+    seconds: Math.round((setupDuration + collectDuration + duration) / 100) / 10,
+    cpuSeconds: module?.meta().cpuSeconds,
     passedTests: count('passed'),
     failedTests: count('failed'),
+    skippedTests: count('skipped'),
     firstFailure: [
       ...tests.filter((test) => test.result().state === 'failed').map((test) => describe(test.fullName, test.result().errors[0])),
       ...(module?.errors() ?? []).map((error) => describe('outside its tests', error)),
@@ -71,6 +75,7 @@ async function vitest(suite, words) {
   ]);
   process.exitCode = undefined;
   await startVitest('test', filter, { ...options, reporters: ['default', recorder] });
+  printDearest(recorder.files);
   return { ...recorder, passed: (process.exitCode ?? 0) === 0 };
 }
 

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { describe } from 'vitest';
 import { type Site, TOKEN, test } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
-import { expectFailure, LAUNCHER } from '../support/reknit-command.js';
+import { COMMAND_PACE, expectFailure, LAUNCHER } from '../support/reknit-command.js';
 
 async function answer(site: Site, schema: Parameters<typeof requireShape>[0], ...words: readonly string[]) {
   const { code, output, errors } = await site.command(...words, '--json');
@@ -198,7 +198,7 @@ describe.concurrent('an operator', () => {
     site.declare({ web: site.web('v1', { instances: 1 }), db: { driver: 'process', command, ports: site.port + 1 } });
     await site.begin();
     process.kill((await site.served(1))[0]!.pid, 'SIGKILL');
-    await expect.poll(async () => existsSync(site.path('used')) && (await site.command('status')).code).toBe(0);
+    await expect.poll(async () => existsSync(site.path('used')) && (await site.command('status')).code, COMMAND_PACE).toBe(0);
     const [web, db] = (await answer(site, 'status', 'status')).instances;
     expect([web.restarts, db.restarts, db.uptimeMs > web.uptimeMs]).toEqual([1, 0, true]);
     expect([db.memoryBytes > 200e6, db.cpuMs >= 290]).toEqual([true, true]);
@@ -301,7 +301,7 @@ describe.concurrent('an operator', () => {
     site.declare(job('test -e mended'));
     await site.begin();
     expect(await site.apply(job('exit 1'))).toMatchObject({ code: 1, outcome: 'restored' });
-    await expect.poll(async () => (await site.command('status')).output).toMatch(/next: +reknit restart job-1\n/);
+    await expect.poll(async () => (await site.command('status')).output, COMMAND_PACE).toMatch(/next: +reknit restart job-1\n/);
     site.write('mended');
     expect(await site.command('restart', 'job-1')).toMatchObject({ code: 0, errors: '' });
   });

@@ -6,7 +6,7 @@ import { readAgentConfig } from '@reknit/operations/cluster';
 import { beforeAll, expect, test } from 'vitest';
 import { Site } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
-import { type Ended, expectFailure, type Running, useBench } from '../support/reknit-command.js';
+import { COMMAND_PACE, type Ended, expectFailure, type Running, useBench } from '../support/reknit-command.js';
 
 const site = useBench(await Site.create());
 let hostB: Running;
@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 
 test('a command goes to the hosts that have its target', async () => {
-  await expect.poll(async () => (await onA('status')).code).toBe(0);
+  await expect.poll(async () => (await onA('status')).code, COMMAND_PACE).toBe(0);
   const before = await pids();
   expect(await onA('restart', 'web-2')).toMatchObject({
     code: 0,
@@ -134,7 +134,7 @@ test('a host is stopped from another, and takes no command while it is down or h
   await site.startHost('b');
   expectFailure(await onA('history', '--host', 'b'), 1, /fleet.remoteCommands/);
   await expect
-    .poll(async () => (await onA('scale', 'web', '2', '--fleet', '--dry-run')).output)
+    .poll(async () => (await onA('scale', 'web', '2', '--fleet', '--dry-run')).output, COMMAND_PACE)
     .toMatch(/changed by itself.*host a\n.*host b\n/s);
   expect(await site.command('history', '--host', 'a', '--data', 'b')).toMatchObject({ code: 2 });
 });

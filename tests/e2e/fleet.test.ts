@@ -6,7 +6,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { startCheckedLoad } from '../support/checked-load.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
-import { expectCleanStop, killQuietly, type Status, useBenchForEach } from '../support/reknit-command.js';
+import { COMMAND_PACE, expectCleanStop, killQuietly, type Status, useBenchForEach } from '../support/reknit-command.js';
 
 const SERVER = `
 import http from 'node:http';
@@ -84,7 +84,7 @@ test('replace follows an instance to another host, in maintenance too, and statu
   }
   expect(bench.run('replace', 'web-1')).toMatchObject({ code: 0, output: expect.stringMatching(/web-1 is replaced, verified/) });
   expect(await hostOf(1)).toBe('b');
-  await expect.poll(() => bench.run('status').output).toMatch(/elsewhere +web-1 +runs on b/);
+  await expect.poll(() => bench.run('status').output, COMMAND_PACE).toMatch(/elsewhere +web-1 +runs on b/);
   const pids = await Promise.all([1, 2].map(serving));
   for (const each of pids) killQuietly(each!.pid);
 });
@@ -98,7 +98,9 @@ test('an instance stays down where the surviving host declares it otherwise, unt
   await bench.loseHost('b', (await serving(2))!.pid);
   await survivor.said(/escalated +web-2/);
   for (const words of [['status'], ['why', 'web-2']])
-    await expect.poll(() => bench.run(...words).output).toMatch(/web-2 is declared differently than on b; .*reknit apply -f/);
+    await expect
+      .poll(() => bench.run(...words).output, COMMAND_PACE)
+      .toMatch(/web-2 is declared differently than on b; .*reknit apply -f/);
   expect(await serving(2)).toBeUndefined();
   expect(bench.run('resume', 'web-2')).toMatchObject({ code: 0 });
   await survivor.said(/resolved +web-2/);

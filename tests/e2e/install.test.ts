@@ -22,6 +22,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from '../../packages/cli/src/index.js';
 import { launchBrowser, openPage } from '../support/browser.js';
 import { testAuthority } from '../support/certificates.js';
+import { registryEnvironment } from '../support/environment.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
@@ -38,7 +39,9 @@ const projects = { tarball: join(scratch, 'from a tarball'), git: join(scratch, 
 
 /** The variables that `npm run` sets would point a nested npm at this repository. */
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name))),
+  ...Object.fromEntries(
+    Object.entries(registryEnvironment()).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name)),
+  ),
   XDG_STATE_HOME: join(scratch, 'state'),
   GIT_SSL_CAINFO: join(scratch, 'ca.pem'),
 };

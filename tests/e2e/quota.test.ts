@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { listenOnLoopback } from '../support/listen.js';
 import { freePortBlock } from '../support/ports.js';
-import { useBench } from '../support/reknit-command.js';
+import { COMMAND_PACE, useBench } from '../support/reknit-command.js';
 
 const KINDS = [
   { keyspace: 'default', condition: 'store', effect: 'the store refuses writes', cure: /alarm disarm$/ },
@@ -56,14 +56,16 @@ test.each(KINDS)(
 
     await bench.command('down');
     await up('1GiB');
-    await expect.poll(async () => (await status()).conditions.find(({ id }) => id === 'member/n1').state).toMatch(/ok|degraded/);
+    await expect
+      .poll(async () => (await status()).conditions.find(({ id }) => id === 'member/n1').state, COMMAND_PACE)
+      .toMatch(/ok|degraded/);
     const announced = pages.filter(({ resolved }) => resolved).length;
     expect([announced, await put()]).not.toEqual([1, expect.stringContaining('space')]);
     if (keyspace === 'default') await client.maintenance.disarmNoSpace();
     else requireShape('keyspace', JSON.parse((await bench.command('keyspace', 'disarm', keyspace, '--json')).output));
     await expect.poll(() => pages.at(-1).resolved).toBe(true);
     expect(await put()).toBe('stored');
-    await expect.poll(async () => (await status()).health).toBe('healthy');
+    await expect.poll(async () => (await status()).health, COMMAND_PACE).toBe('healthy');
   },
 );
 

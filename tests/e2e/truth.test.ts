@@ -1,12 +1,11 @@
 // Two rounds of the truth checker on real processes. tests/release/alone/truth.test.ts has longer runs.
-import { fileURLToPath } from 'node:url';
+
 import { expect, test } from 'vitest';
+import { LAUNCHER } from '../support/reknit-command.js';
 import { expectVerdict } from '../truth/expect.js';
 import { planOf } from '../truth/plan.js';
 import { runReal } from '../truth/real/index.js';
 import { fleetOn } from '../truth/world.js';
-
-const LAUNCHER = fileURLToPath(new URL('../../packages/cli/bin/reknit.mjs', import.meta.url));
 
 test.for([
   {

@@ -7,6 +7,7 @@ import { clientAt } from '../support/clients.js';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import {
+  COMMAND_PACE,
   expectCleanStop,
   expectFailure,
   killQuietly,
@@ -101,7 +102,7 @@ test('a node whose member was removed is not waited for, and its ports may be so
     const again = await up();
     expect(again.output).toMatch(/n3 +– +removed/);
     await expect
-      .poll(() => bench.run('status'))
+      .poll(() => bench.run('status'), COMMAND_PACE)
       .toMatchObject({ code: 0, output: expect.stringMatching(/healthy[\s\S]*n3 +– +removed/) });
     expect(bench.status().members.filter(({ role }) => role === 'leader')).toHaveLength(1);
     expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 2 have the same data') });
@@ -118,7 +119,7 @@ test('who joins is started by the very command that was printed, and told as a l
   const words = printed.replaceAll('PORT', String(port + 25)).replaceAll('DIR', 'n4');
   bench.start(...words.split(/[\s\\]+/).filter((word) => word !== ''));
   await expect
-    .poll(() => bench.run('status'))
+    .poll(() => bench.run('status'), COMMAND_PACE)
     .toMatchObject({ code: 0, output: expect.stringMatching(/healthy[\s\S]* n4 +– +learner/) });
   expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 3 have the same data') });
 });

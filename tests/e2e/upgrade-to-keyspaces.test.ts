@@ -6,7 +6,7 @@ import { createClient } from '../../packages/client/src/index.js';
 import { startCheckedLoad } from '../support/checked-load.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
-import { type Ended, LAUNCHER, useBench } from '../support/reknit-command.js';
+import { COMMAND_PACE, type Ended, LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 
 const RELEASED = releasedLauncher('cdf68679');
@@ -55,7 +55,7 @@ test.skipIf(RELEASED === undefined)(
 
     await roll(LAUNCHER, ...HOSTS);
     // Agents announce their version a moment after their start.
-    await expect.poll(() => reknit('upgrade finish')).toMatchObject({ code: 0 });
+    await expect.poll(() => reknit('upgrade finish'), COMMAND_PACE).toMatchObject({ code: 0 });
     await expectLevels(newestLevel(), newestLevel());
     expect(await create(endpoints[0]!)).toMatchObject({ code: 0 });
     await using client = createClient({ endpoints, timeoutMs: 60_000 });

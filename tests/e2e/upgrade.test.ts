@@ -11,6 +11,7 @@ import { requireShape } from '../support/json-shapes.js';
 import { canHaveMachines, Site } from '../support/machines/site.js';
 import { freePortBlock } from '../support/ports.js';
 import {
+  COMMAND_PACE,
   expectCleanStop,
   expectFailure,
   killQuietly,
@@ -84,7 +85,7 @@ test.skipIf(RELEASED === undefined)(
 
     await change('a', 'next');
     await expect
-      .poll(() => reknit('status').output)
+      .poll(() => reknit('status').output, COMMAND_PACE)
       .toMatch(/every member and agent runs the new version.*reknit upgrade finish/);
     expect(await levels()).toMatchObject(HOSTS.map(() => ({ level: 3, knows: NEXT })));
     // All at once: what the older version knows then is what it finds on the disks.

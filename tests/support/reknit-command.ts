@@ -8,12 +8,20 @@ import { fileURLToPath } from 'node:url';
 import { commandLineOf, directoryOf, type Ended, findProcesses, killQuietly, Running } from '@reknit/drill/rig';
 import type { HealthCondition, Incident } from '@reknit/recovery';
 import { beforeEach, expect } from 'vitest';
+import { buildIfStale } from '../../packages/cli/bin/build-if-stale.mjs';
+import { countOrphans } from './cpu-time.js';
 import { freePortBlock } from './ports.js';
 import { atEnd } from './scratch.js';
 
 export { type Ended, killQuietly, type Running };
 
-export const LAUNCHER: string = fileURLToPath(new URL('../../packages/cli/bin/reknit.mjs', import.meta.url));
+export const LAUNCHER: string = fileURLToPath(new URL('bin/reknit.mjs', import.meta.url));
+
+// A tier is built before it starts. A file that runs from the sources needs a current command too.
+if (process.env.TESTS_BUILT === undefined) buildIfStale(fileURLToPath(new URL('../..', import.meta.url)));
+
+/** For a poll that runs a command each time. At the default pace it would keep a processor busy. */
+export const COMMAND_PACE = { interval: 700 } as const;
 
 const WITHIN_MS = 180_000;
 const newDirectory = (): string => mkdtempSync(join(tmpdir(), 'reknit-e2e-'));
@@ -80,7 +88,7 @@ export class Workbench {
       encoding: 'utf8',
       timeout: WITHIN_MS,
     });
-    return { code: status, output: stdout, errors: withoutBuild(stderr) };
+    return { code: status, output: stdout, errors: stderr };
   }
 
   json<Answer>(...words: readonly string[]): Answer {
@@ -133,6 +141,7 @@ export class Workbench {
 
   async close(): Promise<void> {
     for (const running of this.#running) await running.kill();
+    countOrphans(this.processes());
     // The agent first: it would start its nodes again.
     for (const pid of [...this.processes(' agent --config '), ...this.processes()]) killQuietly(pid);
     // The workers of nginx overwrite their command lines.
@@ -145,9 +154,6 @@ export class Workbench {
     return { cwd: this.directory, env: { ...env, XDG_STATE_HOME: this.path('state'), ...this.environment } };
   }
 }
-
-/** A launcher in a checkout may have had to build first. */
-const withoutBuild = (errors: string): string => errors.replace('building…\n', '');
 
 /** `atEnd` closes it. */
 export function useBench<Bench extends Workbench = Workbench>(bench = new Workbench() as Bench): Bench {

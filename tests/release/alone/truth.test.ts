@@ -1,7 +1,8 @@
 // The truth checker on real processes. Three fleets at once would starve their agents, so the runs take turns.
 // `npm run soak:truth` runs more and longer seeds.
-import { fileURLToPath } from 'node:url';
+
 import { describe, test } from 'vitest';
+import { LAUNCHER } from '../../support/reknit-command.js';
 import { releasedLauncher } from '../../support/released-version.js';
 import { expectVerdict } from '../../truth/expect.js';
 import { planOf } from '../../truth/plan.js';
@@ -10,7 +11,6 @@ import { drawWalk } from '../../truth/walk.js';
 import { fleetOn, type Plan } from '../../truth/world.js';
 
 const [FIRST, SECOND] = [releasedLauncher('cdf68679'), releasedLauncher('31ad1f43')];
-const LAUNCHER = fileURLToPath(new URL('../../../packages/cli/bin/reknit.mjs', import.meta.url));
 
 test.for([19, 20])('the walk of seed %i is reported truly', async (seed) => {
   expectVerdict(await runReal(drawWalk(seed, 80_000, 'faults only'), { launcher: LAUNCHER }));
