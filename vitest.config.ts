@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { tierOf } from './scripts/testing/tiers.mjs';
+import { COMPILER_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
 import { LongestFirst } from './tests/support/longest-first.js';
@@ -45,8 +46,7 @@ function groupOf(path: string): Group {
 const STARVED_TIMEOUT_MS = 1_800_000;
 
 const SIMULATED: TestProjectInlineConfiguration['test'] = {
-  // Most objects of a simulation die young.
-  execArgv: ['--max-semi-space-size=64'],
+  execArgv: SIMULATION_FLAGS,
   testTimeout: STARVED_TIMEOUT_MS,
   hookTimeout: STARVED_TIMEOUT_MS,
 };
@@ -90,6 +90,7 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       bail: mode === 'systemd' ? 1 : 0,
       env: { ...(mode === 'long' && { REKNIT_TESTS: 'long' }), ...(mode !== 'test' && { TESTS_BUILT: 'true' }) },
       setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
+      execArgv: COMPILER_FLAGS,
       ...options,
     },
   }));

@@ -11,6 +11,7 @@ import { journalRound } from './damage/journal-round.mjs';
 import { MEMBER_FILES, memberRound } from './damage/member-round.mjs';
 import { exitWithUsage } from './flags.mjs';
 import { limitsOf, readSoakFlags, runSoak } from './soak-frame.mjs';
+import { SIMULATION_FLAGS } from './testing/v8-flags.mjs';
 
 const TARGETS = [...Object.keys(MEMBER_FILES).flatMap((kind) => [`${kind}:1`, `${kind}:3`]), 'journal'];
 /** One damage takes a fraction of a second. */
@@ -49,7 +50,7 @@ class Worker {
   #ended;
 
   constructor(home) {
-    this.#child = fork(fileURLToPath(import.meta.url), ['--worker', home], { execArgv: ['--max-semi-space-size=32'] });
+    this.#child = fork(fileURLToPath(import.meta.url), ['--worker', home], { execArgv: SIMULATION_FLAGS });
     this.#ended = once(this.#child, 'exit');
   }
 

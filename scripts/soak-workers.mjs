@@ -1,8 +1,7 @@
 // Processes of a soak, each of which makes one run at a time: the soak's own script, started once more as a worker.
 import { fork } from 'node:child_process';
+import { SIMULATION_FLAGS } from './testing/v8-flags.mjs';
 
-/** Most of what a run allocates dies young: a larger nursery makes a seed a tenth faster. */
-const WORKER_OPTIONS = ['--max-semi-space-size=32'];
 const VARIABLE = 'REKNIT_SOAK_WORKER';
 
 export const isWorker = () => process.env[VARIABLE] !== undefined;
@@ -14,7 +13,7 @@ export class Workers {
   /** @param script that answers each message with one */
   constructor(script, count) {
     this.#all = Array.from({ length: count }, () =>
-      fork(script, process.argv.slice(2), { env: { ...process.env, [VARIABLE]: '1' }, execArgv: WORKER_OPTIONS }),
+      fork(script, process.argv.slice(2), { env: { ...process.env, [VARIABLE]: '1' }, execArgv: SIMULATION_FLAGS }),
     );
     this.#idle = [...this.#all];
   }
