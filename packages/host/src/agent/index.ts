@@ -30,6 +30,7 @@ export { connectAgent } from './connect-agent.js';
 export { createAgent, type RunningAgent } from './create-agent.js';
 export type { DashboardServer, DashboardSources, LoadDashboard } from './dashboard/listener.js';
 export type { Grant } from './dashboard/tokens.js';
+export * from './deprecated.js';
 export { agentConfigPath, digestOfSource, writeConfigFile } from './desired/config-file.js';
 export type { FleetReply } from './desired/fleet-messages.js';
 export { type Revision, readHistory } from './desired/history.js';

@@ -1,5 +1,6 @@
 export { type InitPlan, machineFolder, sharedYamlPath } from './plan-init.js';
 export {
+  hostPort,
   INIT_DEFAULTS,
   type InitSettings,
   type Machine,

@@ -10,6 +10,7 @@ export type {
 export type { ApplyAnswer, ApplyRequest, Effect, Input, Progress } from './contract.js';
 export { difference } from './difference.js';
 export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './executor.js';
+export { reportingExits } from './exits.js';
 export { FleetController, type KnownHost } from './fleet/controller.js';
 export { FleetFollower } from './fleet/follower.js';
 export type { FleetAnswer, FleetRequest, HostAnswers, HostOrder, WantedShare } from './fleet/protocol.js';
