@@ -71,9 +71,8 @@ test('the deprecated runOnHost runs a command with the secret of a configuration
   const dataDir = scratchDirectory();
   const secretFile = join(dataDir, 'secret');
   writeFileSync(secretFile, secret, { mode: 0o600 });
-  const config = parseAgentConfig(
-    JSON.stringify({ dataDir, secretFile, nodes: [], store: { endpoints: ['http://127.0.0.1:1'] } }),
-  );
+  const node = { name: 'n1', command: 'node', args: [], clientUrl: 'http://127.0.0.1:1', dataDir: '/n1', logFile: '/n1.log' };
+  const config = parseAgentConfig(JSON.stringify({ dataDir, secretFile, nodes: [node] }));
   const texts: string[] = [];
   const command = { words: ['status'], origin: { by: 'me@a' }, onOutput: (_: string, text: string) => void texts.push(text) };
   expect(await runOnHost(config, (await listen()).address, command)).toBe(7);
