@@ -90,11 +90,16 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       bail: mode === 'systemd' ? 1 : 0,
       env: { ...(mode === 'long' && { REKNIT_TESTS: 'long' }), ...(mode !== 'test' && { TESTS_BUILT: 'true' }) },
       setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
+      // This defers to the root, which alone gets --maxWorkers.
+      maxWorkers: 0,
       execArgv: COMPILER_FLAGS,
       ...options,
     },
   }));
 }
+
+/** A test with real processes mostly waits, so these tiers run more files at once than a small machine has processors. */
+const WORKERS: Readonly<Record<string, number>> = { gate: 4, release: 3, affected: 3 };
 
 export default defineConfig(({ mode }) => ({
   test: {
@@ -103,7 +108,7 @@ export default defineConfig(({ mode }) => ({
     pool: 'forks',
     experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
     sequence: { sequencer: LongestFirst },
-    maxWorkers: '100%',
+    maxWorkers: WORKERS[mode] ?? '100%',
     // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
     testTimeout: 600_000,
     hookTimeout: 300_000,
