@@ -1,9 +1,9 @@
 // Runs one tier of vitest.config.ts. With CI set it also writes the results to tmp/test-results, and runs each test file that
 // failed once more, alone: a file that passes then is reported as flaky and does not fail the suite.
-// Usage: node scripts/run-tests.mjs TIER[:GROUP | :!GROUP] [ARGUMENTS OF VITEST]
+// Usage: node scripts/run-tests.mjs TIER[:GROUP...] [ARGUMENTS OF VITEST]
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { parseCLI, startVitest } from 'vitest/node';
+import { DefaultReporter, parseCLI, startVitest } from 'vitest/node';
 import { printDearest, RESULTS } from './testing/results.mjs';
 
 /** More failures at once have a common cause: they would fail again, each after its own time limit. */
@@ -14,6 +14,7 @@ class Recorder {
   files = [];
   looseErrors = 0;
   #planned = [];
+  #ended = 0;
 
   onTestRunStart(specifications) {
     this.#planned = specifications.map(({ moduleId }) => moduleId);
@@ -27,6 +28,14 @@ class Recorder {
     console.log(`✗ ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${error?.stack ?? error?.message}`);
   }
 
+  onTestModuleEnd(module) {
+    const { path, outcome, seconds, cpuSeconds } = summaryOf(module.moduleId, module, false);
+    for (const error of [module, ...module.children.allSuites()].flatMap((part) => part.errors()))
+      console.log(`✗ ${path} fails outside its tests:\n${error.stack ?? error.message}`);
+    const progress = `${++this.#ended}/${this.#planned.length}`;
+    console.log(`[${progress}] ${outcome} ${path} (${seconds} s, CPU ${cpuSeconds?.toFixed(1) ?? '-'} s)`);
+  }
+
   onTestRunEnd(modules, errors) {
     const byPath = new Map(modules.map((module) => [module.moduleId, module]));
     const blamed = new Set(errors.map((error) => error.VITEST_TEST_PATH));
@@ -35,6 +44,11 @@ class Recorder {
     const unattributed = errors.filter((error) => !byPath.has(error.VITEST_TEST_PATH)).length;
     this.looseErrors = Math.max(0, unattributed - unfinished);
   }
+}
+
+/** Prints what tests log, and the errors and totals at the end. The recorder has the line for each file. */
+class WithoutFiles extends DefaultReporter {
+  printTestModule() {}
 }
 
 function summaryOf(path, module, blamed) {
@@ -62,7 +76,8 @@ function summaryOf(path, module, blamed) {
 
 const describe = (where, error) => `${where}: ${error?.message.split('\n')[0]}`.slice(0, 400);
 
-async function vitest(suite, words) {
+/** @param only the one file to run, whatever the words select */
+async function vitest(suite, words, only) {
   const recorder = new Recorder();
   const [tier, ...groups] = suite.split(':');
   const { filter, options } = parseCLI([
@@ -74,15 +89,18 @@ async function vitest(suite, words) {
     ...words,
   ]);
   process.exitCode = undefined;
-  await startVitest('test', filter, { ...options, reporters: ['default', recorder] });
-  printDearest(recorder.files);
+  await startVitest('test', only === undefined ? filter : [only], {
+    ...options,
+    reporters: [new WithoutFiles({ summary: false }), recorder],
+  });
+  if (only === undefined) printDearest(recorder.files);
   return { ...recorder, passed: (process.exitCode ?? 0) === 0 };
 }
 
 /** @returns the file's results in its second run */
 async function repeat(suite, words, { path, firstFailure }) {
   console.log(`== once more, alone: ${path}`);
-  const { passed, files } = await vitest(suite, [...words, '--no-file-parallelism', join(process.cwd(), path)]);
+  const { passed, files } = await vitest(suite, words, join(process.cwd(), path));
   const again = files.find((file) => file.path === path);
   if (again === undefined) throw new Error(`vitest did not find ${path} again`);
   return { ...again, firstFailure, outcome: passed ? 'flaky' : 'failed' };

@@ -33,6 +33,8 @@ const STAND_INS = {
   tsc: 'call build',
   biome: 'call lint',
   knip: '',
+  micromamba: '',
+  postgres: '',
   reknit: '',
   dpkg: 'exit 1',
   'apt-get': 'call "apt-get $1"',
@@ -48,11 +50,12 @@ interface Run {
 function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
   const home = mkdtempSync(join(tmpdir(), 'reknit-gate-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  for (const path of ['.ci/run', 'package.json', 'scripts/sum-results.mjs']) cpSync(join(ROOT, path), join(home, path));
+  for (const path of ['.ci/run', 'package.json', 'scripts/sum-results.mjs', 'scripts/testing/results.mjs'])
+    cpSync(join(ROOT, path), join(home, path));
   mkdirSync(join(home, 'bin'));
   for (const [name, text] of Object.entries(STAND_INS))
     writeFileSync(join(home, 'bin', name), `#!/bin/sh${STEPS}\n${text}\n`, { mode: 0o755 });
-  const env = { PATH: `${home}/bin:${process.env.PATH}`, FAILING: failing };
+  const env = { PATH: `${home}/bin:${process.env.PATH}`, FAILING: failing, POSTGRES_17_BIN: `${home}/bin` };
   const { status, stdout } = spawnSync('sh', ['-c', command], { cwd: home, env, encoding: 'utf8' });
   const lines = (text: string): string[] => text.trimEnd().split('\n');
   return { status, lastLine: lines(stdout).at(-1), calls: lines(readFileSync(join(home, 'calls'), 'utf8')) };
@@ -89,7 +92,7 @@ test('the gate calls npm cit without install scripts, and with test:release it r
   expect(flags.flatMap((flag) => mutants(flag)).sort()).toEqual(mutants().sort());
 });
 
-test.each(['lint', 'quick', 'apt-get install', 'gate:pure', 'gate:!pure'])(
+test.each(['lint', 'quick', 'apt-get install', 'gate:pure:virtual', 'gate:mocked:isolated:real:alone'])(
   'a failure of %s fails the gate and skips no test',
   (step) => {
     const run = runGate(step);
@@ -97,6 +100,11 @@ test.each(['lint', 'quick', 'apt-get install', 'gate:pure', 'gate:!pure'])(
     expect(testSteps(run)).toEqual(testSteps(runGate()));
   },
 );
+
+test('a program that is missing after the installation fails the gate', () => {
+  const run = runGate('', 'POSTGRES_17_BIN=$PWD/none/bin bash .ci/run');
+  expect(run).toMatchObject({ status: 1, lastLine: expect.stringMatching(/^[1-9]\d* passed, 1 failed$/) });
+});
 
 test('the gate runs no test if the build fails', () => {
   expect(runGate('build')).toMatchObject({ status: 1, lastLine: '0 passed, 1 failed' });

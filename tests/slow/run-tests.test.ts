@@ -38,13 +38,18 @@ describe('a suite in CI', () => {
   };
   const suite = (filter: string, env: NodeJS.ProcessEnv = { CI: 'true' }): Ended =>
     run('run-tests', ['small', '--globals', filter], env);
-  const sum = (failedSteps: number): Ended => run('sum-results', ['tmp/test-results', String(failedSteps)]);
+  const sum = (failedSteps: number): Ended => {
+    const { status, lines } = run('sum-results', ['tmp/test-results', String(failedSteps)]);
+    // The table of the dearest files ends with an empty line.
+    return { status, lines: lines.slice(lines.lastIndexOf('') + 1) };
+  };
 
   beforeAll(() => {
     project = mkdtempSync(join(tmpdir(), 'reknit-suite-'));
     const files = {
       passing: PASSING,
       failing: FAILING,
+      skips: `test('passes', () => {}); test.runIf(false)('needs a program', () => {});`,
       broken: `throw new Error('before any test');`,
       'flaky-test': failingOnce(`throw new Error('once');`),
       'flaky-process': failingOnce(`process.kill(process.pid, 'SIGKILL'); await new Promise(() => {});`),
@@ -92,6 +97,11 @@ describe('a suite in CI', () => {
     expect(suite('nothing-of-this-name').status).toBe(1);
     expect(suite('passing').status).toBe(0);
     expect(sum(2)).toEqual({ status: 1, lines: ['2 passed, 2 failed'] });
+  });
+
+  it('prints each file as it ends and among the dearest, and counts skipped tests', () => {
+    expect(suite('skips').lines.join('\n')).toMatch(/\[1\/1\] passed skips.*dearest files\n.* skips\.test\.mjs/s);
+    expect(sum(0)).toEqual({ status: 0, lines: ['skipped: 1 in skips.test.mjs', '1 skipped', '1 passed, 0 failed'] });
   });
 
   it('repeats nothing elsewhere, and names a failure at once', () => {

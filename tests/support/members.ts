@@ -7,7 +7,6 @@ import type { TestCertificate } from './certificates.js';
 import { LAUNCHER } from './reknit-command.js';
 import { atEnd } from './scratch.js';
 
-export const hasEtcd = (): boolean => spawnSync('etcd', ['--version']).status === 0;
 /** Since etcd 3.6 only etcdutl works on files. What an older etcdctl has restored makes such an etcd panic. */
 export const FILE_TOOL = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
 export const ETCD = { command: ['etcd'] };

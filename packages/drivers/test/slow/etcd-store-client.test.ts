@@ -1,12 +1,12 @@
 import { CONTROLLER_KEY, ControllerElection } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasEtcd, useEtcd } from '../../../tests/support/members.js';
-import { createEtcdStoreClient, type EtcdStoreClient } from '../src/index.js';
+import { useEtcd } from '../../../../tests/support/members.js';
+import { createEtcdStoreClient, type EtcdStoreClient } from '../../src/index.js';
 
 const options = { timeoutMs: 3000 };
 
-describe.runIf(hasEtcd())('the engine’s view of the store, on etcd itself', async () => {
+describe('the engine’s view of the store, on etcd itself', async () => {
   const etcd = await useEtcd();
   let store: EtcdStoreClient;
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasEtcd, useEtcd } from '../../../tests/support/members.js';
-import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '../src/index.js';
+import { useEtcd } from '../../../../tests/support/members.js';
+import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '../../src/index.js';
 
 const options = { timeoutMs: 3000 };
 
-describe.runIf(hasEtcd())('records in an etcd that others use too', async () => {
+describe('records in an etcd that others use too', async () => {
   const [records, patient] = [await useEtcd(), await useEtcd()];
   let store: EtcdStoreClient;
   let raw: EtcdStoreClient;
