@@ -1,40 +1,17 @@
-// Backups of real members into a folder, and the commands that read them.
-import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
+import { readdirSync, rmSync, truncateSync } from 'node:fs';
 import { type BackupStatus, openStorage, readCatalogue, runBackup } from '@reknit/backup';
 import { createClient } from '@reknit/client';
 import { expect, onTestFinished, test } from 'vitest';
+import { testMixedBackup } from '../scenarios/mixed-backup.js';
+import { stored, useBackupBench } from '../support/backup-bench.js';
 import { keysOfCluster, Load } from '../support/backup-load.js';
 import { testAuthority } from '../support/certificates.js';
 import { enableUsers } from '../support/clients.js';
-import { requireShape } from '../support/json-shapes.js';
 import { planMember, planMembers, startMembers } from '../support/members.js';
-import { expectFailure, type Running, useBench } from '../support/reknit-command.js';
-import { releasedLauncher } from '../support/released-version.js';
+import { expectFailure, type Running } from '../support/reknit-command.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const bench = useBench();
-bench.write('key', randomBytes(32).toString('hex'));
-
-const WRITER = `
-  import { openStorage, readKeyFile, runBackup } from '${new URL('../../packages/backup/dist/index.js', import.meta.url)}';
-  import { createClient } from '${new URL('../../packages/client/dist/index.js', import.meta.url)}';
-  const [to, endpoints] = process.argv.slice(2);
-  await runBackup({
-    storage: await openStorage({ to }), key: await readKeyFile('key'), client: createClient({ endpoints }), scratchDirectory: '.',
-    everyMs: 300, keepMs: 3600000, flushMs: 30, signal: new AbortController().signal,
-    onStatus: ({ storedRevision }) => console.log('stored', storedRevision ?? 'nothing', ''),
-  });`;
-bench.write('writer.mjs', WRITER);
-
-const stored = (writer: Running, revision: number): Promise<string> => writer.said(new RegExp(`stored ${revision} `));
-
-function answer(schema: string, ...words: readonly string[]): Record<string, unknown> {
-  const { code, output, errors } = bench.run(...words, '--json');
-  expect({ code, errors }).toEqual({ code: 0, errors: '' });
-  requireShape(schema, JSON.parse(output));
-  return JSON.parse(output);
-}
+const { bench, answer } = useBackupBench();
 
 test.each(['raft', 'paxos', 'zab'])(
   '%s: after the loss of everything, a revision of a backup under load equals the model',
@@ -77,40 +54,7 @@ test.each(['raft', 'paxos', 'zab'])(
   },
 );
 
-const RELEASED = releasedLauncher('cdf68679');
-
-test.runIf(RELEASED)(
-  'this version and cdf68679 continue and restore the backup of each other, and several hosts get the same bytes',
-  async () => {
-    const packages = new URL('../../packages/', import.meta.url).href;
-    bench.write('released.mjs', WRITER.replaceAll(packages, new URL('../../', pathToFileURL(RELEASED!)).href));
-    const cluster = await startMembers(1);
-    await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
-    const load = new Load();
-    const place = ['--storage', 'mixed', '--key-file', 'key'];
-    for (const script of ['released.mjs', 'writer.mjs', 'released.mjs']) {
-      const writer = bench.startScript(script, 'mixed', cluster.endpoints.join());
-      await stored(writer, load.revision);
-      await stored(writer, await load.run(client, 10));
-      await writer.kill();
-      expect(await bench.startScript(RELEASED!, 'backup', 'extract', 'old.db', ...place).ended()).toMatchObject({ code: 0 });
-      expect(answer('backup', 'backup', 'extract', 'new.db', ...place)).toMatchObject({ revision: load.revision, warnings: [] });
-      expect(readFileSync(bench.path('new.db')).equals(readFileSync(bench.path('old.db')))).toBe(true);
-    }
-    expect(answer('backup', 'backup', 'list', ...place)).toMatchObject({
-      branches: [{ lastRevision: load.revision }],
-      strangers: [],
-    });
-
-    const members = ['--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2'];
-    const restore = ['restore', '--from', 'mixed', '--key-file', 'key', ...members, '--name', 'a', '--data-dir', 'host-a'];
-    const relative = bench.run(...restore, '--to', '1ms');
-    expectFailure(relative, 2, `--revision ${load.revision} --branch 1-`);
-    const first = answer('restore', ...restore) as { backup: { othersCommand: string }; snapshot: object };
-    const other = first.backup.othersCommand.replace('NAME', 'b').replace('host-a', 'host-b').split(' ').slice(1);
-    expect(answer('restore', ...other).snapshot).toEqual(first.snapshot);
-  },
-);
+testMixedBackup(LAST_RELEASE);
 
 test('with TLS and users the commands back up, verify, go back by time and prefix, prune, and explain bad input', async () => {
   const authority = await testAuthority(bench.directory);

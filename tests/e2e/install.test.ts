@@ -1,167 +1,41 @@
-// Installs the last commit as a user does, from a tarball and from a git URL, into empty projects outside the repository.
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import {
-  chmodSync,
-  cpSync,
-  createReadStream,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { createServer } from 'node:https';
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { build } from 'rolldown';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { startCluster } from '../../packages/cli/src/index.js';
+import {
+  compile,
+  FIRST_ANSWER,
+  IMPORT,
+  install,
+  QUIET,
+  ROOT,
+  run,
+  scratch,
+  testInstalledPackage,
+  tool,
+} from '../scenarios/installed-package.js';
 import { launchBrowser, openPage } from '../support/browser.js';
-import { testAuthority } from '../support/certificates.js';
-import { registryEnvironment } from '../support/environment.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
-import { scratchDirectory } from '../support/scratch.js';
 import { followTutorial } from '../support/tutorial.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const INSTALLED_MB_MAX = 40;
-const QUIET = ['--no-audit', '--no-fund', '--prefer-offline'];
-
-const scratch = scratchDirectory();
 const clone = join(scratch, 'clone');
-const projects = { tarball: join(scratch, 'from a tarball'), git: join(scratch, 'from git') };
-
-/** The variables that `npm run` sets would point a nested npm at this repository. */
-const env = {
-  ...Object.fromEntries(
-    Object.entries(registryEnvironment()).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name)),
-  ),
-  XDG_STATE_HOME: join(scratch, 'state'),
-  GIT_SSL_CAINFO: join(scratch, 'ca.pem'),
-};
-
-async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
-  try {
-    return (await promisify(execFile)(command, args, { cwd, env })).stdout;
-  } catch (error) {
-    throw new Error(`${error}\n${(error as { stdout?: string }).stdout}`);
-  }
-}
+const project = join(scratch, 'from a tarball');
 
 const reknit = (project: string, ...args: string[]) => run(project, join(project, 'node_modules/.bin/reknit'), ...args);
-
-async function install(project: string, ...args: string[]): Promise<void> {
-  mkdirSync(project);
-  writeFileSync(join(project, 'package.json'), '{}');
-  await run(project, 'npm', 'install', ...QUIET, ...args);
-}
 
 async function packAndInstall(): Promise<void> {
   await run(scratch, 'git', 'clone', '--quiet', ROOT, clone);
   await run(clone, 'git', 'remote', 'set-url', 'origin', 'https://user:token@git.example/team/reknit.git');
   await run(clone, 'npm', 'ci', '--ignore-scripts', ...QUIET);
   const tarball = (await run(clone, 'npm', 'pack', '--silent')).trim();
-  await install(projects.tarball, '--ignore-scripts', join(clone, tarball));
+  await install(project, '--ignore-scripts', join(clone, tarball));
 }
 
-/** Git can clone from any web server that serves the files of a bare repository. */
-async function installOverHttps(): Promise<void> {
-  await run(scratch, 'git', 'clone', '--quiet', '--bare', '--no-local', ROOT, 'reknit.git');
-  await run(join(scratch, 'reknit.git'), 'git', 'update-server-info');
-  const { certFile, keyFile } = await (await testAuthority(scratch)).issue('git');
-  const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (request, response) => {
-    createReadStream(join(scratch, new URL(request.url, 'https://localhost').pathname))
-      .on('error', () => response.writeHead(404).end())
-      .pipe(response);
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  try {
-    await install(projects.git, `git+https://127.0.0.1:${server.address().port}/reknit.git`);
-  } finally {
-    server.close();
-  }
-}
-
-/** These tools have 300 packages, which not every `npm ci` should have to install. */
-async function installTools(): Promise<void> {
-  cpSync(join(ROOT, 'tests/e2e/tools'), join(scratch, 'tools'), { recursive: true });
-  await run(join(scratch, 'tools'), 'npm', 'ci', '--ignore-scripts', ...QUIET);
-}
-
-const tool = (name: string): string => join(scratch, 'tools/node_modules/.bin', name);
-
-beforeAll(async () => {
-  const installs = [packAndInstall(), installOverHttps(), installTools()];
-  await Promise.allSettled(installs);
-  await Promise.all(installs);
-}, 900_000);
-
-const FIRST_ANSWER = `
-startCluster({ nodes: 1 }).then(async (cluster) => {
-  await cluster.client().kv.put({ key: 'k', value: 'v' });
-  const { kvs } = await cluster.client().kv.range({ key: 'k' });
-  console.log(JSON.stringify({ keys: kvs.length, ms: Math.round(performance.now()) }));
-  await cluster.stop();
-});`;
-const IMPORT = "import { startCluster } from 'reknit';";
-
-async function compile(project: string, module: string, moduleResolution: string, files: string[]): Promise<void> {
-  const typeRoots = [join(ROOT, 'node_modules/@types')];
-  const compilerOptions = { module, moduleResolution, target: 'es2022', strict: true, typeRoots, outDir: moduleResolution };
-  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
-  await run(project, join(ROOT, 'node_modules/.bin/tsc'));
-}
-
-describe.each(Object.entries(projects))('installed from %s', (source, project) => {
-  test('it is small, and answers through import, require and npx', async () => {
-    writeFileSync(join(project, 'first.mjs'), IMPORT + FIRST_ANSWER);
-    writeFileSync(join(project, 'first.cjs'), `const { startCluster } = require('reknit');${FIRST_ANSWER}`);
-    const imported = JSON.parse(await run(project, process.execPath, 'first.mjs'));
-    const required = JSON.parse(await run(project, process.execPath, 'first.cjs'));
-    expect([imported.keys, required.keys]).toEqual([1, 1]);
-    expect(await run(project, 'npx', '--no', '--', 'reknit', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
-
-    const megabytes = Number.parseInt(await run(project, 'du', '-sm', 'node_modules'), 10);
-    const packages = Object.keys(JSON.parse(readFileSync(join(project, 'node_modules/.package-lock.json'), 'utf8')).packages);
-    console.log(`${source}: ${megabytes} MB in ${packages.length} packages; the first answer after ${imported.ms} ms`);
-    expect(megabytes).toBeLessThanOrEqual(INSTALLED_MB_MAX);
-    expect(packages.filter((name) => /typescript|opentelemetry/.test(name))).toEqual([]);
-    expect(readdirSync(join(project, 'node_modules/reknit'))).toContain('LICENSE');
-  });
-
-  test('it works under Jest with fake timers, and under tsx in a .cts file', async () => {
-    const body = `const cluster = await startCluster({ nodes: 1 });
-      await cluster.client().put('k', new Uint8Array([118]));
-      const client = createClient({ endpoints: cluster.endpoints });
-      const value = await client.get('k');
-      client.close();
-      await cluster.stop();`;
-    writeFileSync(
-      join(project, 'jest.test.js'),
-      `const { startCluster } = require('reknit');
-      const { createClient } = require('reknit/client');
-      jest.useFakeTimers();
-      test('a put', async () => { ${body} expect(value).toBe('v'); }, 120_000);`,
-    );
-    await run(project, tool('jest'), 'jest.test.js');
-    const imports = `${IMPORT} import { createClient } from 'reknit/client';`;
-    writeFileSync(join(project, 'tsx.cts'), `${imports} (async () => { ${body} console.log(value); })();`);
-    expect(await run(project, tool('tsx'), 'tsx.cts')).toBe('v\n');
-  });
-
-  test("the README's example compiles and runs", async () => {
-    const blocks = [...readFileSync(join(clone, 'README.md'), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code);
-    writeFileSync(join(project, 'example.mts'), blocks.find((code) => code.includes('startCluster'))!);
-    await compile(project, 'nodenext', 'nodenext', ['example.mts']);
-    expect(await run(project, process.execPath, 'nodenext/example.mjs')).not.toBe('');
-  });
-});
+testInstalledPackage('a tarball', project, packAndInstall);
 
 test('the entry points of a built checkout resolve through a link', async () => {
   const project = join(scratch, 'linked');
@@ -173,8 +47,6 @@ test('the entry points of a built checkout resolve through a link', async () => 
 });
 
 describe('the tarball', () => {
-  const project = projects.tarball;
-
   test('publint and arethetypeswrong find nothing', async () => {
     const tarball = join(clone, readdirSync(clone).find((name) => name.endsWith('.tgz'))!);
     await run(scratch, tool('publint'), '--strict', tarball);
@@ -302,7 +174,6 @@ describe('the tarball', () => {
 });
 
 describe('the manual in the tarball', () => {
-  const project = projects.tarball;
   const installed = (path: string): string => join(project, 'node_modules/reknit', path);
 
   test('a user who is not root follows the tutorial, and sees what it shows', async () => {

@@ -4,8 +4,9 @@ import { type Site, test } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
 import { expectFailure, killQuietly } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const RELEASED = releasedLauncher('31ad1f43');
+const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 
 /** It notes its start and its exit, and takes a second to stop. */
 const worker = (name: string, more: object): object => ({

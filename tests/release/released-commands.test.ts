@@ -5,8 +5,9 @@ import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const LAUNCHERS = { new: LAUNCHER, old: releasedLauncher('31ad1f43') };
+const LAUNCHERS = { new: LAUNCHER, old: releasedLauncher(RELEASES['0.2.0']) };
 type Host = keyof typeof LAUNCHERS;
 const BOTH_WAYS = [
   ['new', 'old'],
@@ -14,7 +15,7 @@ const BOTH_WAYS = [
 ] as const;
 const WITHIN = { timeout: 60_000, interval: 200 };
 
-describe.skipIf(LAUNCHERS.old === undefined)('a fleet of this version and 31ad1f43', () => {
+describe.skipIf(LAUNCHERS.old === undefined)('a fleet of this version and 0.2.0', () => {
   const bench = useBench();
   const pages = {} as Record<Host, DashboardClient>;
   const json = async (version: Host, words: string) => {

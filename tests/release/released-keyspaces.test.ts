@@ -8,11 +8,12 @@ import { type Keys, keysOfCluster } from '../support/backup-load.js';
 import { freePortBlock } from '../support/ports.js';
 import { LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const RELEASED = releasedLauncher('31ad1f43');
+const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 const KEYS = Array.from({ length: 20 }, (_, at) => `order/${at}`);
 
-test.skipIf(RELEASED === undefined)('a keyspace and its backup that 31ad1f43 has written open whole', async () => {
+test.skipIf(RELEASED === undefined)('a keyspace and its backup that 0.2.0 has written open whole', async () => {
   const bench = useBench();
   const port = await freePortBlock(60);
   const file = [

@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, symlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
+import { registryEnvironment } from '../support/environment.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, type Running, useBench } from '../support/reknit-command.js';
@@ -18,11 +19,13 @@ const step = (name: string): string => [...steps.matchAll(new RegExp(`^${name} (
 const located = (program: string): string => execFileSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).trim();
 const ENVIRONMENT = ['-i', `PATH=${PATH}`, `HOME=${image}`];
 const reknit = (...words: string[]) => spawnSync('env', [...ENVIRONMENT, 'reknit', ...words], { cwd: image, encoding: 'utf8' });
+const buildTarball = (...words: string[]) =>
+  execFileSync(process.execPath, [`${ROOT}/scripts/build-tarball.mjs`, ...words], { env: registryEnvironment() });
 
 let port: number;
 beforeAll(async () => {
   const [source, target] = step('ADD').split(' ') as [string, string];
-  execFileSync(process.execPath, [`${ROOT}/scripts/build-tarball.mjs`, bench.path(source)]);
+  buildTarball(bench.path(source));
   for (const folder of [target, PATH, step('WORKDIR')]) mkdirSync(folder, { recursive: true });
   execFileSync('tar', ['-xzf', bench.path(source), '-C', target]);
   execFileSync('sh', ['-c', step('RUN')]);
@@ -87,7 +90,7 @@ test("the container's command reaps orphans, comes back among reused pids, and s
 });
 
 test('the tarball for arm64 runs a member under qemu-user, with its own native libraries', async () => {
-  execFileSync(process.execPath, [`${ROOT}/scripts/build-tarball.mjs`, '--arch', 'arm64', bench.path('arm64.tar.gz')]);
+  buildTarball('--arch', 'arm64', bench.path('arm64.tar.gz'));
   execFileSync('tar', ['-xzf', bench.path('arm64.tar.gz'), '-C', bench.directory]);
   expect(readdirSync(bench.path('reknit/node_modules/@lmdb'))).toEqual(['lmdb-linux-arm64']);
   // qemu-user refuses LMDB's map of 64 GiB with ENOMEM, so this copy gets a smaller one.

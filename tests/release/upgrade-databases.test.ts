@@ -12,10 +12,11 @@ import { freePortBlock } from '../support/ports.js';
 import { isRoot, scratch } from '../support/postgres-servers.js';
 import { LAUNCHER } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 import { PASSWORD } from '../twin/database.js';
 import { isAdmitted, type Login, sql } from '../twin/postgres-clients.js';
 
-const RELEASED = releasedLauncher('31ad1f43');
+const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 const HOSTS = ['a', 'b', 'c'] as const;
 type Host = (typeof HOSTS)[number];
 const PATIENCE = { timeout: 120_000, interval: 1000 };

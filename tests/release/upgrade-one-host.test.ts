@@ -6,8 +6,9 @@ import { expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
 import { isAlive, LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const RELEASED = releasedLauncher('31ad1f43');
+const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 
 test.skipIf(RELEASED === undefined)('on one host the upgrade names each step, and says truly what leads back', async () => {
   const bench = useBench();

@@ -45,6 +45,9 @@ export interface Applied {
   readonly steps: readonly Step[];
 }
 
+export const story = (steps: readonly Step[]): readonly string[] =>
+  steps.map(({ action, subject, outcome, isRestoring }) => `${isRestoring ? 'back: ' : ''}${action} ${subject} ${outcome}`);
+
 /** On a connection of its own. */
 export const request = (port: number): Promise<Served> =>
   new Promise((resolve, reject) => {

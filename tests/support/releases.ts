@@ -1,10 +1,19 @@
-/** The commit of each release, oldest first. After adding one, run tests/released-exports.test.ts with UPDATE_GOLDEN=1. */
-export const RELEASES = {
-  'early 0.1.0': 'a98d1f5',
-  '0.1.0': 'cdf68679',
-  '0.2.0': '31ad1f43',
-  '0.3.0': '37911e51',
-} as const;
+// The releases that programs, data and upgrades are tested against.
+
+/** Oldest first, each with its highest cluster level. After adding one, run tests/released-exports.test.ts with UPDATE_GOLDEN=1. */
+const LIST = [
+  { version: 'early 0.1.0', commit: 'a98d1f5', level: 3 },
+  { version: '0.1.0', commit: 'cdf68679', level: 4 },
+  { version: '0.2.0', commit: '31ad1f43', level: 5 },
+  { version: '0.3.0', commit: '37911e51', level: 6 },
+] as const;
+
+type Version = (typeof LIST)[number]['version'];
+
+/** The commit of each version. */
+export const RELEASES = Object.fromEntries(LIST.map(({ version, commit }) => [version, commit])) as Record<Version, string>;
 
 /** The gate upgrades from this one. Older ones belong to the release tier, because each costs a build. */
-export const LAST_RELEASE: string = Object.values(RELEASES).at(-1)!;
+export const LAST_RELEASE: string = LIST.at(-1)!.commit;
+
+export const levelOfRelease = (commit: string): number => LIST.find((release) => release.commit === commit)!.level;

@@ -3,11 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { registryEnvironment } from '../support/environment.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 const run = (cwd: string, program: string, ...words: readonly string[]): void =>
-  void execFileSync(program, words, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
+  void execFileSync(program, words, { cwd, env: registryEnvironment(), stdio: ['ignore', 'ignore', 'inherit'] });
 
 export function buildTarball(sources: string, tarball: string): string {
   run(sources, process.execPath, 'scripts/build-tarball.mjs', tarball);

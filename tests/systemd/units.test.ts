@@ -5,13 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { RELEASES } from '../support/releases.js';
 import { buildImage } from './image.js';
 import { buildTarball, releasedTarball } from './tarballs.js';
 import { VirtualMachine } from './virtual-machine.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
-const RELEASE = '31ad1f43';
+const RELEASE = RELEASES['0.2.0'];
 const SLOWLY = { interval: 2000, timeout: 400_000 };
 const LIMIT = `${64 * 2 ** 20}`;
 

@@ -1,20 +1,15 @@
 // `reknit apply`, `scale` and `down` on real processes. Each test has a directory of its own, and they run side by side.
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Step } from '@reknit/host/agent';
 import { describe } from 'vitest';
-import { request, TOKEN, test } from '../../support/apply-site.js';
+import { testHalfAppliedRollout } from '../../scenarios/half-applied-rollout.js';
+import { request, story, TOKEN, test } from '../../support/apply-site.js';
 import { requireShape } from '../../support/json-shapes.js';
 import { expectFailure } from '../../support/reknit-command.js';
-import { releasedLauncher } from '../../support/released-version.js';
+import { LAST_RELEASE } from '../../support/releases.js';
 
 const APPLY = ['apply', '-f', 'reknit.yaml'];
-const FIRST_RELEASE = releasedLauncher('a98d1f5');
-const LAST_RELEASE = releasedLauncher('cdf68679');
 const CLIENTS = 4;
-
-const story = (steps: readonly Step[]): readonly string[] =>
-  steps.map(({ action, subject, outcome, isRestoring }) => `${isRestoring ? 'back: ' : ''}${action} ${subject} ${outcome}`);
 
 /**
  * Clients as a load balancer makes them: a refused connection goes to the other instance. A request is lost if both refuse, and cut if its
@@ -385,47 +380,5 @@ describe.concurrent('a declaration', () => {
     expect(await site.versions()).toEqual(['v2', 'v2']);
   });
 
-  test('is refused by an agent of the first release, and applied once that is replaced', async ({ site, expect }) => {
-    if (FIRST_RELEASE === undefined) return;
-    site.declare({ web: site.web('v1') });
-    const old = site.startScript(FIRST_RELEASE, 'up', '-f', 'reknit.yaml');
-    await old.said(/Ctrl-C stops/);
-    const before = await site.served();
-    expectFailure(await site.command('scale', 'web', '1'), 1, /older version.*reknit up/);
-    await old.kill();
-    process.kill(site.agent(), 'SIGKILL');
-    await site.begin();
-    expect(await site.served()).toEqual(before);
-    expect(story((await site.apply({ web: site.web('v2') })).steps)).toEqual(['restart web-1 done', 'restart web-2 done']);
-  });
-
-  test('passes half applied from a released agent to this one and back, and nothing restarts twice', async ({ site, expect }) => {
-    if (LAST_RELEASE === undefined) return;
-    const agent = ['agent', '--config', site.path('.reknit/agent/config.json')];
-    const other = site.web('other', { instances: 1, ports: site.port + 3 });
-    site.declare({ web: site.web('v1', { instances: 3 }), other });
-    const up = site.startScript(LAST_RELEASE, 'up', '-f', 'reknit.yaml');
-    await up.said(/Ctrl-C stops/);
-    await up.kill();
-    for (const held of ['web-1', 'web-2']) site.write(`hold-v2-${held}`);
-    site.declare({ web: site.web('v2', { instances: 3 }) });
-    const apply = site.startScript(LAST_RELEASE, ...APPLY);
-    await expect.poll(() => site.versions(4)).toEqual(['v2', 'v1', 'v1', 'other']);
-    const [first, , third, removed] = await site.served(4);
-    await apply.kill();
-    process.kill(site.agent(), 'SIGKILL');
-
-    const current = site.start(...agent);
-    rmSync(site.path('hold-v2-web-1'));
-    await expect.poll(() => site.versions(2)).toEqual(['v2', 'v2']);
-    const [, second] = await site.served();
-    await current.kill();
-    expect(site.config().rollout?.steps?.map(({ outcome }) => outcome)).toEqual(['done', undefined, undefined, undefined]);
-    expect(await site.served(4)).toEqual([first, second, third, removed]);
-
-    site.startScript(LAST_RELEASE, ...agent);
-    rmSync(site.path('hold-v2-web-2'));
-    await expect.poll(() => site.config().rollout?.phase).toBe('applied');
-    expect(await site.served(4)).toEqual([first, second, expect.objectContaining({ version: 'v2' }), undefined]);
-  });
+  testHalfAppliedRollout(LAST_RELEASE);
 });

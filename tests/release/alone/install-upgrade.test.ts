@@ -5,8 +5,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { canHaveMachines, Site } from '../../support/machines/site.js';
 import { makeTarballs } from '../../support/machines/tarballs.js';
 import { releasedLauncher } from '../../support/released-version.js';
+import { RELEASES } from '../../support/releases.js';
 
-const RELEASED = releasedLauncher('31ad1f43');
+const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 const HOSTS = ['a', 'b', 'c'] as const;
 const INSTALL = 'reknit/bin/reknit install --tarball new.tar.gz';
 const CURL = 'curl -sw "\\n" --cacert ca.pem --cert cert.pem --key key.pem';

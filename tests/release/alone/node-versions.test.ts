@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { registryEnvironment } from '../../support/environment.js';
 import { useBench } from '../../support/reknit-command.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -10,12 +11,13 @@ const run = promisify(execFile);
 
 test.each([22, 24, 26])('the smoke tests pass on Node.js %i', async (major) => {
   const bench = useBench();
-  const here = { cwd: bench.directory };
+  const here = { cwd: bench.directory, env: registryEnvironment() };
   const packed = await run('npm', ['pack', '--silent', '--prefer-offline', `node-linux-${process.arch}@${major}`], here);
   await run('tar', ['-xzf', packed.stdout.trim(), 'package/bin/node'], here);
   const options = { cwd: ROOT, env: { ...process.env, PATH: `${bench.path('package/bin')}:${process.env.PATH}` } };
   expect((await run('node', ['--version'], options)).stdout).toContain(`v${major}.`);
   expect(
-    (await run('node', ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'quick', 'tests/smoke'], options)).stdout,
+    (await run('node', ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'affected', 'tests/smoke', 'alone/demo'], options))
+      .stdout,
   ).toContain('passed');
 });

@@ -4,13 +4,14 @@
 import { describe, test } from 'vitest';
 import { LAUNCHER } from '../../support/reknit-command.js';
 import { releasedLauncher } from '../../support/released-version.js';
+import { RELEASES } from '../../support/releases.js';
 import { expectVerdict } from '../../truth/expect.js';
 import { planOf } from '../../truth/plan.js';
 import { runReal } from '../../truth/real/index.js';
 import { drawWalk } from '../../truth/walk.js';
 import { fleetOn, type Plan } from '../../truth/world.js';
 
-const [FIRST, SECOND] = [releasedLauncher('cdf68679'), releasedLauncher('31ad1f43')];
+const [FIRST, SECOND] = [releasedLauncher(RELEASES['0.1.0']), releasedLauncher(RELEASES['0.2.0'])];
 
 test.for([19, 20])('the walk of seed %i is reported truly', async (seed) => {
   expectVerdict(await runReal(drawWalk(seed, 80_000, 'faults only'), { launcher: LAUNCHER }));

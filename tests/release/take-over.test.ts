@@ -7,8 +7,9 @@ import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, LAUNCHER, type Running, type Status, useBenchForEach } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const RELEASED = releasedLauncher('a98d1f5');
+const RELEASED = releasedLauncher(RELEASES['early 0.1.0']);
 type Host = 'a' | 'b';
 
 const SERVER = `

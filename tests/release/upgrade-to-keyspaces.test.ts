@@ -8,8 +8,9 @@ import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { COMMAND_PACE, type Ended, LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
+import { RELEASES } from '../support/releases.js';
 
-const RELEASED = releasedLauncher('cdf68679');
+const RELEASED = releasedLauncher(RELEASES['0.1.0']);
 const RELEASED_LEVEL = FEATURES.keyspaces - 1;
 const HOSTS = ['a', 'b', 'c'] as const;
 type Host = (typeof HOSTS)[number];

@@ -1,0 +1,115 @@
+// What must hold for the package however it was installed, and the means to install it in a scratch directory.
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { registryEnvironment } from '../support/environment.js';
+import { scratchDirectory } from '../support/scratch.js';
+
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const INSTALLED_MB_MAX = 40;
+export const QUIET = ['--no-audit', '--no-fund', '--prefer-offline'];
+
+export const scratch = scratchDirectory();
+
+/** The variables that `npm run` sets would point a nested npm at this repository. */
+const env = {
+  ...Object.fromEntries(
+    Object.entries(registryEnvironment()).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name)),
+  ),
+  XDG_STATE_HOME: join(scratch, 'state'),
+  GIT_SSL_CAINFO: join(scratch, 'ca.pem'),
+};
+
+export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  try {
+    return (await promisify(execFile)(command, args, { cwd, env })).stdout;
+  } catch (error) {
+    throw new Error(`${error}\n${(error as { stdout?: string }).stdout}`);
+  }
+}
+
+export async function install(project: string, ...args: string[]): Promise<void> {
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{}');
+  await run(project, 'npm', 'install', ...QUIET, ...args);
+}
+
+/** These tools have 300 packages, which not every `npm ci` should have to install. */
+async function installTools(): Promise<void> {
+  cpSync(join(ROOT, 'tests/e2e/tools'), join(scratch, 'tools'), { recursive: true });
+  await run(join(scratch, 'tools'), 'npm', 'ci', '--ignore-scripts', ...QUIET);
+}
+
+export const tool = (name: string): string => join(scratch, 'tools/node_modules/.bin', name);
+
+export const FIRST_ANSWER = `
+startCluster({ nodes: 1 }).then(async (cluster) => {
+  await cluster.client().kv.put({ key: 'k', value: 'v' });
+  const { kvs } = await cluster.client().kv.range({ key: 'k' });
+  console.log(JSON.stringify({ keys: kvs.length, ms: Math.round(performance.now()) }));
+  await cluster.stop();
+});`;
+export const IMPORT = "import { startCluster } from 'reknit';";
+
+export async function compile(project: string, module: string, moduleResolution: string, files: string[]): Promise<void> {
+  const typeRoots = [join(ROOT, 'node_modules/@types')];
+  const compilerOptions = { module, moduleResolution, target: 'es2022', strict: true, typeRoots, outDir: moduleResolution };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
+  await run(project, join(ROOT, 'node_modules/.bin/tsc'));
+}
+
+export function testInstalledPackage(source: string, project: string, installPackage: () => Promise<void>): void {
+  beforeAll(async () => {
+    const installs = [installPackage(), installTools()];
+    await Promise.allSettled(installs);
+    await Promise.all(installs);
+  }, 900_000);
+
+  test('it is small, and answers through import, require and npx', async () => {
+    writeFileSync(join(project, 'first.mjs'), IMPORT + FIRST_ANSWER);
+    writeFileSync(join(project, 'first.cjs'), `const { startCluster } = require('reknit');${FIRST_ANSWER}`);
+    const imported = JSON.parse(await run(project, process.execPath, 'first.mjs'));
+    const required = JSON.parse(await run(project, process.execPath, 'first.cjs'));
+    expect([imported.keys, required.keys]).toEqual([1, 1]);
+    expect(await run(project, 'npx', '--no', '--', 'reknit', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+
+    const megabytes = Number.parseInt(await run(project, 'du', '-sm', 'node_modules'), 10);
+    const packages = Object.keys(JSON.parse(readFileSync(join(project, 'node_modules/.package-lock.json'), 'utf8')).packages);
+    console.log(`${source}: ${megabytes} MB in ${packages.length} packages; the first answer after ${imported.ms} ms`);
+    expect(megabytes).toBeLessThanOrEqual(INSTALLED_MB_MAX);
+    expect(packages.filter((name) => /typescript|opentelemetry/.test(name))).toEqual([]);
+    expect(readdirSync(join(project, 'node_modules/reknit'))).toContain('LICENSE');
+  });
+
+  test('it works under Jest with fake timers, and under tsx in a .cts file', async () => {
+    const body = `const cluster = await startCluster({ nodes: 1 });
+      await cluster.client().put('k', new Uint8Array([118]));
+      const client = createClient({ endpoints: cluster.endpoints });
+      const value = await client.get('k');
+      client.close();
+      await cluster.stop();`;
+    writeFileSync(
+      join(project, 'jest.test.js'),
+      `const { startCluster } = require('reknit');
+      const { createClient } = require('reknit/client');
+      jest.useFakeTimers();
+      test('a put', async () => { ${body} expect(value).toBe('v'); }, 120_000);`,
+    );
+    await run(project, tool('jest'), 'jest.test.js');
+    const imports = `${IMPORT} import { createClient } from 'reknit/client';`;
+    writeFileSync(join(project, 'tsx.cts'), `${imports} (async () => { ${body} console.log(value); })();`);
+    expect(await run(project, tool('tsx'), 'tsx.cts')).toBe('v\n');
+  });
+
+  test("the README's example compiles and runs", async () => {
+    const blocks = [...readFileSync(join(project, 'node_modules/reknit/README.md'), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)].map(
+      ([, code]) => code,
+    );
+    writeFileSync(join(project, 'example.mts'), blocks.find((code) => code.includes('startCluster'))!);
+    await compile(project, 'nodenext', 'nodenext', ['example.mts']);
+    expect(await run(project, process.execPath, 'nodenext/example.mjs')).not.toBe('');
+  });
+}
