@@ -40,7 +40,7 @@ export function jsonSchemaOf({ shape }) {
 }
 
 /** Lists the fields below a part of the schema. A definition with fields of its own is listed once, and linked to. */
-function* fieldsOf(node, path) {
+export function* fieldsOf(node, path) {
   for (const choice of node.anyOf ?? []) yield* fieldsOf(choice, path);
   if (node.items !== undefined) yield* fieldsOf(node.items, `${path}[]`);
   if (typeof node.additionalProperties === 'object') yield* fieldsOf(node.additionalProperties, `${path}.NAME`);

@@ -8,9 +8,10 @@ import { build } from 'rolldown';
 import { limitsOf, runSoak } from './soak-frame.mjs';
 import { isWorker, Workers } from './soak-workers.mjs';
 
-const USAGE = `npm run soak:truth -- [--world W] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
+const USAGE = `npm run soak:truth -- [--world W] [--edits] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
 
   --world W        virtual (default) or real
+  --edits          draw edits of reknit.yaml instead of operations and faults, one for each 25 s (default: 100 s)
   --seeds N        how many (default: 100 virtual, 4 real)
   --first S        the first seed (default 1)
   --jobs J         seeds at once (default: one a core)
@@ -28,7 +29,7 @@ const DEFAULTS = { virtual: { seeds: 100, seconds: 900 }, real: { seeds: 4, seco
 
 const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
 const texts = ['world', 'seeds', 'first', 'jobs', 'seconds', 'launcher', 'minutes', 'json'].map((name) => [name, string]);
-const { values } = parseArgs({ options: { ...Object.fromEntries(texts), verbose: boolean, help: boolean } });
+const { values } = parseArgs({ options: { ...Object.fromEntries(texts), edits: boolean, verbose: boolean, help: boolean } });
 const { world = 'virtual' } = values;
 
 function refuse(message) {
@@ -43,8 +44,9 @@ function whole(name, fallback, least = 1) {
 
 if (!Object.hasOwn(DEFAULTS, world)) refuse(`--world ${world}: use virtual or real.`);
 if (values.launcher !== undefined && world !== 'real') refuse('--launcher needs --world real.');
+if (values.edits && world !== 'virtual') refuse('--edits needs --world virtual.');
 const [seeds, first] = [whole('seeds', DEFAULTS[world].seeds), whole('first', 1, 0)];
-const [jobs, seconds] = [whole('jobs', availableParallelism()), whole('seconds', DEFAULTS[world].seconds)];
+const [jobs, seconds] = [whole('jobs', availableParallelism()), whole('seconds', values.edits ? 100 : DEFAULTS[world].seconds)];
 const launcher = resolve(values.launcher ?? join(ROOT, 'packages/cli/bin/reknit.mjs'));
 
 /** The checker is TypeScript, which Node 20 cannot run. */
@@ -63,7 +65,19 @@ async function bundle(directory) {
 
 const load = (directory, name) => import(pathToFileURL(join(directory, `${name}.mjs`)).href);
 
+async function checkEdits({ seed, directory }) {
+  const { drawEdits, runEdits } = await load(directory, 'world');
+  const { transcript, violations, figures } = await runEdits(drawEdits(seed, Math.ceil(seconds / 25)));
+  const replay = `replay: npm run soak:truth -- --edits --first ${seed} --seeds 1 --seconds ${seconds} --verbose`;
+  return {
+    lines: values.verbose ? [`seed ${seed}:`, ...transcript] : [],
+    objections: violations.length === 0 ? [] : [[`seed ${seed}:`, ...violations, replay].join('\n  ')],
+    figures,
+  };
+}
+
 async function checkSeed({ seed, directory }) {
+  if (values.edits) return await checkEdits({ seed, directory });
   const { describeDeployment, drawPlan, judge, transcriptOf } = await load(directory, 'core');
   const { runReal, runVirtual } = await load(directory, 'world');
   const plan = drawPlan(seed, seconds * 1000, world);
@@ -109,7 +123,7 @@ async function open() {
       if (report.covered !== undefined) plans.push(report.covered);
       return report;
     },
-    conclude: async () => ({ lines: (await load(directory, 'core')).describeCoverage(plans, world) }),
+    conclude: async () => ({ lines: values.edits ? [] : (await load(directory, 'core')).describeCoverage(plans, world) }),
     close: async () => workers?.close(),
   };
 }

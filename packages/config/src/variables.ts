@@ -11,10 +11,11 @@ interface Numbered {
   readonly name: string;
   readonly instances: number;
   readonly firstInstance?: number | undefined;
+  readonly numbers?: readonly number[] | undefined;
 }
 
-export const subjectsOf = ({ name, instances, firstInstance = 1 }: Numbered): readonly string[] =>
-  Array.from({ length: instances }, (_, at) => `${name}-${firstInstance + at}`);
+export const subjectsOf = ({ name, instances, firstInstance = 1, numbers }: Numbered): readonly string[] =>
+  Array.from({ length: instances }, (_, at) => `${name}-${numbers?.[at] ?? firstInstance + at}`);
 
 /** The component that `replication.proxy` adds. */
 export const proxyNameOf = (database: string): string => `${database}-proxy`;

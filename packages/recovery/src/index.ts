@@ -158,6 +158,7 @@ export {
   type HealthEvidence,
   type HostEvidence,
   type HostReport,
+  isReporting,
   type KeyspaceReport,
   type MemberAnswers,
   type MemberEvidence,

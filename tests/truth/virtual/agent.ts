@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { ReplicationDrivers } from '@reknit/drivers';
 import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, type RemoteCommand } from '@reknit/host/agent';
-import { askAgent, planUp, readLayout, readSettingsFile, startDeclaration } from '@reknit/operations/cluster';
+import { askAgent, namedStartDeclaration, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import type { Route } from '@reknit/operations/fleet';
 import { runOn } from '@reknit/operations/platform';
@@ -52,8 +52,12 @@ export class Installation {
     const { host, dataDir } = this.#options;
     const read = await readSettingsFile(file);
     const plan = planUp(read, { data: dataDir, ...(read.fleet && { host: host.name }) });
+    const declare = () => namedStartDeclaration(file, read, plan);
+    const asksHosts = read.fleet !== undefined && read.components.some(({ replication }) => replication !== undefined);
+    if (asksHosts) host.powerOn();
+    const declaration = await (asksHosts ? this.run(declare) : declare());
     if (readLayout(dataDir) === undefined) writeLayout(dataDir, plan.layout);
-    writeAgentConfig(dataDir, plan.layout, { ...read, ...plan, ...startDeclaration(file, read, plan) });
+    writeAgentConfig(dataDir, plan.layout, { ...read, ...plan, ...declaration });
     // A single host has its secret in its data directory.
     writeFileSync(secretPath(dataDir), SECRET, { mode: 0o600 });
     await this.startAgent();
@@ -74,7 +78,7 @@ export class Installation {
       secret: SECRET,
       configFile,
       createFencingWatchdog: ({ name }) => host.fencingWatchdog(runtime.clock, name),
-      openDatabases: (processes) => databases?.open(runtime.clock) ?? new ReplicationDrivers(processes),
+      openDatabases: (processes) => databases?.open(runtime.clock, host.name) ?? new ReplicationDrivers(processes),
       launchBackup: backups.launchAt(site),
       channelOf: () => channel,
     };

@@ -45,15 +45,15 @@ export class Databases {
   }
 
   /** The drivers for one process of an agent. */
-  open(clock: Clock): ReturnType<AgentPlatform['openDatabases']> {
+  open(clock: Clock, host: Host): ReturnType<AgentPlatform['openDatabases']> {
     const caller: Caller = { name: 'agent', deliver: (action) => clock.soon(action), onEffect: () => undefined };
     const site = { world: this.#world, clients: this.#clients, hosts: this.#instances };
     const drivers = this.#instances.map((instance) =>
       Object.assign(new SimulatedDriver(site, instance, caller), { backup: this.place.driverFor(instance.database, clock) }),
     );
     const driverOf = (subject: string): SimulatedDriver => {
-      this.#instances[INSTANCES.indexOf(subject)]!.agent = caller;
-      return drivers[INSTANCES.indexOf(subject)]!;
+      this.#instances[this.#indexOf(subject, host)]!.agent = caller;
+      return drivers[this.#indexOf(subject, host)]!;
     };
     return {
       driverOf,
@@ -63,8 +63,13 @@ export class Databases {
     };
   }
 
-  run(running: Running): void {
-    const database = this.#all[INSTANCES.indexOf(running.subject)]!;
+  /** In a fleet the data belong to the host, whatever its instance is called. */
+  #indexOf(subject: string, host: Host): number {
+    return this.#all.findIndex(({ name }) => name === subject || name === host);
+  }
+
+  run(running: Running, host: Host): void {
+    const database = this.#all[this.#indexOf(running.subject, host)]!;
     database.start(START_MS);
     running.onHang = (hangs) => void (database.isFrozen = hangs);
     running.process.onEnd(({ signal }) => {

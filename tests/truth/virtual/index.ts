@@ -12,3 +12,6 @@ export async function runVirtual(plan: Plan, onLog?: LogListener): Promise<Histo
     await world.time.during(world.close());
   }
 }
+
+export { drawEdits } from '../edits/draw.js';
+export { runEdits } from '../edits/run.js';

@@ -65,6 +65,12 @@ export class HostMachine {
     world.program(`reknit on ${name}`, (runtime, [at]) => this.#startingCommands[Number(at)]!(runtime));
   }
 
+  powerOn(): void {
+    if (this.machine.powered) return;
+    this.machine.boot();
+    this.machine.kill();
+  }
+
   /** Starts the process of a command that an operator types. */
   startCommand(): Promise<{ readonly runtime: Runtime; readonly process: SimulatedProcess }> {
     return new Promise((resolve) => {
@@ -192,7 +198,7 @@ export class HostMachine {
   }
 
   #track(identity: ProcessIdentity, { command, args, env = {} }: SpawnOptions): ProcessIdentity {
-    const subject = command === globalThis.process.execPath ? MEMBER : (env.REKNIT_INSTANCE?.split('@')[0] ?? HOOK);
+    const subject = env.REKNIT_INSTANCE?.split('@')[0] ?? (command === globalThis.process.execPath ? MEMBER : HOOK);
     const process = this.machine.find(identity)!;
     this.#running.set(identity.pid, { process, subject, args, env, listens: false });
     process.onEnd(() => this.#running.delete(identity.pid));

@@ -287,7 +287,7 @@ export class VirtualWorld implements World {
 
   #machineOf(host: Host): HostMachine {
     return new HostMachine(this.#simulation, host, {
-      onSpawned: (running) => void (instancesOf('db').includes(running.subject) && this.#databases!.run(running)),
+      onSpawned: (running) => void (instancesOf('db').includes(running.subject) && this.#databases!.run(running, host)),
       reach: (other) => (this.#reaches(host, other) ? this.#hosts[other] : undefined),
       onListening: (running, runtime) => {
         if (running.subject !== MEMBER) return;

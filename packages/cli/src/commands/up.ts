@@ -11,12 +11,12 @@ import {
   type Layout,
   NO_FILE,
   namedDirectory,
+  namedStartDeclaration,
   type PlanOptions,
   placementFlagsOf,
   planUp,
   readSettingsFile,
   requireLinux,
-  startDeclaration,
   storageFlagsOf,
   withJoining,
 } from '@reknit/operations/cluster';
@@ -53,7 +53,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const data = directoryToStart(rest.data, read);
   await finishInterruptedRestore(resolve(data));
   const plan = planUp(read, { ...rest, data });
-  const declaration = file === undefined ? undefined : startDeclaration(file, read, plan);
+  const declaration = file === undefined ? undefined : await namedStartDeclaration(file, read, plan);
   const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;

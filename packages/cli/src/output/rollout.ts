@@ -83,13 +83,15 @@ export function progressPrinter(
     if (step === undefined) return;
     const wait = waitOf(progress);
     if (told.begun <= ended.length && hasBegun(step, progress)) {
-      say(step, paint.blue, WORDS[step.action].begun);
+      say(step, paint.blue, beginningOf(step));
       told.begun = ended.length + 1;
     }
     if (wait === undefined || wait === told.wait) return;
     timer = setTimeout(() => sayWait(step, wait), progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0).unref();
   };
 }
+
+const beginningOf = ({ action, handsOver }: Step): string => WORDS[handsOver ? 'remove' : action].begun;
 
 /** A step that stops an instance may have to pause first, which is known once it reports what it waits for. */
 const hasBegun = ({ action }: Step, progress: Progress): boolean =>

@@ -96,7 +96,7 @@ function refuseStrayNodes({ fleet, cluster }: Sections, root: Field): void {
   const hosts = addresses.length;
   const { nodes = NODES_DEFAULT, replaceAfterMs } = cluster ?? {};
   if (fleet === undefined && replaceAfterMs !== undefined)
-    root.failAt('cluster', 'has replaceAfter, but there is no  fleet:  with a spare host');
+    root.failAt('cluster', 'has replaceAfter, but there is no  fleet:  with a spare host: remove it, or add one');
   if (fleet === undefined) return;
   const hasStore = root.get('fleet').has('store');
   if (cluster === undefined && !hasStore)
@@ -118,7 +118,11 @@ const RESERVED_NAME = /^(agent|backup|components|secret|store)$|^secret\.|\.(jso
 
 function refuseUnfitHosts({ fleet, components = [] }: Sections, root: Field): void {
   const names = Object.keys(fleet?.hosts ?? {});
-  if (!root.has('fleet')) root.failAt('cluster', 'has a node per host, but there is no  fleet:  that lists the hosts');
+  if (!root.has('fleet'))
+    root.failAt(
+      'cluster',
+      'has a node per host, but there is no  fleet:  that lists the hosts: add one, or give the number of nodes',
+    );
   if (names.length > NODES_MAX)
     root.failAt('fleet', `has ${names.length} hosts with a node each: expected ${NODES_MAX} at the most`);
   const subjects = components.flatMap((component) => [component.name, ...subjectsOf(component)]);

@@ -93,7 +93,8 @@ export const componentHosts: Schema<readonly string[]> = {
   ...knownHosts,
   read(given, scope) {
     if (!given.isPresent) return scope.fleetHosts;
-    if (scope.fleetHosts === undefined) return given.fail('names hosts, but the file has no  fleet:  that says where they are');
+    if (scope.fleetHosts === undefined)
+      return given.fail('names hosts, but the file has no  fleet:  that says where they are: add one, or remove this field');
     return given.isList && given.items.length === 0 ? given.wrong('at least one host') : knownHosts.read(given, scope);
   },
 };
@@ -103,7 +104,8 @@ const cutOffChoice = oneOf(['stop', 'run']);
 export const whenCutOff: Schema<'stop' | 'run'> = {
   ...cutOffChoice,
   read(given, scope) {
-    if (given.isPresent && scope.hosts?.length === 0) given.fail('applies to hosts, but the file has no  fleet:');
+    if (given.isPresent && scope.hosts?.length === 0)
+      given.fail('applies to hosts, but the file has no  fleet: ; add one, or remove this field');
     return cutOffChoice.read(given, scope);
   },
 };

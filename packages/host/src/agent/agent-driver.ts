@@ -10,6 +10,7 @@ import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
 import { secureNetwork } from './agent-tls.js';
 import type { Dispatch } from './commands/entry.js';
+import type { KnownNames } from './desired/instance-names.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
@@ -53,6 +54,7 @@ export async function createAgentDriver(
   }: DriverPlatform,
   engine: () => Engine | undefined,
   dispatch: Dispatch,
+  names: (host: string) => Promise<KnownNames>,
 ): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const host = config.gossip?.host ?? hostName;
@@ -78,7 +80,7 @@ export async function createAgentDriver(
   const surplus = leavingSubjects(config.rollout);
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
-  const commands = serveCommands(config, { runtime, secret, host, dispatch });
+  const commands = serveCommands(config, { runtime, secret, host, dispatch, names: () => names(host) });
   const gossip = createGossip(config, {
     onCommand: commands?.accept,
     runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
@@ -126,10 +128,10 @@ function serveCommands(
   { gossip, dataDir }: AgentConfig,
   context: Omit<CommandServerOptions, 'dataDir' | 'reknit'>,
 ): CommandServer | undefined {
-  if (gossip?.remoteCommands !== true) return undefined;
+  if (gossip === undefined) return undefined;
   // The agent is `reknit agent`, so its script is the command's.
   const reknit = [process.execPath, ...process.argv.slice(1, 2)] as const;
-  return commandServer({ ...context, dataDir, reknit });
+  return commandServer({ ...context, dataDir, reknit, takesNoCommands: gossip.remoteCommands !== true });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

@@ -17,6 +17,7 @@ import type { Dispatch } from './commands/entry.js';
 import type { AgentStatus } from './commands/results.js';
 import { startControlServer } from './control-server.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
+import { knownNames, rememberLevel } from './desired/instance-names.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
@@ -58,6 +59,12 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     platform,
     () => running.engine,
     dispatch,
+    async (host) => {
+      const known = () => knownNames(config.dataDir, host, specification.declaration.components);
+      // The upgrade may have been finished a moment ago.
+      if (!known().isUpgraded) rememberLevel(config.dataDir, await store.level?.({ timeoutMs: 1000 }).catch(() => undefined));
+      return known();
+    },
   );
   const channels = new AgentChannels(runtime, config.pages ?? [], platform.channelOf);
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
@@ -69,6 +76,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     observer,
     otherEndpoints: otherUrlsOf(config),
     ...(config.gossip && { host: config.gossip.host ?? hostName, fencingWatchdog }),
+    ...(config.gossip && { onLevel: (level: number) => rememberLevel(config.dataDir, level) }),
     ...(killSwitch && { killSwitch }),
     settings: settingsOf(config),
     hostName,

@@ -5,7 +5,14 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf, withReleases } from '@reknit/drivers';
-import { type AgentConfig, agentConfigPath, inheritedFrom, writeConfigFile } from '@reknit/host/agent';
+import {
+  type AgentConfig,
+  agentConfigPath,
+  inheritedFrom,
+  type RememberedNames,
+  rememberNames,
+  writeConfigFile,
+} from '@reknit/host/agent';
 import { orElse } from '../common/files.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
@@ -31,6 +38,7 @@ export interface AgentSettings {
   readonly soakMs?: number | undefined;
   /** The components that the agent supervises beside the nodes. */
   readonly components?: readonly ProcessComponent[];
+  readonly instanceNames?: RememberedNames | undefined;
   readonly pages?: AgentConfig['pages'];
   readonly source?: AgentConfig['source'];
   readonly tls?: AgentConfig['tls'] | undefined;
@@ -79,6 +87,7 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
   } catch (error) {
     throw cannotWrite(directory, error);
   }
+  if (settings.instanceNames !== undefined) rememberNames(dataDir, settings.instanceNames);
 }
 
 /** The same declaration keeps its revision and its rollout. For another one the agent restarts the instances that run the old one. */

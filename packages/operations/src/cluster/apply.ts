@@ -10,7 +10,7 @@ import {
   type Rollout,
   readHistory,
 } from '@reknit/host/agent';
-import type { ClusterSettings, ReknitFile } from '@reknit/host/components';
+import type { ClusterSettings } from '@reknit/host/components';
 import { pinned } from '@reknit/recovery/rollout';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
@@ -25,8 +25,10 @@ import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
 import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
-import { componentsOn, type FleetHost, isFixed } from './fleet-host.js';
+import { componentsOn, type FleetHost, isFixed, type NamedFile } from './fleet-host.js';
+import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
+import { requireStayingPrimaries } from './leaving-instances.js';
 import { addressOf, inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
@@ -62,14 +64,16 @@ type Request = Omit<ApplyRequest, 'by' | 'dryRun'>;
 export async function readDeployedFile(
   file: string,
   data: string | undefined,
-): Promise<{ read: ReknitFile; deployment: Deployment; host: FleetHost | undefined }> {
+): Promise<{ read: NamedFile; deployment: Deployment; host: FleetHost | undefined }> {
   const read = await readSettingsFile(file, 'nothing was changed');
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
   const deployment = deploymentIn(namedDirectory(data) ?? read.data ?? DATA_DEFAULT);
   refuseOtherCluster(read, deployment.layout);
-  return { read, deployment, host: requireSameFleet(read, deployment.layout, deployment.config) };
+  const host = requireSameFleet(read, deployment.layout, deployment.config);
+  const named = host && (await withRecordedNames(read, { dataDir: deployment.dataDir, host: host.seat.host, asks: 'always' }));
+  return { read: named ?? read, deployment, host };
 }
 
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
@@ -78,6 +82,7 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   const components = withReleases(componentsOn(host, read));
   if (components.length + config.nodes.length === 0 && host === undefined)
     throw new OperationError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', 'invalid');
+  if (host !== undefined) await requireStayingPrimaries(deployment, read.components);
   const declaration = { components, pages: read.pages ?? [], backup: read.backup };
   await checkBackupAndPages({ dataDir, layout, config }, declaration, options);
   const request = { declaration, scope: 'everything' } as const;

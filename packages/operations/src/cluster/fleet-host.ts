@@ -2,8 +2,9 @@
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
 import { frontComponentsOf, type ProcessComponent, upstreamsComponentOf } from '@reknit/drivers';
-import type { GossipConfig } from '@reknit/host/agent';
+import type { GossipConfig, RememberedNames } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
+import { numberOf } from '@reknit/recovery/rollout';
 import { invalidError } from '../common/operation-error.js';
 import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
@@ -17,6 +18,9 @@ export interface FleetHost {
   /** Whether a node without data joins the running cluster instead of founding one. */
   readonly joins: boolean;
 }
+
+/** Without `instanceNames`, instances are named by the positions of their hosts. */
+export type NamedFile = ReknitFile & { readonly instanceNames?: RememberedNames };
 
 /** A machine that reboots is back within this time. */
 const REPLACE_AFTER_MS = 5 * 60_000;
@@ -70,23 +74,34 @@ export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layo
 ];
 
 /** Returns the components that may run on the host, and the proxies and sentinels of all databases. @param host undefined without a fleet */
-export function componentsOn(host: FleetHost | undefined, { components, fleet }: ReknitFile): readonly ProcessComponent[] {
+export function componentsOn(
+  host: FleetHost | undefined,
+  { components, fleet, instanceNames }: NamedFile,
+): readonly ProcessComponent[] {
   if (host === undefined) return [...components, ...components.flatMap((each) => frontComponentsOf(each, undefined))];
   const { host: name, address } = host.seat;
   const number = Object.keys(fleet?.hosts ?? {}).indexOf(name) + 1;
+  const asRecorded = (front: ProcessComponent): ProcessComponent => ({
+    ...front,
+    firstInstance: instanceNames?.names.find((each) => each.component === front.name && each.host === name)?.number ?? number,
+  });
   return [
     ...components.filter(({ policy: { hosts = [name] } }) => hosts.includes(name)).map((each) => pinnedTo(name, each)),
-    ...components.flatMap((each) => frontComponentsOf(each, { name, address, number })),
+    ...components.flatMap((each) => frontComponentsOf(each, { name, address, number }).map(asRecorded)),
     ...components.flatMap((each) => upstreamsComponentOf(each, name) ?? []),
   ];
 }
 
 /** Each host of a database has one instance, which never moves. */
 function pinnedTo(host: string, component: ProcessComponent): ProcessComponent {
-  const peers = component.replication?.peers ?? [];
-  const at = peers.findIndex((peer) => peer.host === host);
-  if (at < 0) return component;
-  return { ...component, firstInstance: at + 1, ports: [peers[at]!.port], policy: { ...component.policy, hosts: [host] } };
+  const peer = component.replication?.peers.find((each) => each.host === host);
+  if (peer === undefined) return component;
+  return {
+    ...component,
+    firstInstance: numberOf(peer.subject),
+    ports: [peer.port],
+    policy: { ...component.policy, hosts: [host] },
+  };
 }
 
 /** Whether the component can run on one host only. */

@@ -45,7 +45,7 @@ export { isApplied, isCancelled, notRestarted } from './rollout-client.js';
 export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettingsFile } from './settings.js';
-export { startDeclaration } from './start-declaration.js';
+export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { announceStopping } from './stop-time.js';
 export { storageFlagsOf } from './storage-flags.js';

@@ -23,6 +23,8 @@ import { refuseMissing, requireExecutables, withEnvFiles } from './executables.j
 import { requireEtcdFiles } from './existing-etcd.js';
 import { expressionWarnings } from './expression-warnings.js';
 import { fileWarnings } from './file-warnings.js';
+import { componentsOn } from './fleet-host.js';
+import { withRecordedNames } from './instance-names.js';
 import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './keyspace-ports.js';
 import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from './layout.js';
 import { isFleetFolder } from './nearby-fleet.js';
@@ -70,7 +72,9 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
   };
   const plan = await attempt(() => planUp(file, { ...options, data: directoryToStart(options.data, file) }));
   if (plan === undefined) return [...obstacles];
-  const { dataDir, layout, host, components } = plan;
+  const { dataDir, layout, host } = plan;
+  const named = host && (await attempt(() => withRecordedNames(file, { dataDir, host: host.seat.host, asks: 'never' })));
+  const components = componentsOn(host, named ?? file);
   const tls = file.tls ?? (await attempt(() => rememberedTls(dataDir, layout)));
   const config = agentConfigOf(dataDir, layout, { ...file, components, host, tls, keyspacePorts: keyspacePortsOf(file.cluster) });
   const checks: readonly Check[] = [
@@ -90,7 +94,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
     ),
-    ...portChecks(plan, config),
+    ...portChecks({ ...plan, components }, config),
   ];
   const refusals = (await attempt(() => startRefusals(config))) ?? [];
   for (const check of checks) await attempt(check);

@@ -3,9 +3,11 @@ import { resolve } from 'node:path';
 import { digestOfSource } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { type AgentSettings, readAgentConfig } from './agent-config.js';
+import { componentsOn } from './fleet-host.js';
+import { withRecordedNames } from './instance-names.js';
 import type { UpPlan } from './plan-up.js';
 
-type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source'> & Pick<UpPlan, 'components'>;
+type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source' | 'instanceNames'> & Pick<UpPlan, 'components'>;
 
 /** Returns what the host ran last if the file has not changed since before the fleet's revision, and otherwise what the file says. */
 export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): StartDeclaration {
@@ -15,4 +17,13 @@ export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): 
   const isKept = last !== undefined && outlived !== undefined && outlived === digestOfSource(path);
   const { components = [], pages, backup } = isKept ? last : { ...read, ...plan };
   return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
+}
+
+/** As `startDeclaration`, with the names that the fleet has recorded for its instances. @throws OperationError */
+export async function namedStartDeclaration(file: string, read: ReknitFile, plan: UpPlan): Promise<StartDeclaration> {
+  const { dataDir, host } = plan;
+  const declaration = startDeclaration(file, read, plan);
+  if (host === undefined || declaration.source?.outlived !== undefined) return declaration;
+  const named = await withRecordedNames(read, { dataDir, host: host.seat.host, asks: 'if-unknown' });
+  return { ...declaration, components: componentsOn(host, named), instanceNames: named.instanceNames };
 }

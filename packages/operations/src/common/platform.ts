@@ -5,6 +5,7 @@ import type { NodePlatform } from '@reknit/drivers';
 import type { Runtime } from '@reknit/runtime';
 
 export interface OperationPlatform extends Pick<Runtime, 'clock' | 'network' | 'processes'> {
+  readonly random?: Runtime['random'];
   readonly environment: NodeJS.ProcessEnv;
   readonly nodes: NodePlatform;
 }

@@ -35,6 +35,8 @@ export interface HostFacts {
   readonly isPending: boolean;
   /** Whether a revision of the fleet is newer than its reknit.yaml, and so outlives a start. */
   readonly isOutlived: boolean;
+  /** Whether it knows that no agent of the fleet names instances by position any more. */
+  readonly keepsNames: boolean;
   /** Whether a `reknit install` is at work there. */
   readonly isLocked: boolean;
   readonly digests: ReadonlyMap<string, string>;
@@ -78,6 +80,7 @@ ls -A "$data" | grep -qvx lost+found && echo data
 ls -A "$data/${name}" | grep -q . && echo member
 [ -e "$pending" ] && echo pending
 [ -e "$etc/${YAML}" ] && grep -qs "outlived.: *.$(digest < "$etc/${YAML}")" "$data/agent/config.json" && echo outlived
+grep -qs 'isUpgraded.:true' "$data/agent/instance-names.json" && echo keeps-names
 [ ! -e ${LOCKS.run} ] || flock -n ${LOCKS.run} true || echo locked
 for file in ${[YAML, ...IDENTITY_FILES, ...files.map(({ path }) => path)].map(shellWord).join(' ')}; do
   [ -e "$etc/$file" ] && printf 'file %s %s\n' "$(digest < "$etc/$file")" "$file"
@@ -114,6 +117,7 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     hasMemberData: lines.includes('member'),
     isPending: lines.includes('pending'),
     isOutlived: lines.includes('outlived'),
+    keepsNames: lines.includes('keeps-names'),
     isLocked: lines.includes('locked'),
     digests: new Map(
       all('file')

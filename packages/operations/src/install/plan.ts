@@ -2,6 +2,8 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '@reknit/config';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
+import { findShift } from '../cluster/assign-names.js';
+import { listedNames } from '../cluster/instance-names.js';
 import { formatElapsed } from '../common/format.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';
 import { hostPort, type Machine } from '../machines/settings.js';
@@ -124,6 +126,7 @@ export function problemsOf(situation: Situation, machine: InspectedMachine, plan
     plan.restarts && whyNoRestart(situation, machine),
     whyNotThisVersion(situation, machine),
     plan.yaml !== undefined && whyNotThisYaml(folder, machine, plan.yaml),
+    plan.yaml !== undefined && whyShifted(situation, machine, plan.yaml),
   ].filter((problem) => typeof problem === 'string');
 }
 
@@ -184,6 +187,13 @@ function whyNotThisYaml(folder: FleetFolder, { name, facts }: InspectedMachine, 
   });
   const [field] = Object.entries(fixedIn(before.file)).find(([key, value]) => fixedIn(settings)[key] !== value) ?? [];
   return field && `${file} changes ${field}, which cannot change one host at a time; leave it as ${configDir}/${YAML} has it`;
+}
+
+/** The host would find that out only at its start, and an older version not at all. */
+function whyShifted({ folder, machines }: Situation, { facts }: InspectedMachine, yaml: string): string | undefined {
+  if (facts.yaml === undefined || !facts.hasData || machines.some((each) => each.facts.keepsNames)) return undefined;
+  const [present, next] = [parseReknitFile(facts.yaml, folder.configDir), parseReknitFile(yaml, folder.configDir)];
+  return present.ok && next.ok ? findShift(listedNames(next.file), listedNames(present.file))?.message : undefined;
 }
 
 /** The problems that concern no single host. */

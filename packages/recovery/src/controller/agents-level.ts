@@ -10,10 +10,12 @@ const LOOK_EVERY_MS: Millis = 10_000;
 export class AgentsLevel {
   readonly #clock: Clock;
   readonly #store: StoreClient;
+  readonly #onRisen: ((level: number) => void) | undefined;
   #inUse = FIRST_RELEASED_LEVEL;
   #lookAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, store: StoreClient) {
+  constructor(clock: Clock, store: StoreClient, onRisen?: (level: number) => void) {
+    this.#onRisen = onRisen;
     this.#clock = clock;
     this.#store = store;
   }
@@ -30,7 +32,9 @@ export class AgentsLevel {
   async look(options: CallOptions): Promise<void> {
     this.#lookAt = this.#clock.now() + LOOK_EVERY_MS;
     const level = await this.#store.level?.(options);
-    if (level !== undefined) this.#inUse = Math.max(this.#inUse, level);
+    if (level === undefined || level <= this.#inUse) return;
+    this.#inUse = level;
+    this.#onRisen?.(level);
   }
 
   /** A store that does not answer is asked again the next time. */

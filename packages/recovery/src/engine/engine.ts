@@ -364,6 +364,7 @@ export class Engine {
       this.#executor.send(subject, { kind: 'forget' });
       this.#executor.delete(subject);
     }
+    this.#replication?.endUndeclared();
     const added = driver.subjects.filter((subject) => !supervisors.has(subject));
     for (const subject of added) this.#executor.add(subject);
     this.#placement?.refresh();

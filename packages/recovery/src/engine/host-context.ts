@@ -90,7 +90,7 @@ export class HostContext {
     const { clock } = runtime;
     this.runtime = runtime;
     this.driver = completeDriver(driver);
-    this.level = new AgentsLevel(clock, options.store);
+    this.level = new AgentsLevel(clock, options.store, options.onLevel);
     this.store = sharedRecords(options.store, this.level.inUse);
     this.journal = journal;
     this.observer = observer;

@@ -55,6 +55,8 @@ export interface EngineOptions {
   /** Without this no upstream file is written. */
   readonly upstreams?: UpstreamsOptions;
   readonly settings?: Partial<EngineSettings>;
+  /** It is called when the agent learns of a higher level of the cluster. */
+  readonly onLevel?: (level: number) => void;
   readonly onEvent?: (event: EngineEvent) => void;
   /** A hook for transcripts and debugging. It is called before the effects are carried out. */
   readonly onStep?: (trace: StepTrace) => void;

@@ -34,10 +34,12 @@ export interface AttemptContext extends TrafficContext {
 const wait = (forMs: Millis): Next => ({ command: { kind: 'wait', for: 'instance', forMs } });
 
 /** A server that has files saves its data when it is stopped in order. */
-function whyNotRestartable(view: RolloutView, subject: string, isLastCopy: SubjectStatus['isLastCopy']): string | undefined {
+function whyNotStopped(view: RolloutView, step: Step, isLastCopy: SubjectStatus['isLastCopy']): string | undefined {
+  const { subject, handsOver } = step;
+  if (isRemoval(step) && handsOver !== true) return undefined;
   if (isLastCopy && view.instances().policy(subject).state === 'volatile')
     return `its memory holds the last copy of the data; wait for a primary, or give the data up with  reknit restart ${subject}`;
-  const obstacle = view.instances().whyNotStartable(subject);
+  const obstacle = isRemoval(step) ? undefined : view.instances().whyNotStartable(subject);
   return obstacle === undefined ? undefined : `it cannot be started: ${obstacle}`;
 }
 
@@ -172,7 +174,7 @@ export class Attempt {
     { subject, state, incident, process, isPrimary, restartsInPlace, isLastCopy }: SubjectStatus,
   ): Next | undefined {
     const isRestart = !isRemoval(this.#step);
-    const obstacle = isRestart ? whyNotRestartable(view, subject, isLastCopy) : undefined;
+    const obstacle = whyNotStopped(view, this.#step, isLastCopy);
     if (obstacle !== undefined) {
       this.#fail(view, obstacle, []);
       return this.look(view);
@@ -183,7 +185,7 @@ export class Attempt {
       this.isPausing = true;
       return wait(LOOK_EVERY_MS.instance);
     }
-    if (isPrimary === true && isRestart && !this.#staysPrimary(view, restartsInPlace)) {
+    if (isPrimary === true && (isRestart ? !this.#staysPrimary(view, restartsInPlace) : this.#step.handsOver === true)) {
       this.waitingFor = 'a switchover';
       return { command: { kind: 'switchover', component: view.instances().policy(subject).group, by: this.#context.rollout.by } };
     }

@@ -13,6 +13,8 @@ export interface Component {
   readonly instances: number;
   /** The number of its first instance, if each host has instances of its own. */
   readonly firstInstance?: number;
+  /** In the declaration of a whole fleet, the numbers of such instances. A host that has left leaves a gap. */
+  readonly numbers?: readonly number[];
   readonly cwd?: string;
   /** The directory to which a link in `cwd` led when this was declared. */
   readonly release?: string;
@@ -21,7 +23,7 @@ export interface Component {
   readonly reload?: unknown;
   readonly rollout?: RolloutSettings | undefined;
   readonly upstreams?: readonly UpstreamFile[] | undefined;
-  readonly replication?: Pick<ReplicationSettings, 'peers'> | undefined;
+  readonly replication?: Pick<ReplicationSettings, 'peers' | 'neverPromote'> | undefined;
 }
 
 /** Only the driver knows the form of the commands and of the probe. */

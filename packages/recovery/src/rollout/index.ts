@@ -8,6 +8,7 @@ export type {
   RolloutDriver,
 } from './components.js';
 export type { ApplyAnswer, ApplyRequest, Effect, Input, Progress } from './contract.js';
+export { whyNoCopyStays } from './database-changes.js';
 export { difference } from './difference.js';
 export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './executor.js';
 export { reportingExits } from './exits.js';
@@ -18,6 +19,7 @@ export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
 export {
   type Change,
+  componentOf,
   currentStep,
   drainedSubjects,
   type FleetRecord,
@@ -25,6 +27,7 @@ export {
   isUnderWay,
   leavingSubjects,
   NO_STAMP,
+  numberOf,
   type Rollout,
   type RolloutPhase,
   type RolloutRecord,

@@ -1,7 +1,7 @@
 // Orders the steps of a change, without side effects. Dependencies come before their dependants, new instances before
 // restarts, and removals last, so that after a failure everything that was to be removed still runs.
-import type { Peer } from '../replication/driver.js';
 import type { Component, ComponentRules, InstanceDrift } from './components.js';
+import { withHandOvers } from './database-changes.js';
 import type { Change, Step } from './record.js';
 
 export interface Situation {
@@ -51,12 +51,12 @@ export function planSteps(rules: ComponentRules, situation: Situation): readonly
       ...stepsOf('reload', touched('reloaded')),
     ];
   });
-  return [
-    ...[...removals, ...updates].filter(({ action }) => action === 'make-room'),
-    ...updates.filter(({ action }) => action !== 'make-room'),
-    ...removals.filter(({ action }) => action === 'remove'),
-  ];
+  const ordered = [...removals.filter(makesRoom), ...updates, ...removals.filter((step) => !makesRoom(step))];
+  const steps = withHandOvers(ordered, after, primaries ?? new Set());
+  return [...steps.filter(makesRoom), ...steps.filter((step) => !makesRoom(step))];
 }
+
+const makesRoom = ({ action }: Step): boolean => action === 'make-room';
 
 const MOVES = { placed: ['remove', 'start'], 'start-first': ['start', 'remove'], 'stop-first': ['make-room', 'start'] } as const;
 
@@ -88,22 +88,4 @@ function dependenciesFirst(components: readonly Component[]): readonly Component
     return [...components.filter(({ name }) => component.policy.dependsOn.includes(name)).flatMap(visit), component];
   };
   return components.flatMap(visit);
-}
-
-/** The instances of a database know each other's addresses, and only its role keeps a running primary from a second one. */
-export function findDatabaseConflict(
-  rules: ComponentRules,
-  before: readonly Component[],
-  after: readonly Component[],
-): string | undefined {
-  for (const old of before) {
-    const next = after.find(({ name }) => name === old.name);
-    if (next === undefined || (old.replication ?? next.replication) === undefined) continue;
-    if (rules.changedFields(old, next).some(({ name }) => name === 'driver')) return `the driver of ${old.name} would change`;
-    const isMoved = ({ name, address, port }: Peer): boolean =>
-      next.replication?.peers.some((each) => each.name === name && (each.address !== address || each.port !== port)) === true;
-    const moved = old.replication?.peers.find(isMoved);
-    if (moved !== undefined) return `the address of ${moved.subject} would change`;
-  }
-  return undefined;
 }

@@ -2,8 +2,9 @@
 import type { SubjectStatus } from '../engine/status.js';
 import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
+import { findDatabaseConflict, whyErased } from './database-changes.js';
 import { difference, isSame } from './difference.js';
-import { findDatabaseConflict, findPortConflict, planSteps } from './plan-steps.js';
+import { findPortConflict, planSteps } from './plan-steps.js';
 import {
   type Change,
   currentStep,
@@ -155,11 +156,10 @@ export function admit(
     const response = unlessReplaced(view, active, { isNew, canReplace: scope !== 'instances' && !isBusy });
     if (response !== undefined) return response;
   }
-  const ofDatabase = findDatabaseConflict(view.rules, record.declaration.components, declaration.components);
-  if (ofDatabase !== undefined)
-    return {
-      refusal: `${ofDatabase}, which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up`,
-    };
+  const ofDatabase =
+    findDatabaseConflict(view.rules, record.declaration.components, declaration.components) ??
+    whyErased(declaration.components, changes, view.status().subjects);
+  if (ofDatabase !== undefined) return { refusal: ofDatabase };
   // Ports conflict only within a host, and each has checked its own.
   const conflict = view.fleet === undefined ? findPortConflict(drift) : undefined;
   if (conflict !== undefined)

@@ -71,7 +71,7 @@ const seconds = (ms: Millis): string => `${Math.round(ms / 100) / 10} s`;
 
 export function reconcile(step: Step, view: StepView): Decision {
   if (view.restraint !== undefined) return { kind: 'wait', restraint: view.restraint };
-  if (isRemoval(step)) return { kind: 'remove' };
+  if (isRemoval(step)) return remove(step, view);
   // Running the earlier version of a job, a migration for example, would not undo what the new one has done.
   if (view.isJob && step.isRestoring === true) return skipped('a job is not run again on the way back');
   if (view.failure !== undefined) return failed(view.failure);
@@ -85,6 +85,10 @@ export function reconcile(step: Step, view: StepView): Decision {
   if (decision.kind === 'finish' || view.ageMs <= view.limitMs) return decision;
   return failed(`it was not verified within ${seconds(view.limitMs)} (${view.reason ?? view.state})`);
 }
+
+/** Only a failed hand-over holds a removal back. */
+const remove = ({ handsOver }: Step, { failure }: StepView): Decision =>
+  handsOver === true && failure !== undefined ? failed(failure) : { kind: 'remove' };
 
 /** Returns undefined if there is nothing to order. */
 function order(step: Step, view: StepView): Decision | undefined {

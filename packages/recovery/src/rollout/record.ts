@@ -51,13 +51,15 @@ export interface Change {
 }
 
 export interface Step {
-  /** `make-room` is a removal before the new declaration takes effect, because the port is needed. `probe` tries changed probes. */
+  /** `make-room` is a removal before the new declaration takes effect, for its port or its role. `probe` tries changed probes. */
   readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
   readonly subject: string;
   /** In the rollout of a fleet, this is the host that has finished the step. */
   readonly host?: string;
   /** In a restart that changes nothing, this names the process that must end. It is empty if there was none, or `UNSEEN`. */
   readonly replaces?: string;
+  /** It removes an instance of a database that stays, so a primary hands its role over first, and a last copy is left running. */
+  readonly handsOver?: true;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
   /** This is absent while the step is under way or still to come. */
@@ -104,6 +106,8 @@ export const isUnderWay = (rollout: Rollout | undefined): boolean =>
   rollout?.phase === 'applying' || rollout?.phase === 'restoring';
 
 export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const numberOf = (subject: string): number => Number(subject.slice(subject.lastIndexOf('-') + 1));
 
 export const componentOf = (subject: string): string => subject.slice(0, subject.lastIndexOf('-'));
 

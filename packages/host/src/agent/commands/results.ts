@@ -108,6 +108,7 @@ export const STEP = v.object({
   host: v.optional(text('In the rollout of a fleet: the host that has finished it.')),
   replaces: v.optional(text('In the restart of a component: the process that is replaced.')),
   isDrained: mark('The step failed while the instance was drained.'),
+  handsOver: mark(),
   isRestoring: mark(),
   outcome: v.optional(oneOf(['done', 'skipped', 'failed'], 'Absent for a step that was not reached.')),
   detail: v.optional(text()),

@@ -5,6 +5,7 @@ import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { digestOfSource, updateConfigFile } from './config-file.js';
 import { noteInHistory } from './history.js';
+import { rememberDeclared } from './instance-names.js';
 import type { Declaration } from './rollout.js';
 
 export interface RolloutReport extends Progress {
@@ -24,6 +25,7 @@ export class Specification implements RolloutJournal {
   readonly path: string | undefined;
   record: RolloutRecord<Declaration>;
   readonly #clock: Clock;
+  readonly #dataDir: string;
   readonly #followers: Set<() => void> = new Set();
   #progress: Progress = {};
   #sequence = 1;
@@ -35,11 +37,13 @@ export class Specification implements RolloutJournal {
   constructor(config: AgentConfig, path: string | undefined, clock: Clock) {
     const { components = [], pages = [], backup, revision = 1, previous, rollout, fleetRecord: fleet } = config;
     this.#clock = clock;
+    this.#dataDir = config.dataDir;
     this.path = path;
     this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout, fleet };
     this.#sourcePath = config.source?.path;
     this.#storedShares = sharesIn(this.record);
     if (path !== undefined) noteInHistory(path, this.record, clock.wall());
+    rememberDeclared(this.#dataDir, this.record);
   }
 
   get declaration(): Declaration {
@@ -85,6 +89,7 @@ export class Specification implements RolloutJournal {
     });
     this.#storedShares = sharesIn(record);
     noteInHistory(this.path, record, this.#clock.wall());
+    rememberDeclared(this.#dataDir, record);
   }
 
   /** Records other settings of the existing etcd for the next agent. @throws AgentError 'refused' */

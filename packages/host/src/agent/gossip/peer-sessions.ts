@@ -22,8 +22,8 @@ export interface PeerSessionsOptions extends OutgoingOptions {
   /** The address to listen on, as `host:port`. */
   readonly address: string;
   readonly onMessage: (message: GossipMessage) => void;
-  /** Takes over a session that asks to run a command. Without it, such a session is ended. */
-  readonly onCommand?: ((session: Session, opening: Uint8Array) => SessionHandlers) | undefined;
+  /** Takes over a session that asks to run a command. Without handlers, such a session is ended. */
+  readonly onCommand?: ((session: Session, opening: Uint8Array) => SessionHandlers | undefined) | undefined;
 }
 
 /** This allows for all agents of a cluster, and as many again that reconnect before their old session has ended. */
@@ -148,10 +148,10 @@ class Accepted implements SessionHandlers {
   }
 
   #meet({ timer }: Extract<AcceptedState, { kind: 'waiting' }>, frame: Uint8Array): void {
-    const { onCommand } = this.#options;
-    if (onCommand !== undefined && opensCommand(frame)) {
+    const handlers = opensCommand(frame) ? this.#options.onCommand?.(this.#session, frame) : undefined;
+    if (handlers !== undefined) {
       timer.cancel();
-      this.#state = { kind: 'command', handlers: onCommand(this.#session, frame) };
+      this.#state = { kind: 'command', handlers };
       return;
     }
     if (frame.length !== NONCE_BYTES) return this.close();

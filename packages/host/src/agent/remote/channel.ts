@@ -5,6 +5,7 @@
 //   caller → run, the arguments of `reknit`    agent → output …, exit
 //
 // An agent that takes no commands ends the session at the first frame, as older versions do, because its length is not a nonce's.
+// A session that opens with NAMES_MARK is open without `fleet.remoteCommands` too. Its only result is the names of the instances.
 // The caller sends nothing before `ready` has proved the secret.
 import { type ClusterSecret, parseJson, utf8Encode } from '@reknit/base';
 import { type Clock, MAX_FRAME_BYTES, type Session, type Timer } from '@reknit/runtime';
@@ -12,8 +13,10 @@ import * as v from 'valibot';
 import { type End, NONCE_BYTES, type Nonces, Sealer } from '../gossip/seal.js';
 
 export const MARK = 1;
+export const NAMES_MARK = 2;
 
-export const opensCommand = (frame: Uint8Array): boolean => frame.length === NONCE_BYTES + 1 && frame[NONCE_BYTES] === MARK;
+export const opensCommand = (frame: Uint8Array): boolean =>
+  frame.length === NONCE_BYTES + 1 && (frame[NONCE_BYTES] === MARK || frame[NONCE_BYTES] === NAMES_MARK);
 
 const ORIGIN = v.object({
   by: v.string(),

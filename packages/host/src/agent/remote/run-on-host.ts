@@ -1,15 +1,16 @@
 // Runs a command on another host of the fleet. It needs this host's configuration and secret, but not its agent.
-import type { ClusterSecret } from '@reknit/base';
+import type { ClusterSecret, Millis } from '@reknit/base';
 import type { Network, Runtime } from '@reknit/runtime';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import { createNodeRuntime, TlsError } from '@reknit/runtime/node';
 import { followSecretFile } from '../../secret-file.js';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { readSecret } from '../agent-files.js';
-import { openAgentTls, secureNetwork } from '../agent-tls.js';
+import { openAgentTls, openClusterTls, secureNetwork } from '../agent-tls.js';
 import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
+import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
-import { Channel, MARK, type Message, type Origin } from './channel.js';
+import { Channel, MARK, type Message, NAMES_MARK, type Origin } from './channel.js';
 
 export interface RemoteCommand {
   readonly words: readonly string[];
@@ -20,6 +21,8 @@ export interface RemoteCommand {
 interface Dialler extends Pick<Runtime, 'clock' | 'random'> {
   readonly network: Network;
   readonly secret: ClusterSecret;
+  readonly mark?: number;
+  readonly readyWithinMs?: Millis;
 }
 
 const READY_WITHIN_MS = 10_000;
@@ -37,6 +40,32 @@ export function peerAt(config: AgentConfig, address: string): Peer {
   const tls = openAgentTls(config, log);
   const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
   return peerOver({ clock, random, secret, network: tls === undefined ? network : secureNetwork(tls, log) }, address);
+}
+
+interface FleetAccess {
+  readonly secretFile: string;
+  readonly tls: AgentConfig['tls'];
+  /** The default is that of Node.js. */
+  readonly runtime?: Partial<Pick<Runtime, 'clock' | 'random' | 'network'>> | undefined;
+}
+
+/** Asks an agent for the names of the instances. A host that has never run can do that too. @throws AgentError */
+export async function askForNames(
+  { secretFile, tls, runtime }: FleetAccess,
+  address: string,
+  readyWithinMs: Millis,
+): Promise<KnownNames> {
+  const { clock, random, log, network: plain } = { ...createNodeRuntime({ log: { log: () => undefined } }), ...runtime };
+  try {
+    const network = tls === undefined ? plain : secureNetwork(openClusterTls(tls, log, undefined, tls.crl), log);
+    const secret = followSecretFile(secretFile, readSecret(secretFile));
+    const caller = { clock, random, network, secret, mark: NAMES_MARK, readyWithinMs };
+    const last = await exchange(caller, address, { kind: 'call', command: {} });
+    if (last.kind !== 'result') throw new AgentError('refused', 'its agent does not know the names of its instances');
+    return last.result as KnownNames;
+  } catch (error) {
+    throw error instanceof TlsError ? new AgentError('bad-config', `tls: ${error.message}`) : error;
+  }
 }
 
 const lost = (): AgentError => new AgentError('lost', 'the connection ended, and its agent may go on with the command');
@@ -71,7 +100,9 @@ function exchange(caller: Dialler, address: string, request: Message, onOutput?:
       reject(error);
       session.close();
     };
-    const deadline = caller.clock.after(READY_WITHIN_MS, () => fail(new AgentError('not-running', 'its agent does not answer')));
+    const deadline = caller.clock.after(caller.readyWithinMs ?? READY_WITHIN_MS, () =>
+      fail(new AgentError('not-running', 'its agent does not answer')),
+    );
     const onSealed = (open: Channel, frame: Uint8Array): void => {
       const message = open.open(frame);
       if (message === undefined) return fail(new AgentError('not-authenticated', 'it has another secret'));
@@ -100,6 +131,6 @@ function exchange(caller: Dialler, address: string, request: Message, onOutput?:
         else reject(new AgentError('outdated', 'its agent is older, or was started without  fleet.remoteCommands'));
       },
     });
-    session.send([dialler, Uint8Array.of(MARK)]);
+    session.send([dialler, Uint8Array.of(caller.mark ?? MARK)]);
   });
 }

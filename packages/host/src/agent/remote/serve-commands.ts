@@ -5,13 +5,17 @@ import type { Readable } from 'node:stream';
 import { type ClusterSecret, messageOf } from '@reknit/base';
 import type { Runtime, Session, SessionHandlers, Timer } from '@reknit/runtime';
 import type { Dispatch } from '../commands/entry.js';
+import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
-import { Channel, type Message, ORIGIN_VARIABLE } from './channel.js';
+import { Channel, type Message, NAMES_MARK, ORIGIN_VARIABLE } from './channel.js';
 
 export interface CommandServerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'random' | 'log'>;
   readonly secret: ClusterSecret;
   readonly dispatch: Dispatch;
+  /** With this it refuses all sessions but those that ask for `names`. */
+  readonly takesNoCommands?: boolean;
+  readonly names: () => Promise<KnownNames>;
   readonly dataDir: string;
   readonly host: string;
   /** The program and the arguments that start `reknit`. */
@@ -19,8 +23,8 @@ export interface CommandServerOptions {
 }
 
 export interface CommandServer {
-  /** Takes a session over after its first frame. */
-  readonly accept: (session: Session, opening: Uint8Array) => SessionHandlers;
+  /** Takes a session over after its first frame, or returns undefined to have it ended. */
+  readonly accept: (session: Session, opening: Uint8Array) => SessionHandlers | undefined;
   /** The outcome of a `down` reaches its caller only through this agent, so the agent exits after that. */
   readonly afterDown: (exit: () => void) => void;
 }
@@ -52,7 +56,12 @@ export function commandServer(options: CommandServerOptions): CommandServer {
     else clock.after(DRAIN_POLL_MS, () => afterDown(exit, deadline));
   };
   return {
-    accept: (session, opening) => new PeerSession(options, { running, downs }, session, opening.slice(0, NONCE_BYTES)),
+    accept: (session, opening) => {
+      const asksForNames = opening[NONCE_BYTES] === NAMES_MARK;
+      if (!asksForNames && options.takesNoCommands === true) return undefined;
+      const served = asksForNames ? { ...options, takesNoCommands: true, dispatch: options.names } : options;
+      return new PeerSession(served, { running, downs }, session, opening.slice(0, NONCE_BYTES));
+    },
     afterDown: (exit) => afterDown(exit, clock.now() + DOWN_TOLD_WITHIN_MS),
   };
 }
@@ -93,7 +102,7 @@ class PeerSession implements SessionHandlers {
     if (this.#hasRequest || (message?.kind !== 'run' && message?.kind !== 'call')) return this.#session.close();
     this.#hasRequest = true;
     this.#deadline.cancel();
-    if (message.kind === 'run') return this.#run(message);
+    if (message.kind === 'run') return this.#options.takesNoCommands === true ? this.#session.close() : this.#run(message);
     this.#options.dispatch(message.command, 'peer').then(
       (result) => this.#channel.send({ kind: 'result', result }),
       (error: unknown) => this.#channel.send({ kind: 'error', text: messageOf(error) }),

@@ -43,8 +43,8 @@ export class Replication implements RoleControl {
     context.fleet?.onReport?.(() => this.wakeSoon());
   }
 
-  /** Follows the declarations. Call it once the supervisors have looked for their processes. */
-  async refresh(): Promise<void> {
+  /** Call it as soon as the driver has forgotten a subject, because every step of a role asks the driver. */
+  endUndeclared(): void {
     const { host } = this.#context;
     for (const [subject, instance] of this.#instances) {
       if (host.supervisors.has(subject) && host.policy(subject).replication !== undefined) continue;
@@ -53,6 +53,11 @@ export class Replication implements RoleControl {
       this.#context.watchdogOf(subject).release();
       this.#instances.delete(subject);
     }
+  }
+
+  /** Follows the declarations. Call it once the supervisors have looked for their processes. */
+  async refresh(): Promise<void> {
+    const { host } = this.#context;
     const subjects = [...host.supervisors.keys()].filter((subject) => host.policy(subject).replication !== undefined);
     // The driver answers only once what an earlier process has left behind is gone.
     const unknown = subjects.filter(
@@ -69,7 +74,7 @@ export class Replication implements RoleControl {
     if (settings === undefined || self === undefined) return;
     const known = this.#instances.get(subject);
     if (known !== undefined) return void Object.assign(known, { self, settings });
-    // A change of `hosts` may give a copy another number. The new instance then waits until the old one is removed.
+    // An older controller may give a copy another number. The new instance then waits until the old one is removed.
     if (this.#of(component).some((each) => each.self.name === self.name)) return;
     const others = (instance: RoleInstance): Pick<RoleView, 'reports' | 'undeclared'> => this.#othersOf(instance);
     const onNews = (): void => {

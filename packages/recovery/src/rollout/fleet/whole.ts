@@ -5,20 +5,26 @@ import type { SubjectStatus } from '../../engine/status.js';
 import type { Component, ComponentRules, Declaration, InstanceDrift, Share } from '../components.js';
 import type { Effect, Input, Response, RolloutView } from '../contract.js';
 import { RolloutMachine } from '../machine.js';
-import type { Change, RolloutRecord } from '../record.js';
+import { type Change, numberOf, type RolloutRecord } from '../record.js';
 import { restraintOn } from '../restraint.js';
 import type { HostSurvey } from './protocol.js';
 
-/** A database has another instance on each host, so the whole counts up to the highest number. */
+/** A database has another instance on each host, and so has its proxy. */
 export function wholeOf(shares: readonly Share[]): Declaration {
   const components = new Map<string, Component>();
-  for (const { firstInstance = 1, ...each } of shares.flatMap((share) => share.components)) {
+  for (const { firstInstance, ...each } of shares.flatMap((share) => share.components)) {
     const known = components.get(each.name) ?? each;
-    components.set(each.name, { ...known, instances: Math.max(known.instances, firstInstance - 1 + each.instances) });
+    const own = firstInstance === undefined || each.instances === 0 ? [] : numbersOf(each, firstInstance);
+    const numbers = [...new Set([...(known.numbers ?? []), ...own])].sort((a, b) => a - b);
+    const instances = Math.max(known.instances, each.instances, numbers.length);
+    components.set(each.name, { ...known, instances, ...(numbers.length > 0 && { numbers }) });
   }
   const { pages = [], backup } = shares.find(({ isPartial }) => isPartial !== true) ?? {};
   return { components: [...components.values()], pages, ...(backup && { backup }), shares };
 }
+
+const numbersOf = ({ replication }: Component, own: number): readonly number[] =>
+  replication?.peers.map(({ subject }) => numberOf(subject)) ?? [own];
 
 export const statusOn = (host: HostSurvey | undefined, subject: string): SubjectStatus | undefined =>
   host?.subjects.find((each) => each.subject === subject);

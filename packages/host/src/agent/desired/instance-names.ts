@@ -1,0 +1,77 @@
+// `agent/instance-names.json`: the number and the port of the instance that each host has of a database, its proxy and its sentinel.
+// Every host has a copy, so the names outlive the store. It is a file of its own, because a name must also outlive a declaration
+// without its component: the data directory that is named after the instance is still there.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { attempt, speaks } from '@reknit/base';
+import { type Component, numberOf, type RolloutRecord } from '@reknit/recovery/rollout';
+import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
+import { agentDirectory } from '../agent-files.js';
+
+const whole = v.pipe(v.number(), v.integer(), v.minValue(1));
+const NAME = v.object({ component: v.string(), host: v.string(), number: whole, port: v.optional(whole) });
+const FILE = v.object({ format: v.literal(1), isUpgraded: v.boolean(), names: v.array(NAME) });
+
+export type InstanceName = Readonly<v.InferOutput<typeof NAME>>;
+
+export interface RememberedNames {
+  /** The fleet has reached the level at which no agent names instances by position. */
+  readonly isUpgraded: boolean;
+  /** The newest comes first. */
+  readonly names: readonly InstanceName[];
+}
+
+/** What one host knows. */
+export interface KnownNames extends RememberedNames {
+  readonly host: string;
+  /** The names in the declaration that it runs. */
+  readonly declared: readonly InstanceName[];
+}
+
+const pathIn = (dataDir: string): string => join(agentDirectory(dataDir), 'instance-names.json');
+
+/** A missing or damaged file knows nothing. The declaration and the other hosts make up for it. */
+function readNames(dataDir: string): RememberedNames {
+  const { isUpgraded = false, names = [] } =
+    attempt(() => v.parse(FILE, JSON.parse(readFileSync(pathIn(dataDir), 'utf8')))) ?? {};
+  return { isUpgraded, names };
+}
+
+export function namesIn(components: readonly Component[]): readonly InstanceName[] {
+  return components.flatMap(({ name: component, firstInstance, replication, policy }): readonly InstanceName[] => {
+    if (firstInstance === undefined) return [];
+    if (replication === undefined) return (policy.hosts ?? []).map((host) => ({ component, host, number: firstInstance }));
+    return replication.peers.map(({ name: host, subject, port }) => ({ component, host, number: numberOf(subject), port }));
+  });
+}
+
+export const knownNames = (dataDir: string, host: string, components: readonly Component[]): KnownNames => ({
+  ...readNames(dataDir),
+  host,
+  declared: namesIn(components),
+});
+
+/** Adds to what is remembered. A full disk must stop neither an agent nor a start, and the next call tries again. */
+export function rememberNames(dataDir: string, { isUpgraded = false, names = [] }: Partial<RememberedNames>): void {
+  const known = readNames(dataDir);
+  const newest = new Map<string, InstanceName>();
+  for (const name of [...names, ...known.names]) {
+    const key = `${name.component} ${name.host}`;
+    if (!newest.has(key)) newest.set(key, name);
+  }
+  const next: RememberedNames = { isUpgraded: isUpgraded || known.isUpgraded, names: [...newest.values()] };
+  if (JSON.stringify(next) !== JSON.stringify(known))
+    attempt(() => replaceNodeFile(pathIn(dataDir), `${JSON.stringify({ format: 1, ...next })}\n`));
+}
+
+export function rememberLevel(dataDir: string, level: number | undefined): void {
+  if (level !== undefined && speaks(level, 'instance-names')) rememberNames(dataDir, { isUpgraded: true });
+}
+
+/** The fleet's record counts only while it is in force here, because hosts may also be changed one by one. */
+export function rememberDeclared(dataDir: string, { declaration, revision, fleet }: RolloutRecord): void {
+  const shares = fleet?.revision === revision ? (fleet.declaration.shares ?? []) : [];
+  const names = namesIn([declaration, ...shares].flatMap(({ components }) => components));
+  if (names.length > 0) rememberNames(dataDir, { names });
+}

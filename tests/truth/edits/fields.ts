@@ -1,0 +1,147 @@
+// The values that an edit may give each field of reknit.yaml. A test holds these tables against the schema.
+import { HOSTS } from '../world.js';
+
+type Values = Readonly<Record<string, readonly unknown[]>>;
+
+const URL = `http://127.0.0.1:\${port}/`;
+const ADDRESS = `127.0.0.1:\${port}`;
+const COMMANDS = [['true'], { run: ['true'], timeout: '5s' }];
+const HTTP = {
+  http: URL,
+  method: 'GET',
+  headers: { accept: 'text/plain' },
+  expect: 200,
+  body: 'ok',
+  name: 'page',
+  timeout: '2s',
+};
+const UPSTREAM = { file: 'edited.upstream', format: 'nginx', reload: ['true'], settle: '100ms', options: 'max_fails=0' };
+
+/** Every choice of hosts, in every order. */
+const listsOf = (hosts: readonly string[]): string[][] =>
+  hosts.flatMap((first) => [[first], ...listsOf(hosts.filter((each) => each !== first)).map((rest) => [first, ...rest])]);
+export const HOST_LISTS = listsOf(HOSTS);
+
+export const OF_FILE: Values = {
+  data: ['elsewhere'],
+  tls: [{ ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem', crl: 'crl.pem' }],
+  'fleet.name': ['other'],
+  'fleet.hosts': [...HOST_LISTS, [...HOSTS, 'd']].map((hosts) => Object.fromEntries(hosts.map((host) => [host, `${host}:7400`]))),
+  'fleet.secret': ['other-secret'],
+  'fleet.store': [{ endpoints: ['etcd-alias:2379'], prefix: 'other/' }],
+  'fleet.insecure': [false],
+  'fleet.remoteCommands': [false],
+  pages: [
+    [{ command: ['true'] }, { webhook: 'http://pager/', resolved: false, headers: { team: 'shop' } }],
+    [{ webhook: 'http://pager/', format: 'dingtalk', secret: 'signed' }],
+  ],
+  'cluster.nodes': [1, 3, 'per-host'],
+  'cluster.protocol': ['raft', 'zab'],
+  'cluster.clientPort': [3379],
+  'cluster.portStep': [20],
+  'cluster.dashboardPort': [7500],
+  'cluster.state': ['new', 'existing'],
+  'cluster.replaceAfter': ['10m'],
+  'cluster.autoCompaction': ['1h'],
+  'cluster.quota': ['1GB'],
+  'cluster.placement': [{ a: { weight: 2, failureDomain: 'left' } }],
+  'cluster.rebuildAfter': ['10m'],
+  'cluster.copyRate': ['10MB'],
+  nodes: [3],
+  protocol: ['paxos'],
+  clientPort: [3379],
+  portStep: [20],
+  dashboardPort: [7500],
+  metrics: [9400],
+};
+
+const OF_ANY: Values = {
+  driver: ['process', 'redis', 'postgres'],
+  instances: [1, 2, 3],
+  ports: [1111, 1112, 1131, { from: 1141, step: 2, spare: 1 }, [1113, 1112, 1111], [1121, 1122, 1123]],
+  hosts: HOST_LISTS,
+  cwd: ['/', '/usr', '/no-such-directory'],
+  env: [{ VERSION: 'v2' }, { VERSION: 'v1', LEVEL: 'debug' }, { VERSION: 'crash' }],
+  user: ['no-such-user'],
+  group: ['no-such-group'],
+  envFile: ['no-such.env', 'edited.env'],
+  expandEnv: [true, false],
+  'hooks.afterStop': COMMANDS,
+  'hooks.onIncident': COMMANDS,
+  check: COMMANDS,
+  'start.within': ['20s'],
+  stop: ['SIGINT', { signal: 'SIGTERM', grace: '2s', target: 'group' }],
+  log: [{ maxSize: '1MiB', keep: 1 }, { file: `logs/\${subject}.log` }],
+  config: ['edited.env'],
+  'recover.mode': ['active', 'passive'],
+  'recover.ladder': [['restart', 'page']],
+  'recover.budget': ['10 per 10m'],
+  'recover.cooldown': ['1s'],
+  'recover.maxConcurrent': [2],
+  'rollout.failAfter': ['20s'],
+  'rollout.pause': ['1s'],
+};
+
+export const OF_PROGRAM: Values = {
+  ...OF_ANY,
+  command: [['true', 'again'], ['no-such-program']],
+  'hooks.beforeStart': COMMANDS,
+  reload: [...COMMANDS, { signal: 'SIGWINCH' }],
+  restart: ['always', 'on-failure'],
+  state: ['volatile'],
+  whenCutOff: ['stop', 'run'],
+  'recover.dependsOn': [['db'], ['web', 'store'], ['orders'], ['db-proxy']],
+  detect: [
+    [{ ...HTTP, every: '2s', slow: '1s', failures: 2 }, { tcp: ADDRESS }],
+    [{ tcp: ADDRESS }, { log: 'FATAL', file: 'other.log', count: 2, within: '10s' }, { disk: '/', minFree: '1%' }],
+    [{ tcp: '127.0.0.1:1' }],
+  ],
+  verify: [[HTTP, { soak: '1s' }], [{ tcp: ADDRESS }], [{ tcp: '127.0.0.1:1' }]],
+  upstreams: [UPSTREAM, { ...UPSTREAM, reload: COMMANDS[1], hosts: ['b'] }],
+  'rollout.drain': COMMANDS,
+  'rollout.undrain': COMMANDS,
+  'rollout.probe': [{ ...HTTP, http: 'http://127.0.0.1:1/' }, { tcp: '127.0.0.1:1' }],
+};
+
+export const OF_DATABASE: Values = {
+  ...OF_ANY,
+  settings: [{ maxmemory: '30mb', appendonly: 'no', save: '' }, { work_mem: '8MB' }],
+  hba: [['host all all 127.0.0.1/32 scram-sha-256']],
+  'replication.mode': ['sync', 'strict', 'async'],
+  'replication.maxLag': ['2MB'],
+  'replication.restartFor': ['1s'],
+  'replication.lease': ['12s'],
+  'replication.budget': [50],
+  'replication.adopt': ['b', 'db-2'],
+  'replication.neverPromote': [['c'], ['db-3']],
+  'replication.proxy': [1151, 1153],
+  'replication.sentinel': [1161],
+  'replication.route': [1171],
+};
+
+const PROBES = ['detect', 'verify', 'rollout.probe'].map((field) => `components.${field}`);
+
+/** The fields that no edit sets, with all below them, by reason. */
+export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
+  'the simulated network has no TLS, and its store no users': [
+    ...['tls', 'user', 'passwordFile'].map((field) => `fleet.store.${field}`),
+    ...PROBES.map((probe) => `${probe}.tls`),
+  ],
+  'a simulated program answers only over HTTP and TCP, and has no metrics': [
+    ...PROBES.flatMap((probe) => ['grpc', 'service', 'command', 'cwd', 'env'].map((field) => `${probe}.${field}`)),
+    ...['components.detect.metric', 'components.detect.url'],
+  ],
+  'a simulated proxy has no workers whose reload could be watched': [
+    'components.upstreams.proxy',
+    'components.upstreams.pidFile',
+  ],
+  'they would reach the real machine: its network, its environment or its cgroups': [
+    ...['pages.heartbeat', 'pages.every', 'components.limits'],
+    ...['webhook', 'headers', 'secret'].flatMap((field) => ['env', 'file', 'prefix'].map((key) => `pages.${field}.${key}`)),
+  ],
+  'the model of a database has no files': ['components.data', 'components.bin'],
+  'a simulated program is a job by its name; the rounds with a migration change one': ['components.oneShot'],
+  'a step of a ladder runs only in a repair': ['components.recover.ladder.run', 'components.recover.ladder.timeout'],
+  'apply tries the real place; the walks and database-backup.ts change places and keys': ['backup', 'components.backup'],
+  'the model of the store has no shards; the rounds with a keyspace have real members': ['cluster.keyspaces'],
+};
