@@ -50,6 +50,9 @@ import { transportOver } from './transport.js';
 const WRITE_TIMEOUT_MS: Millis = 2000;
 const MAINTENANCE_MS: Millis = 24 * 3_600_000;
 
+/** Any error of an agent fails the run, unless it has this message. */
+export const INJECTED = 'an error that the test has injected';
+
 /** It gets each line of each agent's log. */
 export type LogListener = (at: number, host: Host, text: string) => void;
 
@@ -315,6 +318,8 @@ export class VirtualWorld implements World {
     };
     const log: Logger = {
       log: (_level, text, fields) => {
+        if (text === 'internal error' && !`${fields?.stack}`.includes(INJECTED))
+          this.time.fail(new Error(`${name}: ${fields?.stack}`));
         if (text === 'runs a command') this.sent.add(`${fields?.kind}`);
         else this.#onLog?.(this.now(), name, `${text} ${JSON.stringify(fields) ?? ''}`);
       },

@@ -100,6 +100,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         routes?.declare(components);
       },
     },
+    onDefect: (subject, error) =>
+      log.log('error', 'internal error', { subject, stack: error instanceof Error ? (error.stack ?? '') : String(error) }),
     onEvent: (event) => {
       log.log(levelOf(event), event.text, fieldsOf(event));
       events.add(event);

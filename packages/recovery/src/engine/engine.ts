@@ -33,7 +33,7 @@ import type { Switchover, SwitchoverOrder } from './replication/switchover-order
 import { Reporter } from './reporter.js';
 import { incidentIn, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused, spokenMode } from './requests.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
-import { type EngineStatus, subjectStatus } from './status.js';
+import { type EngineStatus, statusAfterDefect, subjectStatus } from './status.js';
 import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
 import { createUpstreams } from './upstreams.js';
 import { type Why, whyOf } from './why.js';
@@ -96,6 +96,7 @@ export class Engine {
     this.moves = options.moves && this.#placement?.planMoves(options.moves, this);
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);
+    host.defects.supervision = { executor, reporter, roles: this.#replication, begin: (subject) => this.#begin([subject]) };
     this.#since = host.stamp();
     for (const subject of options.driver.subjects) executor.add(subject);
   }
@@ -134,10 +135,13 @@ export class Engine {
   }
 
   status(): EngineStatus {
-    const subjects = [...this.#host.supervisors.values()].map((each) => ({
-      ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
-      ...this.#replication?.statusOf(each.subject),
-    }));
+    const subjects = [...this.#host.supervisors.values()].map(
+      (each) =>
+        this.#host.defects.guard(each.subject, () => ({
+          ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
+          ...this.#replication?.statusOf(each.subject),
+        })) ?? statusAfterDefect(this.#host, each),
+    );
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();

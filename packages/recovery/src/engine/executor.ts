@@ -22,10 +22,13 @@ import {
   type SubjectView,
 } from './supervisor/contract.js';
 import { Supervisor } from './supervisor.js';
+import { handleUnsupervised } from './unsupervised.js';
 
 /** The executor's state for one supervisor. */
 interface Slot {
   readonly supervisor: Supervisor;
+  /** After an error it gets no more inputs. Others go on seeing its last state, so nobody takes its process for gone. */
+  isSuspended?: true;
   /** The process whose exit will be reported. */
   watched: { readonly process: ProcessIdentity; readonly unwatch: () => void } | undefined;
   /** The timer to cancel when a command is no longer awaited, by command id. */
@@ -47,7 +50,10 @@ export class Executor {
   readonly #slots: Map<string, Slot> = new Map();
   /** The effects that are decided and not carried out yet. */
   readonly #queue: { readonly slot: Slot; readonly effect: Effect }[] = [];
-  readonly #requests: Map<number, (response: Response) => void> = new Map();
+  readonly #requests: Map<
+    number,
+    { readonly subject: string; readonly order: OperatorOrder; respond(response: Response): void }
+  > = new Map();
   #lastRequest = 0;
   #isSynced = true;
 
@@ -70,6 +76,21 @@ export class Executor {
   delete(subject: string): void {
     this.#host.supervisors.delete(subject);
     this.#slots.delete(subject);
+    this.#host.defects.forget(subject);
+  }
+
+  /** Ends the work of a supervisor without asking it, and leaves its process running. Returns whether there is one. */
+  suspend(subject: string): boolean {
+    const slot = this.#slots.get(subject);
+    if (slot === undefined) return false;
+    slot.isSuspended = true;
+    slot.watched?.unwatch();
+    for (const canceller of slot.cancellers.values()) canceller.cancel();
+    this.#monitor.unwatch(subject);
+    for (const [request, each] of this.#requests)
+      if (each.subject === subject) this.#step(slot, { kind: 'order', request, order: each.order });
+    wake(slot);
+    return true;
   }
 
   viewOf(subject: string): SubjectView {
@@ -85,7 +106,7 @@ export class Executor {
   /** `respond` is called once, and before this returns if the order needs no command. */
   order(subject: string, order: OperatorOrder, respond: (response: Response) => void): void {
     const request = ++this.#lastRequest;
-    this.#requests.set(request, respond);
+    this.#requests.set(request, { subject, order, respond });
     this.#step(this.#slotOf(subject), { kind: 'order', request, order });
   }
 
@@ -105,11 +126,30 @@ export class Executor {
   }
 
   #step(slot: Slot, input: Input): void {
+    const { subject } = slot.supervisor;
+    if (!slot.isSuspended) {
+      this.#host.defects.guard(subject, () => this.#decide(slot, input));
+      // If the supervisor has failed just now, `suspend` has dealt with its orders.
+      if (!slot.isSuspended || input.kind === 'order') return;
+    }
+    const response = handleUnsupervised(this.#host, subject, input);
+    if (input.kind !== 'order' || response === undefined) return;
+    if ('then' in response) void response.then((each) => this.#respond(input.request, each));
+    else this.#respond(input.request, response);
+  }
+
+  #respond(request: number, response: Response): void {
+    this.#requests.get(request)?.respond(response);
+    this.#requests.delete(request);
+  }
+
+  #decide(slot: Slot, input: Input): void {
     const { supervisor } = slot;
     // An effect may lead to an input at once. The effects before that input come first, so that its view has their records.
     this.#drain();
     const effects = supervisor.step(input, this.viewOf(supervisor.subject));
     this.#onStep?.({ subject: supervisor.subject, input, effects, state: supervisor.state.kind });
+    if (slot.isSuspended) return;
     this.#follow(slot);
     for (const effect of effects) this.#queue.push({ slot, effect });
     this.#drain();
@@ -141,16 +181,22 @@ export class Executor {
     this.#step(slot, { kind: 'exit', process, end });
   }
 
-  /** A supervisor counts on all its effects. If one fails the agent ends, and the next one goes on from the journal. */
+  /** A supervisor counts on all its effects. If one fails, the next supervisor or the next agent goes on from the journal. */
   #drain(): void {
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       try {
-        this.#perform(next.slot, next.effect);
+        if (!next.slot.isSuspended) this.#perform(next.slot, next.effect);
       } catch (error) {
-        this.#queue.length = 0;
-        this.#host.runtime.fatal(`the recovery engine cannot continue with ${next.slot.supervisor.subject}`, error);
+        this.#fail(next.slot, error);
       }
     }
+  }
+
+  #fail({ supervisor: { subject }, isSuspended }: Slot, error: unknown): void {
+    const { defects, runtime } = this.#host;
+    if (defects.areContained) return isSuspended ? undefined : defects.note(subject, error);
+    this.#queue.length = 0;
+    runtime.fatal(`the recovery engine cannot continue with ${subject}`, error);
   }
 
   #perform(slot: Slot, effect: Effect): void {
@@ -172,8 +218,7 @@ export class Executor {
       case 'withdraw-pages':
         return this.#reporter.pager.forget(effect.incident);
       case 'respond':
-        this.#requests.get(effect.request)?.(effect.response);
-        return void this.#requests.delete(effect.request);
+        return this.#respond(effect.request, effect.response);
       case 'lock':
         return host.repairLock.askFor(host.policy(subject).group, subject);
       case 'unlock':
@@ -188,7 +233,7 @@ export class Executor {
         if (effect.delayMs === 0) return this.#begin(slot, effect.id, effect.command);
         return void slot.cancellers.set(
           effect.id,
-          host.runtime.clock.after(effect.delayMs, () => this.#begin(slot, effect.id, effect.command)),
+          host.defects.clockOf(subject).after(effect.delayMs, () => this.#begin(slot, effect.id, effect.command)),
         );
       default:
         return unreachable(effect);
@@ -211,10 +256,13 @@ export class Executor {
     const task: Task = {
       host: this.#host,
       supervisor,
-      isCancelled: () => !supervisor.awaits(id),
+      isCancelled: () => slot.isSuspended === true || !supervisor.awaits(id),
       progress: (check, reading) => this.#step(slot, { kind: 'progress', id, check, answer: reading }),
     };
-    void carryOut(task, command).then(answer);
+    void carryOut(task, command).then(
+      answer,
+      (error: unknown) => slot.isSuspended || this.#host.defects.note(supervisor.subject, error),
+    );
   }
 
   /** The driver reports the exit of its own child, so that one needs no watch. */
@@ -229,9 +277,9 @@ export class Executor {
   }
 }
 
-function wake({ supervisor, waiters }: Slot): void {
+function wake({ supervisor, waiters, isSuspended }: Slot): void {
   for (const waiter of waiters) {
-    if (supervisor.state.kind !== 'released' && !waiter.isMet(supervisor)) continue;
+    if (!isSuspended && supervisor.state.kind !== 'released' && !waiter.isMet(supervisor)) continue;
     waiters.delete(waiter);
     waiter.resolve();
   }

@@ -118,13 +118,14 @@ export class HealthMonitor {
     return clock.after(leftMs < everyMs / 2 ? leftMs + everyMs : leftMs, () => {
       this.#timer = this.#nextRound();
       const settled = this.#host.stamp() - everyMs / 2;
-      for (const watched of this.#watched.values()) if (watched.since <= settled) this.#look(watched);
+      for (const watched of this.#watched.values())
+        if (watched.since <= settled) this.#host.defects.guard(watched.subject, () => this.#look(watched));
     });
   }
 
   #look(watched: Watched): void {
     watched.stoppedInARow = this.#host.driver.state(watched.process) === 'stopped' ? watched.stoppedInARow + 1 : 0;
-    if (!watched.isProbing) void this.#probe(watched);
+    if (!watched.isProbing) this.#probe(watched).catch((error: unknown) => this.#host.defects.note(watched.subject, error));
     watched.accusedInARow = this.#isAccused(watched) ? watched.accusedInARow + 1 : 0;
     if (!this.#isSilent(watched) && !this.#isIll(watched)) watched.doubt = undefined;
     else if (this.#mayAccuse(watched)) {

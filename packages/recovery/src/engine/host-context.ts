@@ -29,6 +29,7 @@ import type { StoreClient } from '../store-client.js';
 import type { Upstreams } from '../upstreams/upstreams.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
+import { Defects } from './defects.js';
 import type { EngineOptions } from './options.js';
 import { type Role, roleOf } from './role.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
@@ -54,6 +55,7 @@ export class HostContext {
   /** The compatibility level of this store's agents. */
   readonly level: AgentsLevel;
   readonly journal: Journal;
+  readonly defects: Defects;
   readonly observer: string;
   /** The id stays the same across restarts of the agent. */
   readonly agentId: string;
@@ -93,6 +95,7 @@ export class HostContext {
     this.level = new AgentsLevel(clock, options.store, options.onLevel);
     this.store = sharedRecords(options.store, this.level.inUse);
     this.journal = journal;
+    this.defects = new Defects(clock, options.onDefect);
     this.observer = observer;
     this.agentId = agentId;
     this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
@@ -184,6 +187,7 @@ export class HostContext {
 
   end(): void {
     this.hasEnded = true;
+    this.defects.end();
     this.upstreams?.end();
     this.service.end();
     this.repairLock.end();

@@ -57,6 +57,8 @@ export interface EngineOptions {
   readonly settings?: Partial<EngineSettings>;
   /** It is called when the agent learns of a higher level of the cluster. */
   readonly onLevel?: (level: number) => void;
+  /** With this, an error in the handling of one subject stays with that subject. Without it the error is thrown, as simulations want. */
+  readonly onDefect?: (subject: string, error: unknown) => void;
   readonly onEvent?: (event: EngineEvent) => void;
   /** A hook for transcripts and debugging. It is called before the effects are carried out. */
   readonly onStep?: (trace: StepTrace) => void;

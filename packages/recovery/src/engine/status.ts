@@ -103,6 +103,13 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   };
 }
 
+/** It asks no driver. */
+export function statusAfterDefect({ defects }: HostContext, { subject, state, restarts }: Supervisor): SubjectStatus {
+  const process = processOf(state);
+  const summary = `${state.kind}, but ${defects.describe(subject)}`;
+  return { subject, endpoint: '', state: state.kind, ...(process && { process }), summary, restarts };
+}
+
 function whyDown(
   { places, driver }: HostContext,
   { subject, state, refusal }: Supervisor,

@@ -47,6 +47,8 @@ export interface RolePorts {
   readonly memory: RoleMemory;
   driver(): ReplicationDriver;
   view(): RoleView;
+  /** Runs its steps, and ends it if one throws. */
+  guard?(work: () => void): void;
   /** Resolves once the instance's disks have completed a write. It has no time limit, and never blocks the agent. */
   checkDisk(): Promise<void>;
   /** Whether all that is left of its process has a kill pending, and so can run no more code. */
@@ -150,6 +152,11 @@ export class RoleExecutor {
   /** An effect may lead to an input at once. It waits until the effects before it are carried out. */
   #send(input: Input): void {
     if (this.#inputs.push(input) > 1) return;
+    if (this.#ports.guard === undefined) this.#takeSteps();
+    else this.#ports.guard(() => this.#takeSteps());
+  }
+
+  #takeSteps(): void {
     const ports = this.#ports;
     // Most steps have no effect, and then their view also serves the report.
     let view: RoleView | undefined;

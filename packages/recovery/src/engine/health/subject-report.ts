@@ -7,6 +7,7 @@ import { lastWordsOf } from '../../incidents/advice.js';
 import { type Incident, isFence } from '../../incidents/incident.js';
 import { EVERYTHING } from '../../journal/entries.js';
 import { commandAfterStop } from '../../recover/why-not.js';
+import { DEFECT_NEXT } from '../defects.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { HostContext } from '../host-context.js';
 import { subjectStatus } from '../status.js';
@@ -33,6 +34,17 @@ type Finding = Pick<
 
 /** Returns undefined for a subject that no longer counts, such as a removed member. */
 export function subjectReport(sources: SubjectSources): SubjectReport | undefined {
+  const { host, supervisor, view } = sources;
+  const { subject } = supervisor;
+  const report = host.defects.guard(subject, () => describeSubject(sources));
+  const text = host.defects.describe(subject)?.slice(0, TEXT_MAX);
+  if (text === undefined) return report;
+  const component = view.role.condition === 'member' ? undefined : view.policy.group;
+  const activity = report?.activity === 'failing' ? 'failing' : 'impaired';
+  return { subject, component, ...report, activity, problem: { text, next: DEFECT_NEXT } };
+}
+
+function describeSubject(sources: SubjectSources): SubjectReport | undefined {
   const { host, supervisor, view } = sources;
   const { subject, state } = supervisor;
   if (state.kind === 'retired' || state.kind === 'released') return undefined;

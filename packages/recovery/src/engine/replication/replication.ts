@@ -64,8 +64,21 @@ export class Replication implements RoleControl {
       (subject) => !this.#instances.has(subject) && host.supervisors.get(subject)?.hasEnded === true,
     );
     await Promise.all(unknown.map((subject) => host.driver.identify(subject, 0).catch(() => undefined)));
-    for (const subject of subjects) if (!host.hasEnded && host.supervisors.has(subject)) this.#declare(subject);
+    for (const subject of subjects) if (this.#isSupervised(subject)) host.defects.guard(subject, () => this.#declare(subject));
     this.wakeSoon();
+  }
+
+  /** A role would take a process that has not been found yet for one that has exited, and give up its lease. */
+  #isSupervised(subject: string): boolean {
+    const { hasEnded, supervisors, defects } = this.#context.host;
+    const state = supervisors.get(subject)?.state.kind ?? 'new';
+    return !hasEnded && state !== 'new' && state !== 'looking' && !defects.isSuspended(subject);
+  }
+
+  /** Ends a role as the end of the agent would: its lease and its watchdog stay. `refresh` begins the next one. */
+  suspend(subject: string): void {
+    this.#instances.get(subject)?.end();
+    if (this.#instances.delete(subject)) for (const listener of this.#listeners) listener();
   }
 
   #declare(subject: string): void {
@@ -129,7 +142,8 @@ export class Replication implements RoleControl {
   }
 
   reports(): readonly RoleReport[] {
-    return [...this.#instances.values()].map((instance) => instance.report());
+    const { defects } = this.#context.host;
+    return [...this.#instances].flatMap(([subject, instance]) => defects.guard(subject, () => instance.report()) ?? []);
   }
 
   /** Returns what a rollout must know of an instance's role. */

@@ -59,6 +59,7 @@ export class RoleInstance {
       memory: options.recall(key) ?? { epoch: 0, version: 0 },
       driver: () => options.driverOf(subject, this.#process !== undefined),
       view: () => this.#view(),
+      guard: (work) => host.defects.guard(subject, work),
       checkDisk: () => options.checkDisk(subject),
       isKilled: () => this.#identity !== undefined && options.isKilled(subject, this.#identity),
       remember: (memory) => options.remember(key, memory),
@@ -84,7 +85,7 @@ export class RoleInstance {
     const { host, reporter, component } = options;
     const { name, subject } = options.self;
     return new InstanceBackup({
-      ...{ clock: host.runtime.clock, component, name, role: this.role, memory: options.recallBackup?.(key) },
+      ...{ clock: host.defects.clockOf(subject), component, name, role: this.role, memory: options.recallBackup?.(key) },
       driver: () => options.driverOf(subject, this.#process !== undefined).backup,
       replication: () => this.settings,
       others: () => options.others(this).reports,
