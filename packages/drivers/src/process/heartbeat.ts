@@ -1,12 +1,14 @@
 // A component's heartbeat is one of its declared probes. While all is well it runs no more often than declared, and
-// otherwise at once. It always gets its declared timeout, so the engine's pace causes neither load nor false failures.
+// otherwise with a back-off. It always gets its declared timeout, so the engine's pace causes neither load nor false failures.
 //
 // The engine expects a heartbeat about once a second, however seldom a component is probed. A good answer therefore stays
 // valid until the next one is due, as long as the process lives and is not stopped. Without a probe only the kernel's
 // process state is known.
+
 import type { Millis } from '@reknit/base';
 import type { DetectSpec, Instruments, Probe, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { type Clock, type ProcessState, sleep } from '@reknit/runtime';
+import { ProbeBackOff } from './probe-back-off.js';
 
 export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
 
@@ -42,6 +44,7 @@ export class Heartbeat {
   readonly #instruments: Pick<Instruments, 'ask'>;
   /** The time of each subject's last good answer. */
   readonly #goodAt: Map<string, Millis> = new Map();
+  readonly #backOffs: Map<string, ProbeBackOff> = new Map();
 
   constructor(clock: Clock, instruments: Pick<Instruments, 'ask'>) {
     this.#clock = clock;
@@ -51,10 +54,23 @@ export class Heartbeat {
   /** Drops the last answer, so that the subject is probed at once. Call this after a new start or a sign of trouble. */
   forget(subject: string): void {
     this.#goodAt.delete(subject);
+    this.#backOffs.delete(subject);
+  }
+
+  /** No earlier good answer counts. The probe of a database is never paced, because a failover may be waiting for it. */
+  async askAnew(subject: string, { probe, everyMs, timeoutMs }: PacedProbe): Promise<ProbeAnswer> {
+    const backOff = this.#backOffs.get(subject) ?? new ProbeBackOff(this.#clock);
+    this.#backOffs.set(subject, backOff);
+    const recent = probe.kind === 'driver' ? undefined : backOff.recent(everyMs);
+    if (recent !== undefined) return recent;
+    const answer = await this.#instruments.ask(probe, timeoutMs);
+    backOff.note(answer);
+    return answer;
   }
 
   /** @param detectedAt when the detector that asks the same probe last got a good answer; while it does, nothing is asked twice */
-  async ask(subject: string, { probe, everyMs, timeoutMs }: PacedProbe, detectedAt?: () => Millis | undefined): Promise<Probe> {
+  async ask(subject: string, paced: PacedProbe, detectedAt?: () => Millis | undefined): Promise<Probe> {
+    const { probe, everyMs, timeoutMs } = paced;
     const goodAt = this.#goodAt.get(subject);
     const detected = detectedAt?.();
     // Its own answer counts only where the detector has none, or is overdue.
@@ -65,9 +81,9 @@ export class Heartbeat {
       if (leftMs > PULSE_MS) return STILL_WELL;
       if ((detectedAt?.() ?? 0) > (detected ?? 0)) return { ...STILL_WELL, connect: isOpaque(probe) ? 'not-tried' : 'accepted' };
     }
-    const answer = await this.#instruments.ask(probe, timeoutMs);
+    const answer = await this.askAnew(subject, paced);
     if (answer.outcome === 'good') this.#goodAt.set(subject, this.#clock.now());
-    else this.forget(subject);
+    else this.#goodAt.delete(subject);
     return { connect: await this.#connectOf(probe, answer, timeoutMs), health: healthOf(answer) };
   }
 

@@ -260,7 +260,7 @@ export class ProcessDriver implements Driver {
     if (incarnation === undefined) return undefined;
     const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (heartbeat !== undefined) {
-      const { outcome, detail, skipped } = await this.#instruments.ask(heartbeat.probe, heartbeat.timeoutMs);
+      const { outcome, detail, skipped } = await this.#heartbeat.askAnew(subject, heartbeat);
       if (this.#incarnations.current(subject)?.bootId !== incarnation.bootId) return undefined;
       const managed = this.#managed(subject);
       // An adopted process does not wait for its driver to load, because that would count as a failure.

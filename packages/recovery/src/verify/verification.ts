@@ -108,6 +108,7 @@ async function repeat(
   { check, ask, subject, deadline, retryMs }: Repetition,
   watcher: VerificationWatcher,
 ): Promise<VerificationOutcome | undefined> {
+  const since = clock.now();
   let last = '';
   let wrong = 0;
   for (;;) {
@@ -121,9 +122,15 @@ async function repeat(
     if (answer.kind === 'wrong' && wrong >= WRONG_MAX)
       return isAnothers(answer, subject, watcher) ? undefined : { kind: 'failed', check, reason: answer.detail };
     if (clock.now() >= deadline) return { kind: 'failed', check, reason: `timed out: ${answer.detail}` };
-    await sleep(clock, retryMs);
+    await sleep(clock, pauseAfter(check, clock.now() - since, retryMs));
   }
 }
+
+/** A program's own verification may be costly, so it is repeated less and less often, down to this interval. */
+const OWN_RETRY_MS_MAX: Millis = 2000;
+
+const pauseAfter = (check: Check, failingMs: Millis, retryMs: Millis): Millis =>
+  check === 'own' ? Math.max(retryMs, Math.min(OWN_RETRY_MS_MAX, Math.round(failingMs / 4))) : retryMs;
 
 /** If another member differs and the subject agrees with the majority, that member is reported and the subject passes. */
 function isAnothers(
