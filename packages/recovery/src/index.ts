@@ -115,6 +115,7 @@ export type {
 export { completeDriver, routeDriver } from './driver-defaults.js';
 export { Engine } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
+export { EXAMINATION_MS_MAX } from './engine/examiner.js';
 export type { ExternalStore, FleetLink, HealthOptions } from './engine/health/options.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
@@ -139,10 +140,13 @@ export {
   type ConditionState,
   conditionsNamed,
   describeCondition,
+  describeHostLoss,
   describeState,
   type Health,
   type HealthCondition,
+  type HostLoss,
   healthOf,
+  noticesAmong,
   nounOf,
   problemsAmong,
 } from './health/condition.js';
@@ -170,7 +174,7 @@ export {
 export { reportOfLayout } from './health/keyspaces.js';
 export { markOf } from './health/revisions.js';
 export { describeRole } from './health/roles.js';
-export { lastWordsOf, nextCommand } from './incidents/advice.js';
+export { describeRootCause, lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';

@@ -208,6 +208,10 @@ export function badAmong(signals: readonly Signal[]): readonly Signal[] {
   return signals.filter((signal) => isBadSignal(signal) && !(isRight && signal.kind === 'clock' && isStep(signal)));
 }
 
+/** One bad answer may be chance. A probe that has used up its whole timeout is not. */
+export const isFailingProbe = (signal: Signal): boolean =>
+  signal.kind === 'probe' && (signal.failing || signal.failuresInARow >= 2 || signal.outcome === 'silent');
+
 /** A step is measured against the monotonic clock of the same machine, not against other wall clocks. */
 export const isStep = ({ against }: ClockSignal): boolean => against === MONOTONIC_CLOCK;
 

@@ -1,6 +1,8 @@
 // The state of what a subject depends on. A dependency is a component or one instance; it serves while any of its instances does.
 // A service on another host counts as up and well. A job there is awaited before the first start.
+
 import type { Millis } from '@reknit/base';
+import { isFailingProbe } from '../detect/signal.js';
 import { current } from '../faults/shared/current-signals.js';
 import { isAlive } from '../faults/shared/process.js';
 import { type Incident, isFinal } from '../incidents/incident.js';
@@ -31,6 +33,14 @@ export const illDependencies = (host: HostContext, subject: string): readonly st
         (stillServes(incident) ? host.stamp() : onset) - incident.moments.onset < UNRELATED_AFTER_MS && isRecent(host, incident),
     );
   });
+
+/** Returns the dependencies of which no instance serves at this moment. */
+export const failingDependencies = (host: HostContext, subject: string): readonly string[] =>
+  dependenciesWhere(
+    host,
+    subject,
+    (instance) => host.supervisors.get(instance)?.state.kind !== 'living' || host.signals(instance).some(isFailingProbe),
+  );
 
 /** Returns the subjects that are stopped before this one and whose stop is not over. */
 export function runningDependants(host: HostContext, subject: string): readonly string[] {

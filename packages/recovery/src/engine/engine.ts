@@ -3,7 +3,7 @@
 
 import { assert } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
-import { ControllerDuties } from '../controller/duties.js';
+import type { ControllerDuties } from '../controller/duties.js';
 import { ControllerElection } from '../controller/election.js';
 import type { InstanceBackup } from '../database-backup/instance-backup.js';
 import type { StopOutcome } from '../driver.js';
@@ -17,12 +17,12 @@ import type { MoveRequests } from '../moves/requests.js';
 import { NO_STORE } from '../no-store.js';
 import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
-import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
+import { describeMaintenance } from '../recover/why-not.js';
+import { createDuties } from './controller-duties.js';
 import { Executor } from './executor.js';
 import { HealthWatch } from './health/health-watch.js';
 import { conditionIdOf } from './health/own-alarms.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
-import { agentView } from './host-view.js';
 import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
@@ -36,7 +36,7 @@ import { Shutdown, type StartConditions } from './shutdown.js';
 import { type EngineStatus, statusAfterDefect, subjectStatus } from './status.js';
 import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
 import { createUpstreams } from './upstreams.js';
-import { type Why, whyOf } from './why.js';
+import { type SubjectExamination, type Why, whyOf } from './why.js';
 
 /** A channel that does not answer delays a stop by this much. */
 const LAST_PAGES_MS = 3000;
@@ -94,7 +94,7 @@ export class Engine {
     host.upstreams = createUpstreams(host, executor, name, options);
     host.remoteJobs = options.health?.fleet && new RemoteJobs(host, options.health.fleet);
     this.moves = options.moves && this.#placement?.planMoves(options.moves, this);
-    this.#duties = this.#newDuties();
+    this.#duties = createDuties(host, reporter, this.#election, this.#placement);
     this.#shutdown = new Shutdown(host, executor);
     host.defects.supervision = { executor, reporter, roles: this.#replication, begin: (subject) => this.#begin([subject]) };
     this.#since = host.stamp();
@@ -218,6 +218,18 @@ export class Engine {
    */
   reportBackup(problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
     if (!this.#host.hasEnded) this.#problems.report(BACKUP_SUBJECT, problems, isUndecided);
+  }
+
+  /** Looks for a root cause in an instance, or in a component's instances on this host, whether they have failed or not. */
+  async examine(name: string): Promise<readonly SubjectExamination[]> {
+    const host = this.#host;
+    const named = [...host.supervisors.values()].filter(({ subject }) =>
+      [subject, host.policy(subject).group, conditionIdOf(host, subject)].includes(name),
+    );
+    const results = await Promise.all(named.map((supervisor) => this.#executor.examiner.onDemand(supervisor)));
+    return results.flatMap((result, at) =>
+      result === undefined ? [] : [{ subject: named[at]!.subject, rootCause: result.rootCause, unavailable: result.unavailable }],
+    );
   }
 
   why(subject?: string, answers?: MemberAnswers): Why {
@@ -405,6 +417,7 @@ export class Engine {
       this.#checkAgain();
       detector.check(runtime.clock.now());
       this.#reporter.review();
+      this.#executor.examiner.review();
     });
   }
 
@@ -466,27 +479,5 @@ export class Engine {
         },
       },
     );
-  }
-
-  #newDuties(): ControllerDuties {
-    const host = this.#host;
-    const { runtime, store, agentId, driver, settings, journal } = host;
-    return new ControllerDuties({
-      clock: runtime.clock,
-      stamp: () => host.wall(),
-      store,
-      driver,
-      agentId,
-      verification: settings.verification,
-      callTimeoutMs: settings.probeTimeoutMs,
-      election: this.#election,
-      isOwn: ({ id, subject }) => journal.memory.incidents.has(id) || this.#placement?.dispatcher.hasPlace(subject) === true,
-      objection: () => {
-        // The duties only verify and keep records, which an agent in mode observe does too.
-        const reasons = whyNot('wait', { subject: EVERYTHING, asker: 'controller', view: agentView(host) });
-        return reasonsBut(reasons, 'observe')[0]?.text;
-      },
-      onWritten: (incident, text) => this.#reporter.tellForeign(incident, text),
-    });
   }
 }

@@ -1,10 +1,12 @@
 // Feeds inputs to the supervisors and carries out their effects, in order. It decides nothing. It syncs the journal before each
 // change, watches the process that a state names, and cancels the commands that a supervisor no longer awaits.
+
 import { assert, messageOf, unreachable } from '@reknit/base';
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import type { ProcessEnd } from '../driver.js';
 import { sameProcess } from '../incidents/incident.js';
 import { carryOut, type Task } from './commands.js';
+import { Examiner } from './examiner.js';
 import { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
 import { LiveView } from './host-view.js';
@@ -43,6 +45,7 @@ interface Slot {
 const SYNCED_BEFORE: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['stop', 'fence', 'act', 'hook']);
 
 export class Executor {
+  readonly examiner: Examiner;
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #monitor: HealthMonitor;
@@ -61,6 +64,8 @@ export class Executor {
     this.#host = host;
     this.#reporter = reporter;
     this.#onStep = onStep;
+    this.examiner = new Examiner(host, (subject, input) => this.send(subject, input));
+    host.examinations = this.examiner;
     this.#monitor = new HealthMonitor(host, (subject, process, judgement) =>
       this.send(subject, { kind: 'health', process, judgement }),
     );
@@ -153,6 +158,7 @@ export class Executor {
     this.#follow(slot);
     for (const effect of effects) this.#queue.push({ slot, effect });
     this.#drain();
+    if (input.kind === 'health') this.examiner.follow(supervisor);
     wake(slot);
   }
 
@@ -226,6 +232,8 @@ export class Executor {
       case 'suspend-accusations':
         this.#monitor.accusesFrom = effect.until;
         return;
+      case 'examine':
+        return void this.examiner.examine(slot.supervisor, effect.end);
       case 'relay':
         return void relayIncident(host, this.#reporter, effect.incident);
       case 'command':

@@ -3,8 +3,10 @@
 //
 // Moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that
 // setting the clock cannot make a repair look shorter than it was.
+
 import { FailureDetector } from '@reknit/failure-detector';
-import type { Runtime } from '@reknit/runtime';
+import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import type { RootCause } from '../causes/root-cause.js';
 import { AgentsLevel } from '../controller/agents-level.js';
 import { Divergence } from '../detect/divergence.js';
 import { PeerViews } from '../detect/peer-views.js';
@@ -20,7 +22,9 @@ import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import { NOTHING_MOVES, type PlacementControl } from '../placement/placement-control.js';
 import type { Policy } from '../recover/actions.js';
 import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
+import { isPlainProgram, type OutsideCause } from '../recover/cause-rules.js';
 import { KillSwitch } from '../recover/kill-switch.js';
+import { underWay } from '../recover/ladder.js';
 import { RepairLock } from '../recover/repair-lock.js';
 import { Restraints } from '../recover/restraint.js';
 import { NO_ROLES, type RoleControl } from '../replication/role-control.js';
@@ -46,6 +50,17 @@ export interface AwaitedJobs {
   /** Returns the jobs among `awaitedBy` of which no host has said anything yet. */
   unheardBy(subject: string): readonly string[];
 }
+
+/** What is known about the root causes of the present failures. */
+export interface Examinations {
+  causeOf(subject: string): RootCause | undefined;
+  /** Says whether an examination of its incident is still due: the `first` of this failure, or a `newer` one. */
+  awaited(subject: string): 'first' | 'newer' | undefined;
+  outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined;
+}
+
+/** A process that is still not ready after this time waits for something, and no longer loads the host as a start does. */
+const START_WORKS_MS = 30_000;
 
 export class HostContext {
   readonly runtime: Runtime;
@@ -83,6 +98,7 @@ export class HostContext {
   upstreams: Upstreams | undefined;
   /** This is undefined outside a fleet. */
   remoteJobs: AwaitedJobs | undefined;
+  examinations: Examinations | undefined;
   hasEnded = false;
   /** The members that other agents supervise. */
   readonly otherMembers: readonly MemberEndpoint[];
@@ -194,8 +210,11 @@ export class HostContext {
   }
 
   #kinOf({ subject, state, incident }: Supervisor): Kin {
-    const { group, oneShot } = this.policy(subject);
+    const policy = this.policy(subject);
+    const { group, oneShot } = policy;
     const phase = incident?.phase.kind;
+    const isLeftAlone =
+      state.kind === 'living' && incident?.phase.kind === 'recovering' && (underWay(incident)?.action ?? 'wait') === 'wait';
     const isDone = state.kind === 'finished' && oneShot === true;
     return {
       subject,
@@ -203,7 +222,10 @@ export class HostContext {
       isUp: state.kind === 'living' || isDone,
       isWell:
         (state.kind === 'living' && !state.isUnwell && (incident === undefined || incident.request !== undefined)) || isDone,
-      isUnderRepair: state.kind !== 'held' && (phase === 'recovering' || phase === 'verifying'),
+      isUnderRepair:
+        state.kind !== 'held' && (phase === 'recovering' || phase === 'verifying') && !(isLeftAlone && isPlainProgram(policy)),
+      isWaiting:
+        isLeftAlone || state.kind === 'waiting' || (state.kind === 'starting' && this.stamp() - state.since > START_WORKS_MS),
     };
   }
 }

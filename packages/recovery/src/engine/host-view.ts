@@ -21,7 +21,8 @@ import type { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
 import type { Role } from './role.js';
 import type { EngineSettings } from './settings.js';
-import type { State, SubjectView } from './supervisor/contract.js';
+import { processOf, type State, type SubjectView } from './supervisor/contract.js';
+import { trialOf } from './trial.js';
 
 const ARRIVING = 'it has moved here, and is waiting for its incident from the store';
 
@@ -98,6 +99,9 @@ export class LiveView implements SubjectView {
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
       illDependencies: illDependencies(host, subject),
+      outsideCause: host.examinations?.outsideCause(subject, processOf(state)),
+      isMovable: this.isMovable(),
+      trial: state.kind === 'living' ? trialOf(host, subject) : undefined,
       runningDependants: runningDependants(host, subject),
       lacksRepairLock: host.repairLock.lacks(policy.group, subject),
       underRepair: underRepair(host),
@@ -176,6 +180,10 @@ export class LiveView implements SubjectView {
     return this.#monitor.lastHeardAt(this.#subject);
   }
 
+  awaitedExamination(): 'first' | 'newer' | undefined {
+    return this.#host.examinations?.awaited(this.#subject);
+  }
+
   isIll(): boolean {
     return this.#monitor.isIll(this.#subject);
   }
@@ -222,7 +230,9 @@ function pastRepairs(host: HostContext, subject: string): readonly PastRepair[] 
     const isRepair = incident.subject === subject && phase.kind === 'resolved' && phase.by === 'engine' && runs.length > 0;
     if (!isRepair || fault === undefined) return [];
     if (isAnotherGroupFull(incident.diagnosis, host.signals(subject))) return [];
-    const { severity = 0, cooldownMs = 0 } = classOf(fault) ?? {};
+    // What a plain restart has cured was no failure of something shared.
+    const wasOwn = fault === 'correlated' && runs.at(-1)?.action === 'restart';
+    const { severity = 0, cooldownMs = 0 } = classOf(wasOwn ? 'unhealthy' : fault) ?? {};
     return [{ fault, severity, closedAt: closedAt(host.journal.memory, incident), cooldownMs }];
   });
 }

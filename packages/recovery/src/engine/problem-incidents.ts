@@ -1,6 +1,8 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
+import type { RootCause } from '../causes/root-cause.js';
 import type { HealthCondition } from '../health/condition.js';
+import { describeRootCause } from '../incidents/advice.js';
 import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../incidents/incident.js';
 import { incidentId } from '../incidents/incident-id.js';
 import type { PageScope } from '../recover/pager.js';
@@ -54,6 +56,14 @@ export class ProblemIncidents {
     this.#open(id, { kind: outage === true ? CONDITION_KINDS.outage : CONDITION_KINDS.other, text: page.text }, page);
   }
 
+  noteRootCause(incident: Incident, rootCause: RootCause): void {
+    this.#reporter.publish(
+      amend(incident, { rootCause }),
+      'progress',
+      `${incident.subject}: root cause: ${describeRootCause(rootCause)}`,
+    );
+  }
+
   acknowledge(incident: Incident, by: string): Incident {
     const seen = amend(incident, { acknowledged: { by, at: this.#host.stamp() } });
     this.#reporter.publish(seen, 'progress', `${incident.subject}: acknowledged by ${by}: no more pages will be sent`);
@@ -77,7 +87,8 @@ export class ProblemIncidents {
       },
       incidentId(subject, `${agentId}/${kind}`, at),
     );
-    const escalated = enter(detected, { kind: 'escalated', at, reason: text });
+    const rootCause = page.scope?.rootCause;
+    const escalated = enter({ ...detected, ...(rootCause && { rootCause }) }, { kind: 'escalated', at, reason: text });
     this.#reporter.page(escalated, page.text, kind, page.next, page.scope);
     this.#reporter.publish(escalated, 'phase', page.text);
   }

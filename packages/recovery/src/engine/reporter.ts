@@ -1,4 +1,5 @@
 // Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
+
 import { SKEW_MIN_MS } from '../detect/stamp.js';
 import { commandByHand, lastWordsOf } from '../incidents/advice.js';
 import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/incident.js';
@@ -8,11 +9,12 @@ import { inStamp, onWallClock, withSkew } from '../incidents/wall-time.js';
 import { unpublishedIncidents } from '../journal/backlog.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
 import type { Page } from '../journal/entries.js';
-import { endOf, type Notice, Pager, type PageScope } from '../recover/pager.js';
+import { endOf, type Notice, Pager, type PageScope, withRootCause } from '../recover/pager.js';
 import type { EngineEvent, EventAbout } from './events.js';
 import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
+import { WITHHELD_TURN } from './supervisor/contract.js';
 
 /** This is enough for weeks of trouble. Beyond it a page may come twice, with the same key. */
 const PAGED_MAX = 1000;
@@ -153,10 +155,13 @@ export class Reporter {
       ...(lastWords === undefined ? {} : { lastWords }),
     };
     // A plan to approve, and any further page of an incident, is news whatever else has been paged.
-    const isEscalation = turn === `${incident.attempt}` || subject === BACKUP_SUBJECT;
+    const isEscalation = turn === `${incident.attempt}` || turn === WITHHELD_TURN || subject === BACKUP_SUBJECT;
     const isFirst = this.#host.journal.memory.unresolvedPages.get(id)?.held ?? !this.#host.journal.memory.unresolvedPages.has(id);
     if (this.screen === undefined || scope !== undefined || !isEscalation || !isFirst)
-      return this.pager.page({ ...page, ...(scope ?? this.screen?.scopeOf(page)) });
+      return this.pager.page({
+        ...withRootCause(page, scope === undefined ? incident.rootCause : undefined),
+        ...(scope ?? this.screen?.scopeOf(page)),
+      });
     this.pager.page({ ...page, held: true });
     this.screen.onHeld();
   }

@@ -1,5 +1,7 @@
 // The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
+
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { RootCause } from '../causes/root-cause.js';
 import type { KnownController } from '../controller/election.js';
 import { describeSlowness } from '../detect/signal.js';
 import type { Incident } from '../incidents/incident.js';
@@ -25,6 +27,10 @@ export interface SubjectStatus {
   readonly summary?: string;
   /** The command that ends the first of `heldBy`, or tells more about it. */
   readonly next?: string;
+  /** Why it fails, as far as the last examination could tell. */
+  readonly rootCause?: RootCause;
+  /** The examination of its failure is under way, and takes a few seconds at most. */
+  readonly isBeingExamined?: true;
   /** Describes a probe that answers well but slowly. Nothing is done about that. */
   readonly slow?: string;
   /** It is the serving primary of a database with replicas. */
@@ -97,6 +103,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...(next === undefined ? {} : { next }),
     ...(slow === undefined ? {} : { slow }),
     ...(unlisted && { unlisted }),
+    ...examinationOf(host, subject),
     ...(isPendingJob ? { isPendingJob } : {}),
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
@@ -108,6 +115,11 @@ export function statusAfterDefect({ defects }: HostContext, { subject, state, re
   const process = processOf(state);
   const summary = `${state.kind}, but ${defects.describe(subject)}`;
   return { subject, endpoint: '', state: state.kind, ...(process && { process }), summary, restarts };
+}
+
+function examinationOf({ examinations }: HostContext, subject: string): Pick<SubjectStatus, 'rootCause' | 'isBeingExamined'> {
+  const rootCause = examinations?.causeOf(subject);
+  return { ...(rootCause && { rootCause }), ...(examinations?.awaited(subject) !== undefined && { isBeingExamined: true }) };
 }
 
 function whyDown(

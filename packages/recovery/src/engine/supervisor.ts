@@ -129,6 +129,8 @@ function decide(step: Step, input: Input): void {
     }
     case 'progress':
       return record.reading(step, input.check, input.answer);
+    case 'examined':
+      return record.examined(step, input.incident, input.examination);
     case 'order':
       return ordered(step, input.request, input.order);
     case 'announce-stop':

@@ -1,12 +1,12 @@
 // The engine's ties to the upstream files: how its instances stand, and how a proxy that it supervises is reloaded.
 import type { Millis } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
+import { isFailingProbe } from '../detect/signal.js';
 import { confirmReload } from '../upstreams/confirm-reload.js';
 import type { UpstreamFile, UpstreamsDriver } from '../upstreams/contract.js';
 import type { OwnInstance } from '../upstreams/own-backends.js';
 import { Upstreams } from '../upstreams/upstreams.js';
 import type { Executor } from './executor.js';
-import { isFailingProbe } from './health/subject-report.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
 import { processOf, type State } from './supervisor/contract.js';

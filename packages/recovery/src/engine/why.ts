@@ -1,6 +1,14 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
-import { causeChain, conditionsNamed, describeCondition, type HealthCondition, problemsAmong } from '../health/condition.js';
+import type { RootCause, SubjectNotice } from '../causes/root-cause.js';
+import {
+  causeChain,
+  conditionsNamed,
+  describeCondition,
+  type HealthCondition,
+  noticesAmong,
+  problemsAmong,
+} from '../health/condition.js';
 import { BACKUP_SUBJECT, type Incident } from '../incidents/incident.js';
 import { decisionOnWallClock, onWallClock } from '../incidents/wall-time.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
@@ -8,6 +16,13 @@ import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
 import { formatSeconds } from './format.js';
 import type { EngineStatus, SubjectStatus } from './status.js';
+
+export interface SubjectExamination {
+  readonly subject: string;
+  readonly rootCause?: RootCause | undefined;
+  /** The facts that could not be collected. */
+  readonly unavailable: readonly string[];
+}
 
 export interface Why {
   readonly at: number;
@@ -19,6 +34,9 @@ export interface Why {
   readonly incidents: readonly Incident[];
   /** The conditions of the subject and their causes, or of the whole fleet. An agent of an earlier version sends none. */
   readonly conditions?: readonly HealthCondition[];
+  readonly notices?: readonly SubjectNotice[];
+  /** The named instances of this host, examined for this answer. */
+  readonly examinations?: readonly SubjectExamination[];
 }
 
 /** A person can read this many entries without scrolling. */
@@ -62,6 +80,7 @@ export function whyOf(known: Known, subject?: string): Why {
     decisions: decisions.map(decisionOnWallClock),
     incidents: incidents.map((incident) => onWallClock(incident)),
     conditions,
+    notices: noticesAmong(conditions),
   };
 }
 

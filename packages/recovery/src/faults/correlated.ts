@@ -1,6 +1,6 @@
 // Many subjects fell ill at the same moment, according to several witnesses: a switch, a power supply, or a change that
 // went everywhere. Repairing them one by one would add a storm of repairs. So the engine brakes, undoes the change if
-// there was one, and pages a human.
+// there was one, and pages a human. If no instance of a program serves, one is restarted as a trial (engine/trial.ts).
 //
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
@@ -21,7 +21,7 @@ const isWidespread = ({ fleet }: Facts): boolean =>
   fleet !== undefined && fleet.unwell >= UNWELL_MIN && fleet.unwell >= fleet.total * UNWELL_SHARE;
 const atOnce = ({ neighbours, onset }: Facts): readonly Neighbour[] =>
   onset === undefined ? [] : neighbours.filter(({ since }) => Math.abs(since - onset) <= AT_ONCE_MS);
-const justChanged = ({ changedAt, onset }: Facts): boolean =>
+export const justChanged = ({ changedAt, onset }: Facts): boolean =>
   changedAt !== undefined && onset !== undefined && onset >= changedAt && onset - changedAt <= AFTER_CHANGE_MS;
 const enoughAtOnce = (f: Facts): boolean => atOnce(f).length >= UNWELL_MIN - 1;
 /** A suspicion is no fault: on a machine that is merely busy all are suspected together. */

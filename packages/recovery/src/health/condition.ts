@@ -1,5 +1,6 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
+import type { RootCause, SubjectNotice } from '../causes/root-cause.js';
 
 export type ConditionKind =
   | 'host'
@@ -36,6 +37,14 @@ export interface HealthCondition {
   readonly expected?: true;
   /** The id of the condition that explains this one. */
   readonly causedBy?: string;
+  /** Why the instances of a component fail, if that is known. */
+  readonly rootCause?: RootCause;
+  /** What deserves a look although the probes pass. They change no state. */
+  readonly notices?: readonly SubjectNotice[];
+  /** An instance serves now, but crashes again and again. */
+  readonly keepsCrashing?: true;
+  /** Only a lost host has it. */
+  readonly loss?: HostLoss;
   /** Only a database has these. */
   readonly roles?: readonly InstanceRole[];
   /** Why no replica would take over if the primary failed now. It is absent while there is no primary. */
@@ -47,6 +56,35 @@ export interface HealthCondition {
   /** Only the backup of a database has it. */
   readonly backup?: BackupFigures;
 }
+
+/** What has become of everything that ran on a lost host. */
+export interface HostLoss {
+  /** The members and instances that it ran. */
+  readonly affected: readonly string[];
+  /** These three hold one clause for each repair: finished, under way, and left to a person. */
+  readonly done: readonly string[];
+  readonly underWay: readonly string[];
+  readonly left: readonly string[];
+}
+
+/** Returns the parts that have something to say, each with its label. */
+export function describeHostLoss({
+  affected,
+  done,
+  underWay,
+  left,
+}: HostLoss): readonly (readonly [label: string, text: string])[] {
+  const parts = [
+    ['affected', affected.join(', ')],
+    ['done', done.join('; ')],
+    ['under way', underWay.join('; ')],
+    ['left to you', left.join('; ')],
+  ] as const;
+  return parts.filter(([, text]) => text !== '');
+}
+
+export const noticesAmong = (all: readonly HealthCondition[]): readonly SubjectNotice[] =>
+  all.flatMap(({ notices = [] }) => notices);
 
 /** A null stands for what is not known. Times are those of the wall clock. */
 export interface BackupFigures {

@@ -1,13 +1,16 @@
 // The one function that turns evidence into conditions. It is pure. Each part may name an earlier one as its cause.
+
 import { backupConditions } from './backup.js';
 import { componentConditions } from './components.js';
 import type { HealthCondition } from './condition.js';
 import { databaseBackupConditions } from './database-backups.js';
 import type { HealthEvidence } from './evidence.js';
+import { withHostLosses } from './host-loss.js';
 import { certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
 import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
+import { withRootCauses } from './root-causes.js';
 import { storeConditions } from './store.js';
 import { knownSubjects } from './subjects.js';
 
@@ -20,7 +23,14 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const proxies = evidence.hosts.flatMap((host) => proxyConditions(host, evidence));
   const components = componentConditions(subjects, base, evidence);
   const backups = [...backupConditions(evidence, stored), ...databaseBackupConditions(evidence, components)];
-  return [...stored, ...proxies, ...components, ...backups, ...revisionConditions(evidence)];
+  const conditions = [
+    ...stored,
+    ...proxies,
+    ...withRootCauses(components, subjects),
+    ...backups,
+    ...revisionConditions(evidence),
+  ];
+  return withHostLosses({ conditions, subjects, evidence });
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -1,6 +1,8 @@
 // The input of the model of health, as plain data. Each agent describes its own host in a `HostReport`, and gossip carries it to the
 // others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
+
 import type { Millis } from '@reknit/base';
+import type { RootCause, SubjectNotice } from '../causes/root-cause.js';
 import type { Ask } from '../promises.js';
 import type { RoleReport } from '../replication/contract.js';
 import type { UpstreamsReport } from '../upstreams/contract.js';
@@ -36,6 +38,10 @@ export interface SubjectReport {
   readonly activity: Activity;
   /** Why it is not simply serving. */
   readonly problem?: Problem | undefined;
+  readonly rootCause?: RootCause | undefined;
+  readonly notices?: readonly SubjectNotice[] | undefined;
+  /** It serves now, but crashes again and again. */
+  readonly keepsCrashing?: boolean | undefined;
   /** It has no process, and this host starts none until its place is confirmed. */
   readonly isUnconfirmed?: boolean | undefined;
   /** It was killed because another host might start it, and has not been started since. */

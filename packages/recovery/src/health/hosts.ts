@@ -8,9 +8,9 @@ const EXPIRY_DEGRADES_MS: Millis = 7 * 86_400_000;
 
 export const hostCondition = (host: HostEvidence, evidence: HealthEvidence): HealthCondition =>
   conditionOf('host', host.name, {
+    nextOn: nameIfRemote(host),
     ...judgeHost(host, evidence),
     evidenceAt: host.ageMs === undefined ? undefined : evidence.now - host.ageMs,
-    nextOn: nameIfRemote(host),
   });
 
 function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Judgement, 'evidenceAt'> {
@@ -29,7 +29,8 @@ function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Jud
     return { state: 'unknown', reason: `its agent has not been heard yet; ${cure}`, next, expected: isStarting };
   const silence = `its agent has not been heard for ${describeAge(ageMs)}`;
   if (isInMaintenance(report, host)) return { state: 'down', reason: `${silence}, during a maintenance`, next, expected: true };
-  return { state: 'down', reason: `${silence}; ${cure}`, next };
+  // Nobody can type a command on a host that is lost.
+  return { state: 'down', reason: `${silence}; ${cure}`, next: `reknit why host/${host.name}`, nextOn: undefined };
 }
 
 /** The result is empty for a host without TLS, or without a fresh report. */

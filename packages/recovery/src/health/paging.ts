@@ -75,6 +75,11 @@ export function covers(alarm: Alarm, condition: HealthCondition, all: readonly H
   const [, ...causes] = causeChain(condition, all);
   if (alarm.conditions[0] === condition.id) return true;
   if (condition.kind !== 'component' && alarm.conditions.includes(condition.id)) return true;
+  // A dependency that still serves is covered while it explains what the page is about.
+  const isBlamed = all.some(
+    ({ id, causedBy, rootCause }) => causedBy === condition.id && rootCause && alarm.conditions.includes(id),
+  );
+  if (isBlamed && !isUrgent(condition) && alarm.conditions.includes(condition.id)) return true;
   const isLostStore = condition.kind === 'store' && condition.outage === true;
   return !isLostStore && causes.some(({ id }) => alarm.conditions.includes(id));
 }
@@ -85,7 +90,7 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
     .filter(isPageable)
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
-    hasLasted(episodes.get(condition.id), condition.backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[condition.kind], now) ||
+    hasLasted(episodes.get(condition.id), graceOf(condition), now) ||
     (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
   const causes = new Set(open.filter(isDue).map((condition) => causeOf(condition, conditions)));
   return [...causes].map((cause) => {
@@ -96,6 +101,11 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
     const members = lostStore.length === 0 ? [] : open.filter(({ kind }) => kind === 'member');
     return named.length === 0 ? group : [...new Set([...lostStore, ...named, ...members])];
   });
+}
+
+function graceOf({ kind, backup, keepsCrashing }: HealthCondition): Millis {
+  if (keepsCrashing) return 0;
+  return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];
 }
 
 const hasLasted = (episode: Episode | undefined, graceMs: Millis, now: Millis): boolean =>

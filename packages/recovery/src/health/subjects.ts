@@ -11,7 +11,11 @@ import {
   type SubjectReport,
 } from './evidence.js';
 
-export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob' | 'isFenced' | 'refusesWrites'> {
+export interface KnownSubject
+  extends Pick<
+    SubjectReport,
+    'subject' | 'component' | 'isJob' | 'isFenced' | 'refusesWrites' | 'rootCause' | 'notices' | 'keepsCrashing'
+  > {
   /** `unknown` means that no host with a fresh report has it. */
   readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
   readonly host: string | undefined;
@@ -20,6 +24,8 @@ export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component
   readonly next: string | undefined;
   readonly nextOn: string | undefined;
   readonly needs: readonly string[];
+  /** Its host is lost, and another one may run it. `held` means that something forbids the move. */
+  readonly move?: 'due' | 'held' | undefined;
   /** Its state follows from a maintenance, an orderly stop or a start. */
   readonly isExpected: boolean;
   /** The condition of its host, if that host does not report. */
@@ -72,6 +78,9 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     component,
     isJob,
     isFenced: report.isFenced,
+    rootCause: report.rootCause,
+    notices: report.notices,
+    keepsCrashing: report.keepsCrashing,
     refusesWrites,
     activity,
     host: host.name,
@@ -84,6 +93,9 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     causedBy: undefined,
   };
 }
+
+const moveOf = (seen: Claim | undefined): KnownSubject['move'] =>
+  seen && (seen.report.problem?.next === undefined ? 'due' : 'held');
 
 /** It was on a host that does not report, or it is on its way to another one. */
 function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonly HealthCondition[]): KnownSubject {
@@ -109,6 +121,7 @@ function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonl
     evidenceAt: last?.host.ageMs === undefined ? undefined : evidence.now - last.host.ageMs,
     next: isHeld ? problem?.next : (host?.next ?? undefined),
     nextOn: isHeld && seen !== undefined ? nameIfRemote(seen.host) : host?.nextOn,
+    move: moveOf(seen),
     // Only the store lets another host take it.
     needs: seen === undefined ? [] : ['store'],
     isExpected: isWanted || all.some((claim) => isInMaintenance(claim.report, claim.host)),

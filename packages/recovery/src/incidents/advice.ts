@@ -1,4 +1,5 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
+import type { RootCause } from '../causes/root-cause.js';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */
@@ -10,6 +11,8 @@ export function nextCommand(incident: Incident): string | undefined {
   if (phase.kind === 'escalated') return commandByHand(incident, phase.reason);
   return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
 }
+
+export const describeRootCause = ({ summary, confidence }: RootCause): string => `${summary} (${confidence})`;
 
 export const DISK_IS_FULL = 'disk full';
 export const JOB_NOT_RETRIED = 'a changed job is not retried; correct it, and apply the file again';

@@ -3,8 +3,10 @@
 // always known, and a record never goes backwards.
 //
 // `verifying → recovering` is progress, not a step back: a recurrence opens the next attempt.
+
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { HistorySample, RootCause } from '../causes/root-cause.js';
 import type { ExitStatus } from '../detect/facts.js';
 import type { Diagnosis } from '../diagnose/diagnose.js';
 import type { Action } from '../recover/actions.js';
@@ -166,6 +168,10 @@ export interface Incident {
     readonly endpoint?: string;
   };
   readonly diagnosis?: Diagnosis;
+  /** Why it fails, if that is known. It may arrive after the diagnosis. */
+  readonly rootCause?: RootCause;
+  /** The measurements of the minutes before it, and the facts that could not be collected. */
+  readonly examination?: { readonly samples: readonly HistorySample[]; readonly unavailable: readonly string[] };
   readonly plan?: Plan;
   readonly runs: readonly StepRun[];
   readonly readings: readonly Reading[];
@@ -291,6 +297,8 @@ export type Amendment = Partial<
     | 'observers'
     | 'patient'
     | 'diagnosis'
+    | 'rootCause'
+    | 'examination'
     | 'plan'
     | 'runs'
     | 'readings'

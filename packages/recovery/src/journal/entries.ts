@@ -1,7 +1,9 @@
 // The lines of the agent's journal, and the one function that folds them into what the agent remembers. The running
 // agent and its successor use the same fold, so both remember the same.
+
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { RootCause } from '../causes/root-cause.js';
 import type { ExitStatus, PastExit } from '../detect/facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../incidents/incident.js';
 import { further, isIncident } from '../incidents/merge.js';
@@ -55,6 +57,8 @@ export interface Page {
   readonly incident: string;
   readonly subject: string;
   readonly verdict?: string;
+  /** The cause with its evidence and the next step, if it is known. `text` names it too. */
+  readonly rootCause?: RootCause;
   readonly text: string;
   /** The host of the agent that sends it. */
   readonly host?: string;

@@ -33,6 +33,8 @@ export interface Kin {
   readonly isWell: boolean;
   /** The engine is at work on it now. */
   readonly isUnderRepair: boolean;
+  /** Its repair only waits, so it takes none of the host's slots. */
+  readonly isWaiting?: boolean;
 }
 
 export interface PastRepair {
@@ -54,6 +56,8 @@ export interface BrakeQuestion {
   readonly kin: readonly Kin[];
   /** The repairs of this subject that the engine has carried out. */
   readonly past: readonly PastRepair[];
+  /** A trial on one instance takes the place of the brake for widespread failure. */
+  readonly hasTrial?: boolean;
 }
 
 /** These actions take the subject out of service for a while. */
@@ -84,7 +88,7 @@ export interface Brake {
 /** Returns the brakes that limit how much is repaired at once, and how soon again. */
 export function paceBrakes(question: BrakeQuestion, settings: BrakeSettings = BRAKE_DEFAULTS): readonly Brake[] {
   if (UNBRAKED.has(question.action)) return [];
-  const unwell = DISRUPTIVE.has(question.action) ? tooManyUnwell(question, settings) : undefined;
+  const unwell = DISRUPTIVE.has(question.action) && question.hasTrial !== true ? tooManyUnwell(question, settings) : undefined;
   return [tooMuchAtOnce(question, settings), groupBusy(question), cooling(question), unwell]
     .filter((brake) => brake !== undefined)
     .map((brake) => (typeof brake === 'string' ? { text: brake } : brake));
@@ -96,7 +100,7 @@ const ofGroup = ({ policy }: BrakeQuestion, kin: readonly Kin[]): readonly Kin[]
 const names = (kin: readonly Kin[]): string => kin.map(({ subject }) => subject).join(', ');
 
 function tooMuchAtOnce(question: BrakeQuestion, { concurrentMax }: BrakeSettings): string | undefined {
-  const busy = others(question).filter(({ isUnderRepair }) => isUnderRepair);
+  const busy = others(question).filter(({ isUnderRepair, isWaiting }) => isUnderRepair && isWaiting !== true);
   return busy.length < concurrentMax ? undefined : `${busy.length} repairs are under way (${names(busy)}), which is the limit`;
 }
 

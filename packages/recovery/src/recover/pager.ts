@@ -1,7 +1,10 @@
 // Delivers pages to humans. A page is journalled before it is sent and again once it was accepted, so that it arrives at
 // least once. Its key lets the receiver drop duplicates.
+
 import type { Millis } from '@reknit/base';
 import type { Runtime, Timer } from '@reknit/runtime';
+import type { RootCause } from '../causes/root-cause.js';
+import { describeRootCause } from '../incidents/advice.js';
 import { isFinal } from '../incidents/incident.js';
 import type { JournalEntry, Page } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
@@ -29,7 +32,7 @@ export interface Notice {
   readonly next: string;
 }
 
-export type PageScope = Pick<Page, 'conditions' | 'outage'>;
+export type PageScope = Pick<Page, 'conditions' | 'outage' | 'rootCause'>;
 
 export interface PagerOptions {
   readonly runtime: Pick<Runtime, 'clock'>;
@@ -53,6 +56,10 @@ export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | '
   next: `reknit incident ${incident}`,
   resolved: true,
 });
+
+/** Puts the root cause in front of a supervisor's page. */
+export const withRootCause = (page: Page, rootCause: RootCause | undefined): Page =>
+  rootCause === undefined ? page : { ...page, rootCause, text: `${describeRootCause(rootCause)}; ${page.text}` };
 
 const backOffMs = (failures: number): Millis => Math.min(RETRY_CAP_MS, RETRY_FIRST_MS * 2 ** Math.min(failures - 1, 20));
 
@@ -112,7 +119,7 @@ export class Pager {
     const { journal } = this.#options;
     for (const page of journal.memory.unresolvedPages.values()) {
       if (!isOver(page)) continue;
-      const { lastWords: _, held, incident, subject, ...rest } = page;
+      const { lastWords: _, rootCause: _cause, held, incident, subject, ...rest } = page;
       const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
       if (held !== true && this.hasChannels) this.page(end);
       else this.#drop(page, end);

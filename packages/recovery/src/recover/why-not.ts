@@ -3,6 +3,7 @@
 //
 // A reflex (starting what died on this host) meets no rule about a quorum, a lock or a brake. Those apply only to actions
 // beyond this host and to subjects that still serve. The exception is an instance that must not run twice: its place needs a quorum.
+
 import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
@@ -13,6 +14,7 @@ import { EVERYTHING, type Halt } from '../journal/entries.js';
 import type { Action, DataLoss, Policy } from './actions.js';
 import { type BackOffOptions, isSpent, type RestartBudget } from './back-off.js';
 import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, paceBrakes, spentBudget } from './brakes.js';
+import { isPlainProgram, type OutsideCause, type Trial, whyLeftRunning } from './cause-rules.js';
 import { fingerprintOf, isApproved } from './fingerprint.js';
 import type { SwitchReading } from './kill-switch.js';
 import { type EffectiveMode, effectiveMode, type ModeMark } from './modes.js';
@@ -53,6 +55,11 @@ export interface HostView {
   readonly missingDependencies?: readonly string[];
   /** Its dependencies whose illness may be the cause of its own. */
   readonly illDependencies?: readonly string[];
+  /** The confirmed cause for which its present process fails, if a restart would not remove that. */
+  readonly outsideCause?: OutsideCause | undefined;
+  /** It may run on another host. */
+  readonly isMovable?: boolean;
+  readonly trial?: Trial | undefined;
   /** Subjects that depend on it and still have a process. */
   readonly runningDependants?: readonly string[];
   /** Its memory holds data that no other instance has. */
@@ -97,6 +104,8 @@ export type ReasonKind =
   | 'approval'
   | 'dependency'
   | 'dependant'
+  | 'outside-cause'
+  | 'trial'
   | 'last-copy'
   | 'quorum'
   | 'majority'
@@ -158,6 +167,8 @@ const RULES: readonly { readonly rule: Rule; readonly binds: readonly Asker[] }[
   { rule: approval, binds: AUTOMATIC },
   { rule: unapprovedMove, binds: AUTOMATIC },
   { rule: dependencies, binds: AUTOMATIC },
+  { rule: outsideCause, binds: AUTOMATIC },
+  { rule: trial, binds: AUTOMATIC },
   { rule: lastCopy, binds: AUTOMATIC },
   { rule: dataLoss, binds: UNFORCED },
   { rule: quorum, binds: EVERYBODY },
@@ -304,6 +315,25 @@ function mayEndHealthyProcess(action: Intent, { incident, view }: WhyNotQuestion
   return facts.processState !== 'stopped' && !computes(facts);
 }
 
+function outsideCause(action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
+  const { outsideCause: cause, policy } = view;
+  if (cause === undefined || action === 'start' || action === 'roll-back' || !DISRUPTIVE.has(action)) return [];
+  const isDeclared = policy.ladder !== undefined || (view.condition === 'down' && policy.startWithinMs !== undefined);
+  const escapes = action === 'relocate' && cause.rootCause.location === 'host' && view.isMovable === true;
+  if (isDeclared || escapes || !isPlainProgram(policy) || (incident !== undefined && isApproved(incident))) return [];
+  const reason = whyLeftRunning(cause, incident, view.at);
+  return reason === undefined ? [] : [{ kind: 'outside-cause', ...reason, next: `reknit why ${subject}` }];
+}
+
+/** A process that hangs is replaced at once, unless many have failed together. */
+function trial(action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
+  if (view.trial?.kind !== 'unproven' || action === 'start' || !DISRUPTIVE.has(action)) return [];
+  if (incident?.diagnosis?.verdict !== 'correlated' && (view.condition !== 'serving' || view.policy.ladder !== undefined))
+    return [];
+  const text = `${view.trial.subject} fails alike and was restarted as a trial, which has not helped so far`;
+  return reasonIf('trial', text, `reknit restart ${subject}`);
+}
+
 const dependants = ({ runningDependants = [] }: HostView): readonly Reason[] =>
   runningDependants.flatMap((name) => reasonIf('dependant', `${name} depends on it and still runs`, `reknit why ${name}`));
 
@@ -333,7 +363,8 @@ function brakeQuestion(action: Intent, { subject, incident, view }: WhyNotQuesti
   if (action === 'start' || view.condition !== 'serving' || view.brakes === undefined || incident?.diagnosis === undefined)
     return undefined;
   const severity = classOf(incident.diagnosis.verdict)?.severity ?? 0;
-  return { ...view.brakes, subject, action, severity, at: view.at, policy: view.policy };
+  const hasTrial = view.trial !== undefined && view.trial.kind !== 'unproven';
+  return { ...view.brakes, subject, action, severity, at: view.at, policy: view.policy, hasTrial };
 }
 
 function majority(action: Intent, question: WhyNotQuestion): readonly Reason[] {

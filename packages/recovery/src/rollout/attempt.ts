@@ -57,11 +57,13 @@ export class Attempt {
   #seen: SubjectStatus | undefined;
   /** This is undefined until this agent has ordered the restart or the reload. Its incident is as it stood then. */
   #order: { readonly incident?: Incident } | undefined;
-  #failure: (Pick<Step, 'lastWords'> & { readonly detail: string }) | undefined;
+  #failure: (Pick<Step, 'lastWords' | 'rootCause'> & { readonly detail: string }) | undefined;
   /** A problem that does not fail the step. */
   #remark: string | undefined;
   /** The server has found a setting that it cannot reload. */
   #needsRestart = false;
+  /** The process itself has failed, so its examination may explain the step. */
+  #wantsCause = false;
   #hasPassedCheck = false;
   #hasUndrainFailed = false;
   #probes: StepView['probes'] = { kind: 'unasked' };
@@ -277,6 +279,7 @@ export class Attempt {
     const { readyAt, backAt } = this.#context;
     const { action, subject } = this.#step;
     if (outcome === 'failed') this.#fail(view, detail ?? '');
+    if (this.#awaitsCause()) return wait(LOOK_EVERY_MS.instance);
     // The old process was drained and then left alone.
     const isSpared = this.#traffic.isDrained && this.#order === undefined && !isRemoval(this.#step);
     const undrain = isSpared ? this.#traffic.undrain() : undefined;
@@ -288,7 +291,16 @@ export class Attempt {
     return { finished: { ...this.#step, outcome, ...(detail === undefined ? {} : { detail }), ...this.#failure, ...drained } };
   }
 
+  /** The way back would replace the evidence. Once the examination is over, its cause joins the failure. */
+  #awaitsCause(): boolean {
+    const { isBeingExamined = false, rootCause } = this.#seen ?? {};
+    if (!this.#wantsCause || this.#failure === undefined) return false;
+    if (!isBeingExamined && rootCause !== undefined) this.#failure = { ...this.#failure, rootCause };
+    return isBeingExamined;
+  }
+
   #fail(view: RolloutView, detail: string, lastWords?: readonly string[]): void {
+    if (this.#failure === undefined) this.#wantsCause = lastWords === undefined;
     this.#failure ??= { detail, lastWords: lastWords ?? view.instances().lastLines(this.#step.subject) };
   }
 

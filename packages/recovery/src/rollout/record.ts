@@ -1,6 +1,8 @@
 // The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
+
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { RootCause } from '../causes/root-cause.js';
 import type { Component, ComponentRules, Declaration } from './components.js';
 
 /** All that is durable. It is written as a whole, so its parts change together or not at all. */
@@ -68,6 +70,7 @@ export interface Step {
   readonly detail?: string;
   /** The program's last output, without secrets, if the step failed. */
   readonly lastWords?: readonly string[];
+  readonly rootCause?: RootCause;
   /** The step has ended while the instance was drained, and it has not been undrained since. */
   readonly isDrained?: true;
 }

@@ -12,6 +12,8 @@ export interface Skills {
   readonly policy?: (subject: string) => Partial<Omit<Policy, 'voters'>> & { readonly voters?: true | undefined };
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
+  readonly examine?: Driver['examine'];
+  readonly notices?: Driver['notices'];
   readonly whyUnchecked?: (subject: string) => string | undefined;
   /** What each new life finds of the one before. */
   readonly inherited?: (subject: string) => readonly Signal[];
@@ -50,6 +52,8 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
     actions: () => new Set(given.actions),
     policy: (subject) => policyOf(given.policy?.(subject)),
     whyUnchecked: (subject) => given.whyUnchecked?.(subject),
+    examine: (subject, request) => given.examine?.(subject, request),
+    notices: (subject) => given.notices?.(subject) ?? [],
     signals: (subject) => given.signals?.(subject) ?? [],
     ...(given.checks === undefined ? {} : { checks: () => new Set(given.checks) }),
     settle: (subject, order) => {

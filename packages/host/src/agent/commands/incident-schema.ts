@@ -1,6 +1,8 @@
 // The record of an incident, as commands return it and as hooks get it.
+
 import type { Incident } from '@reknit/recovery';
 import * as v from 'valibot';
+import { ROOT_CAUSE, SAMPLES, UNAVAILABLE } from './cause-schema.js';
 import { anyObject, described, flag, integer, list, mark, number, objectOf, oneOf, text } from './fields.js';
 
 export const PHASE = oneOf([
@@ -81,6 +83,8 @@ export const INCIDENT = objectOf<Incident>()({
   observers: list(v.object({ name: text(), vote: oneOf(['up', 'down', 'stale']), at: number() })),
   patient: v.partial(v.object({ process: PROCESS, boot: BOOT, exit: EXIT })),
   diagnosis: v.optional(DIAGNOSIS),
+  rootCause: v.optional(ROOT_CAUSE),
+  examination: v.optional(v.object({ samples: SAMPLES, unavailable: UNAVAILABLE })),
   plan: v.optional(PLAN),
   runs: list(RUN),
   readings: list(v.object({ check: text(), attempt: integer(), at: number(), ok: flag(), detail: text() })),

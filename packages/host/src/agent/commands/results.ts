@@ -1,4 +1,5 @@
 // What the commands return. The schemas of `--json` are composed of the same parts.
+
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -7,6 +8,7 @@ import type { BackupReport } from '../backup/duty.js';
 import type { PagesTest } from '../channels/test-pages.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
 import type { RolloutReport } from '../desired/specification.js';
+import { NOTICES, ROOT_CAUSE, UNAVAILABLE } from './cause-schema.js';
 import { flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
 import { INCIDENT, PROCESS } from './incident-schema.js';
 
@@ -78,6 +80,17 @@ export const CONDITION = objectOf<HealthCondition>()({
   refusesWrites: mark('the store, a keyspace or a database serves reads, but refuses writes'),
   expected: mark('nobody is paged: a maintenance, an orderly stop, a start, or an older agent'),
   causedBy: v.optional(text('the id of the condition that explains this one')),
+  rootCause: v.optional(ROOT_CAUSE),
+  notices: v.optional(NOTICES),
+  keepsCrashing: mark('an instance serves now, but crashes again and again'),
+  loss: v.optional(
+    v.object({
+      affected: texts('what ran on this lost host'),
+      done: texts(),
+      underWay: texts(),
+      left: texts('what needs a person'),
+    }),
+  ),
   whyNoFailover: v.optional(text('why no replica would take over if the primary failed now')),
   unreplicated: v.optional(texts('what a change of primary would lose')),
   differences: v.optional(texts('the settings that differ between the instances')),
@@ -90,6 +103,13 @@ export const WHY = objectOf<Why>()({
   subject: v.optional(text()),
   now: texts(),
   conditions: v.optional(list(CONDITION)),
+  notices: v.optional(NOTICES),
+  examinations: v.optional(
+    list(
+      v.object({ subject: text(), rootCause: v.optional(ROOT_CAUSE), unavailable: UNAVAILABLE }),
+      'the named instances of this host, examined for this answer',
+    ),
+  ),
   decisions: list(v.object({ at: number(), subject: v.optional(text()), text: text() })),
   incidents: list(INCIDENT),
 });
@@ -113,6 +133,7 @@ export const STEP = v.object({
   outcome: v.optional(oneOf(['done', 'skipped', 'failed'], 'Absent for a step that was not reached.')),
   detail: v.optional(text()),
   lastWords: v.optional(texts()),
+  rootCause: v.optional(ROOT_CAUSE),
 });
 
 const ROLLOUT = v.object({

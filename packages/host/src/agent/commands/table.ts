@@ -79,7 +79,8 @@ export const COMMANDS = {
       await engine.freshEvidence();
       if (subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(answers), subject ?? '').length === 0)
         requireSubject(engine, subject);
-      return withVotes(engine.why(subject, answers));
+      const examinations = subject === undefined ? [] : await engine.examine(subject);
+      return { ...withVotes(engine.why(subject, answers)), examinations };
     },
   }),
   /** Stops the subject gracefully, and starts it again after `forMs`. */

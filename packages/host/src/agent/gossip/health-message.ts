@@ -13,6 +13,7 @@ import {
   type SubjectReport,
 } from '@reknit/recovery';
 import * as v from 'valibot';
+import { NOTICES, ROOT_CAUSE } from '../commands/cause-schema.js';
 import { type Fields, list, text, time } from './checks.js';
 import { ASK, ROLE_REPORT } from './role-message.js';
 import { UPSTREAMS_REPORT } from './upstreams-message.js';
@@ -36,6 +37,9 @@ const SUBJECT: Fields<SubjectReport> = {
   component: v.optional(text),
   activity: v.picklist(ACTIVITIES),
   problem: v.optional(v.object(PROBLEM)),
+  rootCause: v.optional(ROOT_CAUSE),
+  notices: v.optional(NOTICES),
+  keepsCrashing: v.optional(v.boolean()),
   isUnconfirmed: v.optional(v.boolean()),
   isFenced: v.optional(v.boolean()),
   isUnplaced: v.optional(v.boolean()),

@@ -1,6 +1,14 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
-import { type EngineStatus, type HealthCondition, healthOf, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
+import {
+  type EngineStatus,
+  type HealthCondition,
+  healthOf,
+  isBadSignal,
+  noticesAmong,
+  type Signal,
+  signalKey,
+} from '@reknit/recovery';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 
@@ -84,6 +92,19 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
     '1 for the current state of each host, component and member, and of the store, the backup and the certificates.',
     ['kind', 'name', 'state', 'expected'],
     () => conditions().map(({ kind, name, state, expected }) => [{ kind, name, state, expected: String(expected === true) }, 1]),
+  );
+  gauges(
+    registry,
+    'reknit_root_cause',
+    '1 for the root cause of a failing component, if it is known.',
+    ['name', 'cause', 'confidence'],
+    () =>
+      conditions().flatMap(({ name, rootCause }) =>
+        rootCause === undefined ? [] : [[{ name, cause: rootCause.name, confidence: rootCause.confidence }, 1] as const],
+      ),
+  );
+  gauges(registry, 'reknit_notice', '1 for each notice about an instance whose probes still pass.', ['subject', 'kind'], () =>
+    noticesAmong(conditions()).map(({ subject, kind }) => [{ subject, kind }, 1]),
   );
   gauge(registry, 'reknit_healthy', 'Whether every condition is ok.', () => Number(healthOf(conditions()) === 'healthy'));
 }

@@ -2,10 +2,13 @@
 // quorum: a host proposes its page in its report, and sends it a moment later unless another host that goes first has proposed too.
 //
 // A supervisor's page for a failure that it cannot repair is held in the journal while another page covers its cause.
+
 import type { Millis } from '@reknit/base';
-import { BACKUP_ID, describeState, type HealthCondition, nounOf } from '../../health/condition.js';
+import type { RootCause } from '../../causes/root-cause.js';
+import { BACKUP_ID, describeState, type HealthCondition } from '../../health/condition.js';
 import { deriveConditions } from '../../health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../health/evidence.js';
+import { describeEffects, describeEnd, describeProblem, rootCauseOf } from '../../health/page-text.js';
 import {
   AFTER_CAUSE_MS,
   covers,
@@ -18,7 +21,7 @@ import {
 } from '../../health/paging.js';
 import { BACKUP_SUBJECT, isAboutCondition, isClosed, isFinal } from '../../incidents/incident.js';
 import type { Page } from '../../journal/entries.js';
-import type { PageScope } from '../../recover/pager.js';
+import { type PageScope, withRootCause } from '../../recover/pager.js';
 import type { HostContext } from '../host-context.js';
 import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
@@ -57,6 +60,9 @@ interface Proposal {
 }
 
 const pageScope = ({ conditions, isOutage }: Scope): PageScope => ({ conditions, ...(isOutage ? { outage: true } : {}) });
+
+const isBetterCause = ({ name, confidence }: RootCause, { rootCause: told }: Pick<Page, 'rootCause'>): boolean =>
+  told === undefined || (told.confidence === 'likely' && confidence === 'confirmed' && told.name !== name);
 
 const memberReports = ({ hosts }: HealthEvidence): readonly SubjectReport[] =>
   hosts.flatMap(({ report }) => report?.subjects.filter(({ component }) => component === undefined) ?? []);
@@ -117,7 +123,8 @@ export class Alarms {
     const hasPeers = manner === 'by-agreement' && others.some(isReporting);
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
     this.#dropOutdated(evidence);
-    this.#releaseHeld(review);
+    this.#releaseHeld(review, manner);
+    this.#sendLateCauses(conditions);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
     this.#proposals = review.proposals;
     this.#endCleared([...own, ...foreign.inherited], review, others.every(isReporting));
@@ -145,13 +152,13 @@ export class Alarms {
     if (lead === undefined) return;
     const scope = { conditions: group.map(({ id }) => id), isOutage: lead.outage === true };
     if (!this.#isAgreed({ incident: lead.id, subject: lead.id, ...scope, stage: 'proposed' }, review)) return;
-    const also = effects.length === 0 ? '' : `. Also, ${effects.map(describeState).join(', ')}`;
+    const rootCause = rootCauseOf(lead, review.conditions);
     this.#options.incidents.openFor(lead, {
-      text: `${describeState(lead)}: ${lead.reason}${also}`,
+      text: describeProblem(lead, effects, review.conditions),
       // A page's command is typed on the host that has sent it.
       next: lead.nextOn === undefined ? (lead.next ?? 'reknit status') : 'reknit status',
       onsetAgoMs: review.now - (episodeOf(this.#episodes, lead)?.since ?? review.now),
-      scope: pageScope(scope),
+      scope: { ...pageScope(scope), ...(rootCause && { rootCause }) },
     });
   }
 
@@ -169,7 +176,7 @@ export class Alarms {
     reporter.pager.resolve(host.wall(), ({ held, subject }) => held === true && (hasMoved(subject) || isRemoved(subject)));
   }
 
-  #releaseHeld(review: Review): void {
+  #releaseHeld(review: Review, manner: 'by-agreement' | 'alone'): void {
     const { host, reporter } = this.#options;
     const { now, conditions } = review;
     const coveredAt = new Map<string, Millis>();
@@ -178,14 +185,41 @@ export class Alarms {
       const last = this.#isCovered(page, review.open, conditions) ? now : this.#coveredAt.get(incident);
       if (last !== undefined) coveredAt.set(incident, last);
       if ((last !== undefined && now - last < AFTER_CAUSE_MS) || this.#isCovered(page, review.alarms, conditions)) continue;
-      const own = conditions.find(({ id }) => id === conditionIdOf(host, subject));
-      // It waits while the failure is over or excused, for example by a maintenance. The backup's condition may lag behind.
-      if (subject !== BACKUP_SUBJECT && (own?.state === 'ok' || own?.expected === true)) continue;
-      const scope = scopeOf(host, subject, conditions);
-      if (this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review))
-        reporter.pager.release(withRefusal(page, own, conditions, this.#options.evidence()), pageScope(scope));
+      if (manner === 'alone' || host.examinations?.awaited(subject) === undefined) this.#release(page, review);
     }
     this.#coveredAt = coveredAt;
+  }
+
+  #release(page: Page, review: Review): void {
+    const { host, reporter } = this.#options;
+    const { incident, subject } = page;
+    const { conditions } = review;
+    const own = conditions.find(({ id }) => id === conditionIdOf(host, subject));
+    // It waits while the failure is over or excused, for example by a maintenance. The backup's condition may lag behind.
+    if (subject !== BACKUP_SUBJECT && (own?.state === 'ok' || own?.expected === true)) return;
+    const scope = scopeOf(host, subject, conditions);
+    if (!this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review)) return;
+    const rootCause = host.examinations?.causeOf(subject) ?? host.journal.memory.incidents.get(incident)?.rootCause;
+    const worded = withRootCause(withRefusal(page, own, conditions, this.#options.evidence()), rootCause);
+    const effects = conditions.filter(
+      (each) => own?.kind === 'component' && each.kind === 'component' && each.causedBy === own.id,
+    );
+    reporter.pager.release({ ...worded, text: `${worded.text}${describeEffects(effects)}` }, pageScope(scope));
+  }
+
+  /** A page does not wait for its cause. One that is found later, or that corrects a guess, follows under the same incident. */
+  #sendLateCauses(conditions: readonly HealthCondition[]): void {
+    const { host, reporter, incidents } = this.#options;
+    for (const page of [...host.journal.memory.unresolvedPages.values()]) {
+      const lead = conditions.find(({ id }) => id === page.conditions?.[0]);
+      const incident = host.journal.memory.incidents.get(page.incident);
+      if (lead === undefined || lead.expected || incident === undefined || isFinal(incident)) continue;
+      const rootCause = isAboutCondition(incident) ? rootCauseOf(lead, conditions) : incident.rootCause;
+      if (rootCause === undefined || !isBetterCause(rootCause, page) || (page.outage && !lead.outage)) continue;
+      const scope = { ...pageScope({ conditions: page.conditions ?? [], isOutage: page.outage === true }), rootCause };
+      reporter.page(incident, describeProblem(lead, [], conditions), `${rootCause.confidence}-cause`, page.next, scope);
+      if (isAboutCondition(incident) && isBetterCause(rootCause, incident)) incidents.noteRootCause(incident, rootCause);
+    }
   }
 
   /** Each kind of problem of the backup has its own page, so this host's other pages about the backup do not count. */
@@ -256,11 +290,4 @@ function withRefusal(
   const hasFullShards = memberReports(evidence).some(({ subject, fullKeyspaces }) => subject === page.subject && fullKeyspaces);
   if (!hasFullShards && !conditions.some(({ refusesWrites, causedBy }) => refusesWrites && causedBy === own.id)) return page;
   return { ...page, text: `${describeState(own)}: ${own.reason}`, next: own.next ?? 'reknit status' };
-}
-
-function describeEnd({ conditions: [id], isOutage }: Alarm, conditions: readonly HealthCondition[]): string {
-  const lead = conditions.find((each) => each.id === id);
-  if (lead === undefined) return `resolved: ${id} is no longer declared`;
-  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
-  return `resolved: ${nounOf(lead)} serves again${lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`}`;
 }

@@ -46,6 +46,12 @@ export function scopeOf(host: HostContext, subject: string, conditions: readonly
   const own = conditionIdOf(host, subject);
   const condition = conditions.find(({ id }) => id === own);
   const isStoreLost = conditions.some(({ id, outage }) => id === STORE_ID && outage === true);
+  // The page speaks for the dependency that it blames, and so for that one's other callers.
+  if (
+    condition?.rootCause?.blamed !== undefined &&
+    condition.causedBy === conditionId('component', condition.rootCause.blamed.name)
+  )
+    return { conditions: [condition.id, condition.causedBy], isOutage: condition.outage === true };
   if (condition?.kind !== 'member' || !isStoreLost)
     return { conditions: own === undefined ? [] : [own], isOutage: condition?.outage === true };
   const members = conditions.filter(({ kind, state }) => kind === 'member' && state !== 'ok');

@@ -1,6 +1,7 @@
 // Describes one supervised subject for the model of health. A living process is not enough: it serves only while its probes pass.
+
 import type { Millis } from '@reknit/base';
-import { badAmong, describeSignal, type Signal, type StoreSignal } from '../../detect/signal.js';
+import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal } from '../../detect/signal.js';
 import { classOf } from '../../faults/catalogue.js';
 import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
@@ -14,6 +15,7 @@ import { subjectStatus } from '../status.js';
 import { type Living, processOf, type SubjectView } from '../supervisor/contract.js';
 import type { Supervisor } from '../supervisor.js';
 import type { HealthOptions } from './options.js';
+import { recurringCrashes } from './recurring-crashes.js';
 import type { StoreProbe } from './store-probe.js';
 
 /** A report goes to every host each second, so a long error is cut. The incident has all of it. */
@@ -29,7 +31,7 @@ export interface SubjectSources {
 
 type Finding = Pick<
   SubjectReport,
-  'activity' | 'problem' | 'needs' | 'placedOn' | 'isStranded' | 'refusesWrites' | 'fullKeyspaces'
+  'activity' | 'problem' | 'needs' | 'placedOn' | 'isStranded' | 'refusesWrites' | 'fullKeyspaces' | 'rootCause' | 'keepsCrashing'
 >;
 
 /** Returns undefined for a subject that no longer counts, such as a removed member. */
@@ -59,9 +61,21 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
     isJob: view.policy.oneShot,
     ...(isAwaitedJob(view, finding) && { isAwaited: true }),
     ...finding,
+    ...examined(host, subject, finding),
     ...(processOf(state) === undefined && finding.activity !== 'elsewhere' && whileUnconfirmed(sources)),
     problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
     maintenanceMs: maintenanceLeft(host, scopes),
+  };
+}
+
+function examined(host: HostContext, subject: string, finding: Finding): Pick<SubjectReport, 'rootCause' | 'notices'> {
+  const { activity } = finding;
+  const rootCause =
+    finding.rootCause ?? (activity === 'failing' || activity === 'impaired' ? host.examinations?.causeOf(subject) : undefined);
+  const notices = activity === 'serving' || activity === 'impaired' ? host.driver.notices(subject) : [];
+  return {
+    ...(rootCause && { rootCause }),
+    ...(notices.length > 0 && { notices: notices.map((notice) => ({ ...notice, since: notice.since + host.skewMs() })) }),
   };
 }
 
@@ -83,11 +97,8 @@ export function maintenanceLeft(host: HostContext, scopes: readonly string[]): M
   return ends.length === 0 ? undefined : Math.round(Math.max(...ends) - host.stamp());
 }
 
-/** One bad answer may be chance. A probe that has used up its whole timeout is not. */
-export const isFailingProbe = (signal: Signal): boolean =>
-  signal.kind === 'probe' && (signal.failing || signal.failuresInARow >= 2 || signal.outcome === 'silent');
-
-function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living): Finding {
+function whileLiving(sources: SubjectSources, state: Living): Finding {
+  const { boot, since } = state;
   const { host, supervisor, view, probe } = sources;
   const { subject, incident, handedOver } = supervisor;
   const signals = host.signals(subject).filter(({ at }) => at >= since);
@@ -110,6 +121,16 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
   const isRetry = record !== undefined && record.attempt > 1 && record.phase.kind === 'verifying';
   if (isRetry && view.checks()?.has('probe') === false)
     return { activity: 'failing', problem: advised(sources, describeIncident(record)), needs };
+  return whileAnswering(sources, state, signals);
+}
+
+function whileAnswering(sources: SubjectSources, { since, isUnwell }: Living, signals: readonly Signal[]): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject } = supervisor;
+  const record = supervisor.incident ?? supervisor.handedOver;
+  const needs = view.policy.dependsOn;
+  const crashes = view.role.servesStore ? undefined : recurringCrashes(host, subject, since);
+  if (crashes !== undefined) return { activity: 'impaired', ...crashes, keepsCrashing: true, needs };
   if (sources.isDrained?.(subject) === true)
     return {
       activity: 'impaired',

@@ -1,7 +1,9 @@
 // The vocabulary between a supervisor and its executor: states, inputs, effects and the view. The rules that bind the two stand at
 // the top of ../supervisor.ts.
+
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { Examination, ExaminationRequest } from '../../causes/root-cause.js';
 import type { Facts, Silence } from '../../detect/facts.js';
 import type { Signal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
@@ -103,6 +105,8 @@ export type Input =
   | { readonly kind: 'answer'; readonly id: number; readonly result: Results[keyof Results] }
   /** One check of the verification with this id has answered. */
   | { readonly kind: 'progress'; readonly id: number; readonly check: Check; readonly answer: Answer }
+  /** The driver has looked for the root cause of this incident. */
+  | { readonly kind: 'examined'; readonly incident: string; readonly examination: Examination }
   /** Each order gets exactly one `respond` effect with its request number. */
   | { readonly kind: 'order'; readonly request: number; readonly order: OperatorOrder }
   /** From now on it is neither repaired nor started, and its exit counts as asked for. No signal is sent yet. */
@@ -166,6 +170,9 @@ export type Response =
   | { readonly kind: 'stopped'; readonly outcome: StopOutcome }
   | { readonly kind: 'refused'; readonly reason: string };
 
+/** The turn of a page about a restart that would be in vain. Another page may have told of the same cause. */
+export const WITHHELD_TURN = 'withheld';
+
 export type Effect =
   | { readonly kind: 'journal'; readonly entry: SubjectEntry | { readonly kind: 'handed-over'; readonly id: string } }
   /** Makes the journal durable, where a record must outlast a power cut though no change follows at once. */
@@ -181,6 +188,8 @@ export type Effect =
   /** Asks for the group's repair lock, or gives it back. The view tells who holds it. */
   | { readonly kind: 'lock' | 'unlock' }
   | { readonly kind: 'suspend-accusations'; readonly until: number }
+  /** Has the end of a process, or a start that made none, examined. Nothing waits for that. */
+  | { readonly kind: 'examine'; readonly end: Pick<ExaminationRequest, 'exit' | 'startError'> }
   /** Follows an incident that has gone to another host. */
   | { readonly kind: 'relay'; readonly incident: Incident }
   /** The command is carried out after the delay, and answered by an `answer` input with its id. */
@@ -316,6 +325,8 @@ export interface SubjectView {
   lastHeardAt(): number;
   isIll(): boolean;
   silence(): Silence | undefined;
+  /** Says whether the `first` examination of this failure is under way, or a `newer` one for its incident. */
+  awaitedExamination(): 'first' | 'newer' | undefined;
 
   isMovable(): boolean;
   elsewhere(): string | undefined;

@@ -4,12 +4,14 @@ import type { Millis } from '@reknit/base';
 import type { Action, Foresight } from '../../recover/actions.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
 import { describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
-import type { WantedStep } from './contract.js';
+import { type WantedStep, WITHHELD_TURN } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
 
 /** An operator is told about a repair that is held this long. Other repairs and most cooldowns end sooner. */
 const HELD_LONG_MS: Millis = 5 * 60_000;
+/** Only a person can remove a cause outside the program, unless it passes within this time. */
+const OUTSIDE_CAUSE_MS: Millis = 10_000;
 /** The cost changes with each member that comes back, and an operator should not read an outdated one for long. */
 const FORESEE_EVERY_MS: Millis = 10_000;
 /** These cannot be undone. Their cost stands in the plan before anybody is asked, and an approval is bound to it. */
@@ -38,8 +40,14 @@ export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[])
   const [first] = reasons;
   step.self.waitingStep = { wanted, incident: incident.id };
   const isByChoice = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval', 'unforeseen') !== undefined;
-  if (first === undefined || isByChoice || Math.abs(now - (incident.moments.detected ?? now)) < HELD_LONG_MS) return;
-  step.emit({ kind: 'page', incident, text: `not acted on: ${describeReasons(reasons)}`, turn: 'held', next: first.next });
+  if (first === undefined || isByChoice) return;
+  const heldMs = Math.abs(now - (incident.moments.detected ?? now));
+  const isShared = reasonOf(reasons, 'outside-cause', 'trial') !== undefined;
+  const needsPerson =
+    first.kind === 'outside-cause' && step.view.hostView(step.state, step.memory).outsideCause?.goneAt === undefined;
+  if (heldMs < (needsPerson ? OUTSIDE_CAUSE_MS : HELD_LONG_MS)) return;
+  const turn = isShared ? WITHHELD_TURN : 'held';
+  step.emit({ kind: 'page', incident, text: `not acted on: ${describeReasons(reasons)}`, turn, next: first.next });
 }
 
 /** Returns undefined if no step waits. It has no effects. */

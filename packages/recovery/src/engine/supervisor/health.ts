@@ -1,5 +1,6 @@
 // Handles the health monitor's judgements of a living process. A suspicion is investigated at each round, until the
 // subject is well again or what is wrong with it is known.
+
 import type { Millis } from '@reknit/base';
 import type { Facts, Silence } from '../../detect/facts.js';
 import { describeSickness, onsetOf } from '../../detect/symptoms.js';
@@ -7,16 +8,19 @@ import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';
 import { isAnotherGroupFull } from '../../faults/shared/full-groups.js';
+import { isOutside, isPlainProgram } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';
 import type { Judgement, Living } from './contract.js';
 import * as record from './incident-record.js';
-import { ENDS_BY_ORDER, keepsVerdict, severityOf } from './ladder-position.js';
+import { ENDS_BY_ORDER, hasBetterPlan, keepsVerdict, severityOf } from './ladder-position.js';
 import { goOnUntouched, isUntouched } from './lifecycle.js';
 import * as repair from './repair.js';
 import type { Step } from './step.js';
 
 /** While a human has the incident, only something graver would change anything. That is looked for less often. */
 const HANDED_OVER_EVERY_MS: Millis = 5000;
+/** An outside cause may last for many minutes, and is itself examined only every few seconds. */
+const WITHHELD_EVERY_MS: Millis = 1000;
 
 export function judged(step: Step, state: Living, judgement: Judgement): void {
   if (judgement.kind === 'suspect') return suspect(step, state, judgement.facts);
@@ -36,6 +40,8 @@ function suspect(step: Step, state: Living, facts: Facts): void {
   // An operator's order may well make it silent or ill until it is verified.
   if (step.isOrderUnderWay) return;
   if (handedOver !== undefined && now - state.investigatedAt < HANDED_OVER_EVERY_MS) return;
+  const isWithheld = open?.rootCause !== undefined && isOutside(open.rootCause) && step.self.waitingStep?.incident === open.id;
+  if (isWithheld && now - state.investigatedAt < WITHHELD_EVERY_MS) return;
   const { boot } = state;
   const { silence } = facts;
   const patient = { process: boot.process, boot };
@@ -61,9 +67,22 @@ export function diagnosed(step: Step, state: Living, silence: Silence | undefine
   if (step.open === undefined && !isGraver && !isAnotherGroupFull(handedOver, facts.signals)) return;
   // A member that carries out an order to end falls silent before its exit is noticed.
   if (step.awaits((command) => 'run' in command && ENDS_BY_ORDER.has(command.run.action))) return;
+  if (awaitsExamination(step, facts)) return;
   recordSickness(step, state, diagnosis);
   if (ladderOf(verdict).length === 0) step.tellOnce(`${verdict}: no action is needed`);
   else repair.treat(step, diagnosis);
+}
+
+/**
+ * The root cause chooses the repair, and the repair destroys its evidence. A silent process has usually been examined by now, and
+ * neither a stopped one nor a database waits at all.
+ */
+function awaitsExamination({ view, policy, open }: Step, { processState, silence }: Facts): boolean {
+  const awaited = view.awaitedExamination();
+  if (awaited === undefined || processState === 'stopped' || !isPlainProgram(policy)) return false;
+  // The verification of an ill process must not pass meanwhile.
+  if (open?.phase.kind === 'verifying') return false;
+  return awaited === 'first' || silence === undefined;
 }
 
 function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): void {
@@ -79,7 +98,8 @@ function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): voi
     (underWay(incident) === undefined && isAnotherGroupFull(incident.diagnosis, facts.signals));
   if (isNew) record.diagnosed(step, diagnosis);
   // An earlier agent may have died between its diagnosis and its plan.
-  if (isNew || incident.phase.kind === 'diagnosed' || incident.plan === undefined) repair.plan(step, diagnosis);
+  if (isNew || incident.phase.kind === 'diagnosed' || incident.plan === undefined || hasBetterPlan(step, verdict))
+    repair.plan(step, diagnosis);
 }
 
 function wellAgain(step: Step, { boot }: Living): void {

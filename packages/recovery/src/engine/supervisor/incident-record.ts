@@ -1,10 +1,12 @@
 // This file is the supervisor's only writer of its incident. It moves the record from phase to phase, and publishes each change.
+
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { Examination } from '../../causes/root-cause.js';
 import type { ExitStatus } from '../../detect/facts.js';
 import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
-import { JOB_NOT_RETRIED } from '../../incidents/advice.js';
+import { describeRootCause, JOB_NOT_RETRIED } from '../../incidents/advice.js';
 import {
   type Amendment,
   amend,
@@ -13,6 +15,7 @@ import {
   type Incident,
   type IncidentOpening,
   isFinal,
+  isPlannedChange,
   type Mender,
   type Observer,
   openIncident,
@@ -116,6 +119,17 @@ export function diagnosed(step: Step, diagnosis: Diagnosis): void {
   if (step.incident.phase.kind !== 'detected') return step.tell(text);
   advance(step, { kind: 'diagnosed', at: step.now }, text);
   runHook(step, 'on-incident');
+}
+
+/** The record keeps the minutes before the failure, and the best cause so far: a repair may destroy the evidence for it. */
+export function examined(step: Step, id: string, { rootCause, history, unavailable }: Examination): void {
+  const incident = step.open ?? step.handedOver;
+  if (incident?.id !== id || (isPlannedChange(incident) && step.memory.exits.length === 0)) return;
+  if (incident.examination === undefined) change(step, { examination: { samples: history, unavailable } });
+  const known = incident.rootCause;
+  if (rootCause === undefined || (known?.confidence === 'confirmed' && rootCause.confidence === 'likely')) return;
+  if (known?.name !== rootCause.name || known.confidence !== rootCause.confidence)
+    change(step, { rootCause }, `root cause: ${describeRootCause(rootCause)}`);
 }
 
 /** Keeps how the process ended, so that a later agent can repeat the diagnosis. */

@@ -1,15 +1,18 @@
 // These pure functions choose an incident's ladder and find its position on it. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
+
 import { describeExit } from '../../detect/facts.js';
 import { isBadSignal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';
+import { justChanged } from '../../faults/correlated.js';
 import type { Verdict } from '../../faults/fault-names.js';
 import { exitOnFullDisk } from '../../faults/shared/current-signals.js';
 import { repeatedExitCount } from '../../faults/shared/repeated-exits.js';
 import { DISK_IS_FULL } from '../../incidents/advice.js';
 import type { Incident, Plan } from '../../incidents/incident.js';
 import { type Action, isLeftOutByDefault, type Ladder } from '../../recover/actions.js';
+import { isPlainProgram } from '../../recover/cause-rules.js';
 import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
 import { planFor } from '../../recover/plan.js';
 import { reasonOf } from '../../recover/why-not.js';
@@ -40,13 +43,34 @@ function ladderAgainst(step: Step, verdict: Verdict): Ladder {
   const facts = step.open?.diagnosis?.facts;
   // A compaction would cost clients their history, and free nothing for a member that is down. Starts go on after the page.
   if (verdict === 'disk-full' && facts !== undefined && exitOnFullDisk(facts) !== undefined) return [['page']];
-  const ofClass = withMove(step, ladderOf(verdict));
+  const ofClass = ladderByCause(step, verdict) ?? withMove(step, ladderOf(verdict));
   const { ladder: declared, restart } = step.policy;
   const mayRestart = ofClass.flat().includes('restart');
   const isOnlyPage = ofClass.flat().every((action) => action === 'page');
   const ladder =
     declared === undefined || isOnlyPage ? ofClass : declared.filter((rung) => mayRestart || !rung.includes('restart'));
   return restart === 'never' ? ladder.filter((rung) => !rung.some((action) => TAKES_DOWN.has(action))) : ladder;
+}
+
+/** Returns undefined unless more is known about a living program than its fault class says. */
+function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
+  const { view, state, open, policy } = step;
+  if (state.kind !== 'living' || !isPlainProgram(policy) || (verdict !== 'unhealthy' && verdict !== 'correlated'))
+    return undefined;
+  const { outsideCause, trial } = view.hostView(state, step.memory);
+  const isOfHost = outsideCause?.rootCause.location === 'host' && outsideCause.goneAt === undefined;
+  if (isOfHost && view.canMove(open?.id, 'controller')) return [['relocate'], ['restart'], ['page']];
+  if (verdict !== 'correlated' || (trial ?? outsideCause) === undefined) return undefined;
+  const facts = open?.diagnosis?.facts;
+  const blamesChange = facts !== undefined && justChanged(facts) && view.driverCan('roll-back') && outsideCause === undefined;
+  return blamesChange ? [['wait'], ['roll-back'], ['restart'], ['page']] : [['restart'], ['page']];
+}
+
+/** While no step has begun, a cause that is found late, or a host that has come back, still changes the plan. */
+export function hasBetterPlan(step: Step, verdict: Verdict): boolean {
+  const { plan, phase } = step.incident;
+  if (phase.kind !== 'planned' || ladderByCause(step, verdict)?.[0]?.[0] !== 'relocate') return false;
+  return planAgainst(step, verdict).steps[0]?.action !== plan?.steps[0]?.action;
 }
 
 /** If a replacement at its address does not help and it may run on another host, a move is tried before a human is paged. */

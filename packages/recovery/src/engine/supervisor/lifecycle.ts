@@ -202,6 +202,7 @@ export function diagnosedAfterRetry(step: Step, opening: Opening, diagnosis: Dia
 export function startRefused(step: Step, reason: string): void {
   step.tell(`cannot be started: ${reason}`);
   step.self.refusal = reason;
+  step.emit({ kind: 'examine', end: { startError: reason } });
   if (step.open === undefined) return starts.retryRefusedStart(step, reason);
   record.endRun(step, 'failed', reason);
   goOnDown(step);

@@ -189,6 +189,7 @@ export function noteGone(
 ): void {
   const entry = { kind: 'gone', at: step.now, subject: step.subject, process, planned: how === 'requested' } as const;
   step.journal(exit === undefined ? entry : { ...entry, exit });
+  if (how === 'unexpected' && !step.view.role.servesStore) step.emit({ kind: 'examine', end: { exit: exit ?? {} } });
   runHook(step, 'after-stop');
 }
 

@@ -1,6 +1,8 @@
 // Writes a page as plain text for people. Any part of it may quote a log, and so whatever a stranger has made a program print.
 import type { Page } from './format.js';
 
+/** More would leave each line too little room in the shortest format. */
+const EVIDENCE_MAX = 3;
 const ELLIPSIS = '…';
 export const ZERO_WIDTH_SPACE = '\u200b';
 
@@ -29,6 +31,12 @@ export function messageFor(page: Page, bytesMax: number, quote: (text: string) =
     line('Next: ', page.next, bytesMax / 4),
   ].join('');
   const room = bytesMax - Buffer.byteLength(head + foot);
-  const log = line('Log: ', page.lastWords, room / 2);
+  const { evidence = [], nextStep } = page.rootCause ?? {};
+  const shown = evidence.slice(0, EVIDENCE_MAX);
+  const log = [
+    ...shown.map(({ source, text }) => line('Evidence: ', `${source}: ${text}`, room / 3 / shown.length)),
+    line('Log: ', shown.length === 0 ? page.lastWords : undefined, room / 2),
+    line('To fix: ', nextStep, room / 4),
+  ].join('');
   return `${head}${line('', page.text, room - Buffer.byteLength(log))}${log}${foot}`.trimEnd();
 }

@@ -1,0 +1,38 @@
+// Root causes and notices, as commands return them and as agents tell each other of them. Their words are open sets, so that a
+// later version may add some.
+import * as v from 'valibot';
+import { flag, list, number, text, texts } from './fields.js';
+
+const EVIDENCE = list(v.object({ source: text('such as log, probe, system, history or database'), text: text() }));
+
+export const ROOT_CAUSE = v.object({
+  name: text('such as disk-full'),
+  summary: text(),
+  confidence: text('confirmed: the state of the system agrees; likely: the program says so, and nothing refutes it'),
+  location: text('process, deployment, host or dependency'),
+  blamed: v.optional(v.object({ kind: text('component, address or process'), name: text() })),
+  restartCures: flag(),
+  evidence: EVIDENCE,
+  nextStep: text('what a person should do'),
+});
+
+export const NOTICES = list(
+  v.object({
+    subject: text(),
+    kind: text('such as memory-growth'),
+    since: number(),
+    summary: text(),
+    evidence: EVIDENCE,
+    nextStep: text(),
+  }),
+  'what deserves a look although the probes pass',
+);
+
+export const UNAVAILABLE = texts('the facts that could not be collected');
+
+const MEASURES = v.entriesFromList(
+  ['memoryBytes', 'descriptors', 'cpuPercent', 'probeMs', 'errorsPerMinute'],
+  v.optional(number()),
+);
+
+export const SAMPLES = list(v.object({ at: number(), ...MEASURES }), 'the minutes before the failure, oldest first');

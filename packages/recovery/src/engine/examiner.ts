@@ -1,0 +1,160 @@
+// Asks the driver for the root cause of each failing subject, and keeps the newest answer. It works beside the supervisors, so a
+// start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
+import type { Millis } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { Examination, ExaminationRequest, RootCause } from '../causes/root-cause.js';
+import { isFailingProbe } from '../detect/signal.js';
+import { sameProcess } from '../incidents/incident.js';
+import { isOutside, type OutsideCause } from '../recover/cause-rules.js';
+import { failingDependencies } from './dependencies.js';
+import type { Examinations, HostContext } from './host-context.js';
+import { type Input, processOf } from './supervisor/contract.js';
+import type { Supervisor } from './supervisor.js';
+
+const REVIEW_EVERY_MS: Millis = 1000;
+const EXAMINE_EVERY_MS: Millis = 5000;
+/** Most programs are ready sooner, and an examination would only take processor time from their start. */
+const SLOW_START_MS: Millis = 3000;
+/** A driver promises an answer within 3 s. One that breaks the promise must not hold a repair or a page back. */
+export const EXAMINATION_MS_MAX: Millis = 4000;
+
+/** One failure of a subject, from its first sign until the subject is well and has no incident. */
+interface Failure {
+  readonly since: number;
+  askedAt: number;
+  /** These count the examinations, which overlap when exits follow each other quickly. */
+  asked: number;
+  answered: number;
+  /** What is being examined, and the number of its first examination. */
+  topic: { readonly name: string; readonly first: number };
+  latest?: Examination;
+  outside?: (OutsideCause & { readonly process: ProcessIdentity }) | undefined;
+}
+
+export class Examiner implements Examinations {
+  readonly #host: HostContext;
+  readonly #send: (subject: string, input: Input) => void;
+  readonly #failures: WeakMap<Supervisor, Failure> = new WeakMap();
+  #reviewedAt = 0;
+
+  constructor(host: HostContext, send: (subject: string, input: Input) => void) {
+    this.#host = host;
+    this.#send = send;
+  }
+
+  /** Examines the processes that are due. It may be called as often as the caller likes. */
+  review(): void {
+    const now = this.#host.stamp();
+    if (now - this.#reviewedAt < REVIEW_EVERY_MS) return;
+    this.#reviewedAt = now;
+    const { supervisors, defects } = this.#host;
+    for (const [subject, supervisor] of supervisors) defects.guard(subject, () => this.follow(supervisor));
+  }
+
+  /** A new incident is examined at once, and a lasting failure again and again. */
+  follow(supervisor: Supervisor): void {
+    const failure = this.#failures.get(supervisor);
+    if (!this.#hasFailingProcess(supervisor)) {
+      const isOver = (supervisor.incident ?? supervisor.handedOver ?? supervisor.refusal) === undefined;
+      if (isOver && supervisor.state.kind !== 'halted') this.#failures.delete(supervisor);
+    } else if (failure?.topic.name !== topicOf(supervisor, {}) || this.#host.stamp() - failure.askedAt >= EXAMINE_EVERY_MS)
+      void this.examine(supervisor, {});
+  }
+
+  /** Resolves once the supervisor has the result. */
+  async examine(supervisor: Supervisor, end: End): Promise<void> {
+    const { subject, state } = supervisor;
+    const now = this.#host.stamp();
+    const incident = supervisor.incident ?? supervisor.handedOver;
+    const known = this.#failures.get(supervisor);
+    const since = known?.since ?? (state.kind === 'starting' ? state.since : now);
+    const answer = this.#ask(subject, { ...end, onset: Math.min(since, incident?.moments.onset ?? since) });
+    if (answer === undefined) return;
+    const topic = { name: topicOf(supervisor, end), first: (known?.asked ?? 0) + 1 };
+    const failure = known ?? { since, askedAt: now, asked: 0, answered: 0, topic };
+    const number = ++failure.asked;
+    failure.askedAt = now;
+    if (failure.topic.name !== topic.name) failure.topic = topic;
+    this.#failures.set(supervisor, failure);
+    const examination = await answer;
+    if (number < failure.answered || this.#host.hasEnded) return;
+    failure.answered = number;
+    failure.latest = examination;
+    failure.outside = outsideAfter(failure.outside, examination, processOf(state), this.#host.stamp());
+    if (incident !== undefined) this.#send(subject, { kind: 'examined', incident: incident.id, examination });
+  }
+
+  /** For an operator who asks. A subject without a process has only the examination of its last end. */
+  async onDemand(supervisor: Supervisor): Promise<Examination | undefined> {
+    if (this.#hasFailingProcess(supervisor)) await this.examine(supervisor, {});
+    else if (supervisor.state.kind === 'living') return await this.#ask(supervisor.subject, {});
+    return this.#failures.get(supervisor)?.latest;
+  }
+
+  causeOf(subject: string): RootCause | undefined {
+    const { incident, handedOver } = this.#host.supervisors.get(subject) ?? {};
+    return (this.#failureOf(subject)?.latest ?? incident ?? handedOver)?.rootCause;
+  }
+
+  awaited(subject: string): ReturnType<Examinations['awaited']> {
+    const failure = this.#failureOf(subject);
+    if (failure === undefined || failure.answered >= failure.topic.first) return undefined;
+    return failure.answered === 0 ? 'first' : 'newer';
+  }
+
+  outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined {
+    const outside = this.#failureOf(subject)?.outside;
+    return sameProcess(outside?.process, process) ? outside : undefined;
+  }
+
+  #failureOf(subject: string): Failure | undefined {
+    const supervisor = this.#host.supervisors.get(subject);
+    return supervisor && this.#failures.get(supervisor);
+  }
+
+  #hasFailingProcess({ subject, state }: Supervisor): boolean {
+    const host = this.#host;
+    if (state.kind === 'living')
+      return state.isUnwell || host.signals(subject).some((signal) => signal.at >= state.since && isFailingProbe(signal));
+    if (state.kind !== 'starting') return false;
+    return state.overdue !== undefined || (host.stamp() - state.since >= SLOW_START_MS && host.policy(subject).oneShot !== true);
+  }
+
+  #ask(subject: string, request: ExaminationRequest): Promise<Examination> | undefined {
+    const host = this.#host;
+    const answer = askDriver(host, subject, request);
+    if (answer === undefined) return undefined;
+    return new Promise((resolve) => {
+      const giveUp = (reason: string): void => resolve({ at: host.stamp(), unavailable: [reason], history: [] });
+      const deadline = host.runtime.clock.after(EXAMINATION_MS_MAX, () => giveUp('the examination has timed out'));
+      void answer.then(resolve, () => giveUp('the examination has failed')).then(() => deadline.cancel());
+    });
+  }
+}
+
+/** A driver that throws must not disturb the repair. */
+function askDriver(host: HostContext, subject: string, request: ExaminationRequest): Promise<Examination> | undefined {
+  try {
+    return host.driver.examine(subject, { ...request, failingDependencies: failingDependencies(host, subject) });
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+type End = Pick<ExaminationRequest, 'exit' | 'startError'>;
+
+/** All exits of one incident are one topic, or a crash loop would keep its page waiting. */
+const topicOf = ({ incident, handedOver, state }: Supervisor, { exit, startError }: End): string =>
+  `${(incident ?? handedOver)?.id} ${(exit ?? startError) === undefined ? processOf(state)?.pid : 'ended'}`;
+
+function outsideAfter(
+  before: Failure['outside'],
+  { rootCause }: Examination,
+  process: ProcessIdentity | undefined,
+  now: number,
+): Failure['outside'] {
+  if (process === undefined) return undefined;
+  const same = sameProcess(before?.process, process) ? before : undefined;
+  if (rootCause !== undefined && isOutside(rootCause)) return { process, rootCause, since: same?.since ?? now };
+  return same && { ...same, goneAt: same.goneAt ?? now };
+}

@@ -1,0 +1,50 @@
+// Adds what the examinations have found to the conditions of the components. A dependency that passes its own probes, but is the
+// confirmed cause of a caller's failure, is degraded and explains that failure, so that all its callers share one page.
+import { conditionId, type HealthCondition } from './condition.js';
+import type { KnownSubject } from './subjects.js';
+
+export function withRootCauses(
+  components: readonly HealthCondition[],
+  subjects: readonly KnownSubject[],
+): readonly HealthCondition[] {
+  const callers = subjects.filter((each) => components.some(({ name }) => name === blamedBy(each)));
+  return components.map((condition) => {
+    const instances = subjects.filter(({ component }) => component === condition.name);
+    const own = withFindings(condition, instances);
+    if (own.state === 'ok')
+      return withBlame(
+        own,
+        callers.filter((each) => blamedBy(each) === own.name),
+      );
+    const failing = instances.filter(({ activity }) => activity === 'failing');
+    // An instance that has not been examined yet is taken to fail like the others.
+    const isExplained = failing.every((each) => each.rootCause === undefined || callers.includes(each));
+    const [blamed] = isExplained ? failing.flatMap((each) => blamedBy(each) ?? []) : [];
+    return blamed === undefined ? own : { causedBy: conditionId('component', blamed), ...own };
+  });
+}
+
+function blamedBy({ rootCause, activity, component, isExpected }: KnownSubject): string | undefined {
+  if (activity !== 'failing' || isExpected || rootCause?.confidence !== 'confirmed') return undefined;
+  const { location, blamed } = rootCause;
+  return location === 'dependency' && blamed?.kind === 'component' && blamed.name !== component ? blamed.name : undefined;
+}
+
+function withFindings(condition: HealthCondition, instances: readonly KnownSubject[]): HealthCondition {
+  const causes = instances.flatMap((each) => each.rootCause ?? []);
+  const rootCause = causes.find(({ confidence }) => confidence === 'confirmed') ?? causes[0];
+  const notices = instances.flatMap((each) => each.notices ?? []);
+  return {
+    ...condition,
+    ...(rootCause && { rootCause }),
+    ...(notices.length > 0 && { notices }),
+    ...(instances.some(({ keepsCrashing }) => keepsCrashing) && { keepsCrashing: true }),
+  };
+}
+
+function withBlame(condition: HealthCondition, callers: readonly KnownSubject[]): HealthCondition {
+  if (callers.length === 0) return condition;
+  const names = [...new Set(callers.map(({ component }) => component))].join(', ');
+  const reason = `it passes its own probes, but makes ${names} fail; ${condition.reason}`;
+  return { ...condition, state: 'degraded', reason, next: `reknit why ${callers[0]?.component}` };
+}
