@@ -262,7 +262,7 @@ function addQueries(program: ReknitCommand): void {
   program
     .command('why')
     .summary('Explain what is wrong, and why it is or is not being repaired')
-    .description('Shows what is wrong, what the agent has done about it, and what blocks a repair.')
+    .description('Shows the root cause, what the agent has done, and what blocks a repair. A named program is examined anew.')
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .queries('why')
     .examples('why', 'why n2 --json')

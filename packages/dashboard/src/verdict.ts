@@ -1,7 +1,7 @@
 // Turns the conditions into the page's first answers: is all well, what is wrong, and which incident deals with it.
 import type { HealthCondition, IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import type { Text } from './text/chinese.js';
-import type { Tone } from './text/states.js';
+import { type Tone, WORK } from './text/states.js';
 import { t } from './text/translate.js';
 
 export const problemsOf = ({ problems, conditions }: Overview): HealthCondition[] =>
@@ -66,4 +66,31 @@ export function repairOf(
   const condition = phase.kind === 'escalated' ? overview.conditions.find((each) => each.id === subject) : undefined;
   const repair = condition && incidentOf(overview, condition);
   return repair?.subject === subject ? undefined : repair;
+}
+
+/** Returns the lost host that this condition is, or that explains it. */
+export function lostHostOf({ conditions }: Overview, id: string): HealthCondition | undefined {
+  const chain = new Set([id]);
+  for (const link of chain) {
+    const condition = conditions.find((each) => each.id === link);
+    if (condition?.loss !== undefined) return condition;
+    if (condition?.causedBy !== undefined) chain.add(condition.causedBy);
+  }
+  return undefined;
+}
+
+/** Says what Reknit does about an incident. That of a condition is escalated because it has paged, not because Reknit gave up. */
+export function workOn(
+  overview: Overview,
+  { subject, phase, verdict, rootCause }: Pick<IncidentRow, 'subject' | 'phase' | 'verdict' | 'rootCause'>,
+): string {
+  const name = { name: subject };
+  if (verdict === 'fenced' && phase.kind === 'detected') return t('{name} starts again when the store confirms its host', name);
+  const isRunning = overview.hosts.some(({ subjects }) =>
+    subjects.some((each) => each.subject === subject && each.status?.process),
+  );
+  if (phase.kind === 'planned' && isRunning && rootCause?.confidence === 'confirmed' && !rootCause.restartCures)
+    return t('Not restarting {name}, because that would not remove the cause', name);
+  if (phase.kind !== 'escalated' || !overview.conditions.some(({ id }) => id === subject)) return t(WORK[phase.kind], name);
+  return lostHostOf(overview, subject)?.loss?.underWay.join('; ') || t('Reported. Reknit keeps watching it');
 }

@@ -1,7 +1,7 @@
 // Which incident says what is being done about a condition.
 import type { IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import { expect, test, vi } from 'vitest';
-import { incidentOf, repairOf } from '../src/verdict.js';
+import { incidentOf, repairOf, workOn } from '../src/verdict.js';
 
 // Node.js 20 has no `navigator`.
 vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
@@ -26,4 +26,15 @@ test('a plan that waits for approval speaks for its condition, and for the incid
 test('an incident without another repair speaks for itself', () => {
   expect(repairOf(withOpen(PAGED), PAGED)).toBeUndefined();
   expect(repairOf(withOpen(GIVEN_UP, WAITING), GIVEN_UP)).toBeUndefined();
+});
+
+test('the page of an outage does not say that Reknit has given up while the instance is being moved', () => {
+  const underWay = ['cron-1 is moving to another host'];
+  const conditions = [
+    { id: 'component/cron', causedBy: 'host/a' },
+    { id: 'host/a', loss: { underWay } },
+  ];
+  const overview = { conditions, hosts: [] } as unknown as Overview;
+  expect(workOn(overview, row('component/cron', 'escalated'))).toBe(underWay[0]);
+  expect(workOn(overview, GIVEN_UP)).toBe('Reknit cannot repair n1 by itself');
 });

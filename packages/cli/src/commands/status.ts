@@ -14,7 +14,7 @@ import {
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
-import { isPlannedChange } from '@reknit/recovery';
+import { isPlannedChange, noticesAmong } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines, databaseBackupLines } from '../output/backup-status.js';
@@ -70,6 +70,7 @@ function reportJson({ health, conditions, cluster, members, agent, silentPid, pl
     format: 1,
     health,
     conditions,
+    notices: noticesAmong(conditions),
     dataDir: cluster.dataDir ?? null,
     members: members.map(({ endpoint, name, role, ...rest }) => {
       const subject = subjectAt(agent, endpoint);

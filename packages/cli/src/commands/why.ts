@@ -1,13 +1,24 @@
 // `reknit why [COMPONENT]`: what is wrong, and the decisions and incidents in their order.
+
 import { explain, findCluster } from '@reknit/operations/cluster';
 import { dateTime } from '@reknit/operations/common';
-import { type Decision, type Incident, isPlannedChange, type Why } from '@reknit/recovery';
+import {
+  conditionsNamed,
+  type Decision,
+  describeRootCause,
+  describeState,
+  type Incident,
+  isPlannedChange,
+  problemsAmong,
+  type Why,
+} from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
+import { causeLines, lossLines, noticeLines } from '../output/causes.js';
 import { causeOf } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
-import { createTerminal, type Terminal } from '../output/terminal.js';
+import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
 
 export async function why(component: string | undefined, options: QueryOptions): Promise<number> {
   const answer = await explain(findCluster(options.endpoints), component);
@@ -16,9 +27,35 @@ export async function why(component: string | undefined, options: QueryOptions):
   return EXIT.ok;
 }
 
-function show(terminal: Terminal, { now, decisions, incidents }: Why): void {
+/** Returns the blocks that come first. A component's cause is shown once, however many of its instances have it. */
+function findings(paint: Paint, { conditions = [], examinations = [], notices = [] }: Why): readonly (readonly string[])[] {
+  const problems = problemsAmong(conditions);
+  const ofProblems = problems.flatMap((condition) => {
+    const { rootCause, loss } = condition;
+    if (loss !== undefined) return [[`  ${paint.bold(describeState(condition))}`, ...lossLines(paint, loss)]];
+    return rootCause === undefined ? [] : [causeLines(paint, describeState(condition), rootCause)];
+  });
+  const ofInstances = examinations.flatMap(({ subject, rootCause }) => {
+    const isShown = conditionsNamed(problems, subject).some((each) => each.rootCause?.name === rootCause?.name);
+    return rootCause === undefined || isShown ? [] : [causeLines(paint, subject, rootCause)];
+  });
+  return [...ofProblems, ...ofInstances, ...notices.map((notice) => noticeLines(paint, notice))];
+}
+
+function examinationNotes({ examinations = [] }: Why): readonly string[] {
+  const clear = examinations.filter(({ rootCause }) => rootCause === undefined).map(({ subject }) => subject);
+  return [
+    ...(clear.length === 0 ? [] : [`examined ${clear.join(', ')}: found no cause of a failure in the log or the system`]),
+    ...new Set(examinations.flatMap(({ unavailable }) => unavailable.map((text) => `not checked: ${text}`))),
+  ];
+}
+
+function show(terminal: Terminal, answer: Why): void {
   const { paint } = terminal;
+  const { now, decisions, incidents } = answer;
+  for (const block of findings(paint, answer)) for (const line of [...block, '']) terminal.line(line);
   for (const sentence of now) terminal.line(`  ${paint.bold(sentence)}`);
+  for (const note of examinationNotes(answer)) terminal.line(`  ${paint.dim(note)}`);
   const rows = [...decisions.map(decisionRow), ...incidents.map(incidentRow)].sort((left, right) => left.at - right.at);
   if (rows.length > 0) terminal.line();
   const cells = rows.map(({ at, subject, text }) => [paint.dim(dateTime(at)), paint.bold(subject), text]);
@@ -38,7 +75,7 @@ const decisionRow = ({ at, subject, text }: Decision): Row => ({
 });
 
 function incidentRow(incident: Incident): Row {
-  const { moments, subject, phase, id } = incident;
+  const { moments, subject, phase, id, rootCause } = incident;
   const text = `${isPlannedChange(incident) ? 'change' : 'incident'} ${id}: ${causeOf(incident) ?? 'not yet diagnosed'}, ${phase.kind}`;
-  return { at: moments.onset, subject, text };
+  return { at: moments.onset, subject, text: rootCause === undefined ? text : `${text}; ${describeRootCause(rootCause)}` };
 }

@@ -1,11 +1,24 @@
 // The first lines of `reknit status`: the verdict, and each condition that is not ok with its reason and its next command.
-import { describeState, type Health, type HealthCondition, nounOf, problemsAmong } from '@reknit/recovery';
+
+import {
+  describeRootCause,
+  describeState,
+  type Health,
+  type HealthCondition,
+  noticesAmong,
+  nounOf,
+  problemsAmong,
+} from '@reknit/recovery';
+import { evidenceRows, labelledLines, lossLines, noticeLines } from './causes.js';
 import type { Paint } from './terminal.js';
 
 export function conditionLines(paint: Paint, health: Health, conditions: readonly HealthCondition[]): readonly string[] {
   const colour = health === 'healthy' ? paint.green : health === 'degraded' ? paint.yellow : paint.red;
   const problems = health === 'unreachable' ? [] : problemsAmong(conditions);
-  const lines = problems.flatMap((condition) => linesOf(paint, condition, problems));
+  const lines = [
+    ...problems.flatMap((condition) => linesOf(paint, condition, problems)),
+    ...noticesAmong(conditions).flatMap((notice) => noticeLines(paint, notice)),
+  ];
   return [`  ${colour(`${health}: ${summaryOf(health, conditions, problems)}`)}`, ...(lines.length === 0 ? [] : ['', ...lines])];
 }
 
@@ -18,13 +31,19 @@ function summaryOf(health: Health, conditions: readonly HealthCondition[], probl
 }
 
 const STATE_WIDTH = 'degraded'.length;
+const INDENT = ' '.repeat(STATE_WIDTH + 4);
 
 function linesOf(paint: Paint, condition: HealthCondition, problems: readonly HealthCondition[]): readonly string[] {
-  const { state, reason, next, nextOn, expected } = condition;
+  const { state, reason, next, nextOn, expected, rootCause, loss } = condition;
   const colour = expected ? paint.dim : state === 'degraded' ? paint.yellow : paint.red;
-  const line = `  ${colour(state.padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${reason}`;
+  const lines = [
+    `  ${colour(state.padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${rootCause ? describeRootCause(rootCause) : reason}`,
+    ...(rootCause
+      ? labelledLines(paint, [...evidenceRows(rootCause), ['state', reason]], INDENT)
+      : lossLines(paint, loss, INDENT)),
+  ];
   // An effect often has the command of its cause, which is printed once.
   const isFirst = problems.find((each) => each.next === next && each.nextOn === nextOn) === condition;
-  if (next === null || !isFirst) return [line];
-  return [line, `  ${' '.repeat(STATE_WIDTH)}  ${paint.dim(nextOn === undefined ? 'next:' : `next, on ${nextOn}:`)}  ${next}`];
+  if (next === null || !isFirst) return lines;
+  return [...lines, `${INDENT}${paint.dim(nextOn === undefined ? 'next:' : `next, on ${nextOn}:`)}  ${next}`];
 }

@@ -2,6 +2,7 @@
 
 import { clockTime } from '@reknit/operations/common';
 import { classOf, type EngineEvent, type PhaseKind } from '@reknit/recovery';
+import { evidenceRows } from './causes.js';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -76,10 +77,14 @@ export function tell(terminal: Terminal, { at, label, colour, subject, text }: T
 }
 
 export function printEvent(terminal: Terminal, event: EngineEvent): void {
-  const label = labelOf(event);
   const subject = event.subject ?? '';
+  const { about } = event;
+  const isCause = about.kind === 'progress' && event.text.startsWith(`${subject}: root cause: `);
+  const label = isCause ? 'diagnose' : labelOf(event);
   const text = withoutPrefix(verdictOf(event) ?? withoutPrefix(event.text, `${subject}: `), SAID_BY_LABEL[label] ?? '');
   tell(terminal, { at: event.at, label, colour: colourOf(terminal.paint, label), subject, text });
+  for (const [source, detail] of isCause && about.incident.rootCause ? evidenceRows(about.incident.rootCause) : [])
+    tell(terminal, { at: event.at, label: '', colour: String, subject, text: `${source}: ${detail}` });
 }
 
 /** The text of a diagnosis lists all its evidence, which is left to `reknit incident --evidence`. */

@@ -2,7 +2,17 @@
 // each.
 
 import { clockTime, dateTime, formatElapsed } from '@reknit/operations/common';
-import { type Diagnosis, type Finding, type Incident, isFailover, type Mender, type PlanStep, verdictOf } from '@reknit/recovery';
+import {
+  type Diagnosis,
+  describeRootCause,
+  type Finding,
+  type Incident,
+  isFailover,
+  type Mender,
+  type PlanStep,
+  verdictOf,
+} from '@reknit/recovery';
+import { evidenceRows, labelledLines } from './causes.js';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -11,6 +21,7 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
   const { paint } = terminal;
   terminal.line(`  ${paint.bold(`Incident ${incident.id}`)}`);
   terminal.line(`  ${headline(paint, incident)}`);
+  section(terminal, 'Root cause', rootCauseLines(paint, incident));
   section(terminal, 'Times', times(paint, incident));
   section(terminal, 'Evidence', evidence(incident));
   if (incident.diagnosis !== undefined) section(terminal, 'Diagnosis', diagnosis(paint, incident.diagnosis));
@@ -49,6 +60,12 @@ function section(terminal: Terminal, title: string, lines: readonly string[]): v
   terminal.line(`  ${terminal.paint.bold(title)}`);
   const width = Math.min(terminal.width, WIDTH_MAX) - 4;
   for (const line of lines) for (const part of wrap(line, width, '    ')) terminal.line(`    ${part}`);
+}
+
+function rootCauseLines(paint: Paint, { rootCause, examination }: Incident): readonly string[] {
+  const unchecked = (examination?.unavailable ?? []).map((text) => ['not checked', text] as const);
+  if (rootCause === undefined) return examination === undefined ? [] : ['unknown', ...labelledLines(paint, unchecked, '')];
+  return [describeRootCause(rootCause), ...labelledLines(paint, [...evidenceRows(rootCause), ...unchecked], '')];
 }
 
 function headline(paint: Paint, incident: Incident): string {

@@ -1,7 +1,8 @@
-// One incident in at most ten lines: what, since when, why, what was done, and the next command to type.
+// One incident on one screen: its root cause, what, since when, why, what was done, and the next command to type.
 
 import { dateTime, formatElapsed } from '@reknit/operations/common';
 import {
+  describeRootCause,
   type Incident,
   isFailover,
   isFinal,
@@ -11,6 +12,7 @@ import {
   type SubjectStatus,
   verdictOf,
 } from '@reknit/recovery';
+import { evidenceRows } from './causes.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 
@@ -21,7 +23,7 @@ const TEXT_CHARACTERS_MAX = 240;
 /** @param now what the agent says of the subject, while this incident is its present one */
 export function summariseIncident(terminal: Terminal, incident: Incident, now?: Pick<SubjectStatus, 'summary' | 'next'>): void {
   const { paint } = terminal;
-  const { id, phase, plan } = incident;
+  const { id, phase, plan, rootCause } = incident;
   const row = (label: string, text: string | undefined): void => {
     if (text !== undefined) terminal.line(`  ${paint.dim(pad(label, LABEL_WIDTH))}${text.replaceAll('\n', ' ')}`);
   };
@@ -30,11 +32,13 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   terminal.line(
     `  ${paint.bold(`${isPlannedChange(incident) ? 'Change' : 'Incident'} ${id}`)}  ${paint.dim('(all details: --evidence)')}`,
   );
+  row('Cause', rootCause && paint.bold(describeRootCause(rootCause)));
+  for (const [label, text] of rootCause ? evidenceRows(rootCause) : []) row(`  ${label}`, text);
   row('What', cut(what(incident)));
   row('Since', since(incident));
-  row('Why', cut(why(incident)));
+  row(rootCause ? 'Symptom' : 'Why', cut(why(incident)));
   row('Candidate', isFailover(incident) ? cut(incident.kept?.[0]?.text) : undefined);
-  row('Last log', cut(lastWordsOf(incident)));
+  if (!rootCause?.evidence.some(({ source }) => source === 'log')) row('Last log', cut(lastWordsOf(incident)));
   row('Plan', isFinal(incident) || plan === undefined ? undefined : planned(plan));
   row('May lose', plan?.expectedLoss);
   row('Done', cut(done(incident)));

@@ -1,4 +1,5 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
+
 import {
   type Change,
   currentStep,
@@ -9,9 +10,10 @@ import {
   type Step,
 } from '@reknit/host/agent';
 import { notRestarted } from '@reknit/operations/cluster';
+import { causeLines } from './causes.js';
 import { tell } from './events.js';
 import { pad } from './table.js';
-import type { Terminal } from './terminal.js';
+import type { Paint, Terminal } from './terminal.js';
 
 const MARKS: Readonly<Record<Change['kind'], string>> = {
   added: '+',
@@ -105,15 +107,16 @@ function outcomeOf({ action, outcome, detail, host }: Step): string {
   return detail === undefined ? word : `${word}: ${detail}`;
 }
 
+const failureLines = (paint: Paint, { subject, rootCause, lastWords = [] }: Step): readonly string[] => [
+  ...(rootCause === undefined ? [] : [...causeLines(paint, `${subject} has failed`, rootCause), '']),
+  ...(lastWords.length === 0 ? [] : [`  The last log lines of ${subject}:`, ...lastWords.map((words) => `    ${words}`), '']),
+];
+
 export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const { revision, phase, steps = [], changes } = rollout;
   const failures = steps.filter(({ outcome }) => outcome === 'failed');
   if (steps.length > 0) line();
-  for (const { subject, lastWords = [] } of failures.filter((step) => step.lastWords?.length)) {
-    line(`  The last log lines of ${subject}:`);
-    for (const words of lastWords) line(`    ${words}`);
-    line();
-  }
+  for (const text of failures.flatMap((step) => failureLines(paint, step))) line(text);
   const skipped = phase === 'applied' ? notRestarted(rollout) : [];
   const mark =
     phase === 'applied' && skipped.length === 0 ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;

@@ -87,6 +87,7 @@ const KILL_SWITCH = { path: text(), state: oneOf(['present', 'absent', 'unreadab
 export const STATUS_OUTPUT = document('reknit status --json', '', {
   health: oneOf(['healthy', 'degraded', 'unavailable', 'unreachable']),
   conditions: v.optional(list(CONDITION)),
+  notices: CONDITION.entries.notices,
   dataDir: v.nullable(text('null when the cluster was named by its endpoints only')),
   silentAgent: v.optional(
     object({ pid: integer() }, "Present when the agent's process runs and did not answer in time; `agent` is null then"),

@@ -10,11 +10,11 @@ import { Ago, Badge, Command } from './basics.js';
 export function IncidentList({ incidents }: { incidents: readonly IncidentRow[] }): JSX.Element {
   return (
     <ul class="rows incidents">
-      {incidents.map(({ id, subject, phase, verdict, request, evidence, onset, times, next }) => (
+      {incidents.map(({ id, subject, phase, verdict, request, evidence, onset, times, next, rootCause }) => (
         <li key={id}>
           <div class="grow">
             <a href={incidentLink(id)}>{[subject, verdict ?? request?.action].filter(Boolean).join(' · ')}</a>
-            <p class="muted clamped">{evidence.replace(`${subject}: `, '')}</p>
+            <p class="muted clamped">{rootCause?.summary ?? evidence.replace(`${subject}: `, '')}</p>
           </div>
           <div class="when muted">
             <Ago at={onset} />

@@ -1,4 +1,5 @@
 // One component, instance or member: its processes, rollout, revisions, incidents and live log, and what can be done to it.
+
 import type { ComponentDetail, HostView, LogLine } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
@@ -7,6 +8,7 @@ import { useStream } from '../api/use-stream.js';
 import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Ago, Badge, Card, Command, Empty, Heading, Loaded, Notice } from '../parts/basics.js';
+import { CauseCard, Notices } from '../parts/cause.js';
 import { IncidentList } from '../parts/incident-list.js';
 import { Log } from '../parts/log.js';
 import { SubjectList } from '../parts/subject-list.js';
@@ -58,6 +60,8 @@ function Detail(detail: ComponentDetail): JSX.Element {
       >
         {isReached && <Actions {...detail} hosts={reached} />}
       </Heading>
+      <CauseCard rootCause={condition?.rootCause ?? first?.status?.rootCause} />
+      {ofComponent && <Notices conditions={[ofComponent]} />}
       {condition?.next && (
         <Notice tone={CONDITIONS[condition.state][0]}>
           <strong>{t('What you should do')}</strong>

@@ -1,17 +1,20 @@
-// One incident: its four times, its time line, the evidence, and the log lines around it.
+// One incident: its root cause, its four times, the minutes before it, its time line, the evidence, and the log lines around it.
+
 import type { Incident, IncidentDetail } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useAnswer } from '../api/use-answer.js';
 import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Card, Command, CopyButton, Heading, Loaded, Notice } from '../parts/basics.js';
+import { CauseCard } from '../parts/cause.js';
 import { Log } from '../parts/log.js';
 import { Decision, Plan } from '../parts/plan.js';
 import { incidentLink } from '../route.js';
 import { dateAndClock, duration } from '../text/format.js';
-import { PHASES, WORK } from '../text/states.js';
+import { PHASES } from '../text/states.js';
 import { t } from '../text/translate.js';
-import { repairOf } from '../verdict.js';
+import { repairOf, workOn } from '../verdict.js';
+import { BeforeIncident } from './before-incident.js';
 import { Election, isFailover } from './election.js';
 import { Evidence } from './evidence.js';
 import { TimeLine } from './time-line.js';
@@ -23,12 +26,12 @@ const TIMES = [
   ['mttr', 'Fully repaired after'],
 ] as const;
 
-export function IncidentView({ id }: { id: string }): JSX.Element {
+export function IncidentView({ id, theme }: { id: string; theme: string }): JSX.Element {
   const answer = useAnswer('GET /api/incident', { id }, { version: useFleet().incidentVersion });
-  return <Loaded answer={answer}>{(detail) => <Detail {...detail} />}</Loaded>;
+  return <Loaded answer={answer}>{(detail) => <Detail {...detail} theme={theme} />}</Loaded>;
 }
 
-function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
+function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: string }): JSX.Element {
   const { id, subject, phase, diagnosis, request, moments, times, acknowledged } = incident;
   const isFinal = phase.kind === 'resolved' || phase.kind === 'expired';
   return (
@@ -47,6 +50,7 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
           {t('Copy link')}
         </CopyButton>
       </Heading>
+      <CauseCard rootCause={incident.rootCause} />
       {phase.kind !== 'resolved' && <Now incident={incident} next={next} />}
       <dl class="tiles figures">
         {TIMES.map(([name, text]) => (
@@ -58,6 +62,7 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
           </div>
         ))}
       </dl>
+      <BeforeIncident incident={incident} theme={theme} />
       <div class="columns">
         <TimeLine incident={incident} />
         <div class="stack">
@@ -80,17 +85,14 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
 }
 
 function Now({ incident, next }: { incident: Incident; next: string | undefined }): JSX.Element {
-  const { phase, subject } = incident;
-  const repair = repairOf(useFleet().overview, incident);
+  const { phase } = incident;
+  const { overview } = useFleet();
+  const repair = repairOf(overview, incident);
   return (
     <Notice tone={PHASES[phase.kind][0]}>
       <span>
         <strong>
-          {repair === undefined ? (
-            t(WORK[phase.kind], { name: subject })
-          ) : (
-            <a href={incidentLink(repair.id)}>{t(WORK[repair.phase.kind], { name: repair.subject })}</a>
-          )}
+          {repair === undefined ? workOn(overview, incident) : <a href={incidentLink(repair.id)}>{workOn(overview, repair)}</a>}
         </strong>{' '}
         {'reason' in phase && `· ${phase.reason}`}
       </span>

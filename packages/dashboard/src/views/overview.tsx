@@ -1,10 +1,12 @@
 // The first view: the state of the fleet, its hosts, and its incidents.
+
 import type { HealthCondition, HostView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useAnswer } from '../api/use-answer.js';
 import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Empty, Loaded, Notice } from '../parts/basics.js';
+import { Notices } from '../parts/cause.js';
 import { IncidentList } from '../parts/incident-list.js';
 import { SubjectList } from '../parts/subject-list.js';
 import type { Text } from '../text/chinese.js';
@@ -45,6 +47,7 @@ export function OverviewView(): JSX.Element {
           />
         </Notice>
       ))}
+      <Notices conditions={overview.conditions} />
       <div class="tiles">
         <Tile title="Store" kinds={['store', 'keyspace']} none="This fleet has no store members." />
         <Tile title="Components" kinds={['component']} none="Declare programs in reknit.yaml." />

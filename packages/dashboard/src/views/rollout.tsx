@@ -1,8 +1,10 @@
 // The progress of this host's latest rollout.
+
 import type { JSX } from 'preact';
 import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Notice } from '../parts/basics.js';
+import { CauseDetails, CauseSummary } from '../parts/cause.js';
 import { type Look, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
 
@@ -40,13 +42,15 @@ export function Rollout(): JSX.Element | null {
         {view.restraint !== undefined && <Notice tone="warn">{view.restraint}</Notice>}
       </div>
       <ol class="rows">
-        {steps.map(({ action, subject, outcome, detail, lastWords }, index) => (
+        {steps.map(({ action, subject, outcome, detail, lastWords, rootCause }, index) => (
           <li key={index}>
             <div class="grow">
               {action} <strong>{subject}</strong>
               <p class="muted">
                 {index === current && view.waitingFor ? t('Waiting for {what}', { what: view.waitingFor }) : detail}
               </p>
+              {rootCause && <CauseSummary {...rootCause} />}
+              {rootCause && <CauseDetails {...rootCause} />}
               {lastWords && <pre>{lastWords.join('\n')}</pre>}
             </div>
             <Badge look={outcome ? OUTCOMES[outcome] : index === current ? ['busy', 'Running'] : ['plain', 'Not reached']} />

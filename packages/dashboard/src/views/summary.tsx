@@ -1,19 +1,22 @@
 // The top of the overview: is all well, what is wrong, since when, what is being done, and what should I do.
+
 import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useFleet } from '../fleet.js';
 import { Ago, Badge, Command, Fact } from '../parts/basics.js';
+import { CauseDetails, CauseSummary } from '../parts/cause.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
-import { CONDITIONS, WORK } from '../text/states.js';
+import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
-import { incidentOf, nameOf, problemsOf, verdictOf } from '../verdict.js';
+import { incidentOf, lostHostOf, nameOf, problemsOf, verdictOf, workOn } from '../verdict.js';
 
 export function Summary(): JSX.Element {
   const { overview, isLive } = useFleet();
   const { tone, title } = verdictOf(overview);
   const [first, ...others] = problemsOf(overview);
+  const lost = first && lostHostOf(overview, first.id);
   if (!isLive) return <h1 class="muted">{t('Last known state')}</h1>;
   return (
     <section class={`hero ${tone}`} aria-label={t('State')}>
@@ -22,19 +25,26 @@ export function Summary(): JSX.Element {
         <div>
           <h1>{title}</h1>
           <p>
-            {first === undefined
-              ? t('All {n} checks pass.', { n: overview.conditions.length })
-              : capitalised(withoutCommand(first.reason))}
+            {first === undefined ? (
+              t('All {n} checks pass.', { n: overview.conditions.length })
+            ) : first.rootCause ? (
+              <CauseSummary {...first.rootCause} />
+            ) : (
+              capitalised(withoutCommand(first.reason))
+            )}
           </p>
         </div>
       </div>
-      {first && <Answers problem={first} />}
+      {first?.rootCause && <CauseDetails evidence={first.rootCause.evidence} />}
+      {lost?.loss && <Loss host={lost} {...lost.loss} />}
+      {first && <Answers problem={first} loss={lost?.loss} />}
       {others.length > 0 && (
         <ul class="rows">
           {others.map((other) => (
             <li key={other.id}>
               <p class="grow">
-                <strong>{nameOf(other)}</strong> <span class="muted">· {withoutCommand(other.reason)}</span>
+                <strong>{nameOf(other)}</strong>{' '}
+                <span class="muted">· {other.rootCause?.summary ?? withoutCommand(other.reason)}</span>
               </p>
               {other.next !== null && other.next !== first?.next && <Command text={other.next} host={other.nextOn} />}
               <Badge look={CONDITIONS[other.state]} />
@@ -46,11 +56,24 @@ export function Summary(): JSX.Element {
   );
 }
 
-function Answers({ problem }: { problem: HealthCondition }): JSX.Element {
+type HostLoss = NonNullable<HealthCondition['loss']>;
+
+function Loss({ host, affected, done }: HostLoss & { host: HealthCondition }): JSX.Element {
+  return (
+    <dl class="cause">
+      <Fact name={t('Root cause')}>{t('{what} is down', { what: nameOf(host) })}</Fact>
+      {affected.length > 0 && <Fact name={t('Affected')}>{affected.join(', ')}</Fact>}
+      {done.length > 0 && <Fact name={t('Done')}>{done.join('; ')}</Fact>}
+    </dl>
+  );
+}
+
+function Answers({ problem, loss }: { problem: HealthCondition; loss: HostLoss | undefined }): JSX.Element {
   const { overview } = useFleet();
   const incident = incidentOf(overview, problem);
   const since = overview.since[problem.id] ?? incident?.onset;
   const next = problem.next ?? incident?.next;
+  const advice = problem.rootCause?.nextStep ?? loss?.left.join('; ');
   return (
     <dl class="facts answers">
       <Fact name={t('Since when')}>
@@ -63,17 +86,12 @@ function Answers({ problem }: { problem: HealthCondition }): JSX.Element {
         )}
       </Fact>
       <Fact name={t('What is being done')}>
-        {incident === undefined ? (
+        {loss?.underWay.length ? (
+          loss.underWay.join('; ')
+        ) : incident === undefined ? (
           t(problem.expected ? 'Nothing: a maintenance, a stop or a start explains it' : 'No repair is running')
         ) : (
-          <a href={incidentLink(incident.id)}>
-            {t(
-              incident.verdict === 'fenced' && incident.phase.kind === 'detected'
-                ? '{name} starts again when the store confirms its host'
-                : WORK[incident.phase.kind],
-              { name: incident.subject },
-            )}
-          </a>
+          <a href={incidentLink(incident.id)}>{workOn(overview, incident)}</a>
         )}
       </Fact>
       <Fact name={t('What you should do')}>
@@ -81,6 +99,8 @@ function Answers({ problem }: { problem: HealthCondition }): JSX.Element {
           <a class="button primary" href="#/approvals">
             {t('Review the plan')}
           </a>
+        ) : advice !== undefined ? (
+          capitalised(advice)
         ) : next === undefined ? (
           t('Nothing for now')
         ) : (

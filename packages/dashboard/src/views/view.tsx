@@ -20,7 +20,7 @@ export function View({ route: { view, name, query }, theme }: { route: Route; th
     case 'incidents':
       return <Incidents query={query} />;
     case 'incident':
-      return <IncidentView id={name} />;
+      return <IncidentView id={name} theme={theme} />;
     case 'approvals':
       return <Approvals />;
     case 'actions':

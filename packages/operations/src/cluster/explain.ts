@@ -1,6 +1,6 @@
 // Asks the agent for its decisions, or reads its records if it does not answer.
 import { readLastKnown } from '@reknit/host/agent';
-import type { Why } from '@reknit/recovery';
+import { EXAMINATION_MS_MAX, type Why } from '@reknit/recovery';
 import { requireComponent, subjectsNamed } from './agent-request.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readIncidents, type Source } from './incident-source.js';
@@ -20,11 +20,14 @@ async function fromAgent(cluster: FoundCluster, component: string | undefined): 
   const status =
     dataDir === undefined || endpoints.length === 0 ? undefined : await readStatus(cluster, 'fleet').catch(() => undefined);
   if (status !== undefined && status.agent === undefined) return undefined;
+  const workMs = component === undefined ? 0 : EXAMINATION_MS_MAX;
   // Only the agent knows the names on other hosts.
-  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component, status?.answers)).catch((error: unknown) => {
-    requireComponent(dataDir, component);
-    throw error;
-  });
+  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component, status?.answers), workMs).catch(
+    (error: unknown) => {
+      requireComponent(dataDir, component);
+      throw error;
+    },
+  );
   return answer === undefined ? undefined : { ...answer, source: 'agent' };
 }
 

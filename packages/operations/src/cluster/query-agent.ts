@@ -22,23 +22,25 @@ const LOAD_FACTOR_MAX = 5;
 /** An agent that the kernel shows as stopped can answer only if it is continued right now. */
 const WAIT_FOR_STOPPED_MS = 100;
 
-function patienceFor(dataDir: string): number {
+function patienceFor(dataDir: string, workMs: number): number {
   const agent = readAgentFile(dataDir)?.process;
   const given = givenPlatform();
   if (agent !== undefined && (given?.processes ?? createNodeProcesses()).state(agent) === 'stopped') return WAIT_FOR_STOPPED_MS;
   const factor = given ? 1 : Math.min(LOAD_FACTOR_MAX, Math.max(1, loadavg()[0]! / availableParallelism()));
-  return factor * Math.max(WAIT_MIN_MS, ANSWER_BY_MS - uptimeMs());
+  return workMs + factor * Math.max(WAIT_MIN_MS, ANSWER_BY_MS - uptimeMs());
 }
 
+/** @param workMs the time that a healthy agent may need for this answer */
 export async function queryAgent<Answer>(
   dataDir: string | undefined,
   ask: (agent: AgentConnection) => Promise<Answer>,
+  workMs = 0,
 ): Promise<AgentReply<Answer>> {
   if (dataDir === undefined) return {};
   const asked = findAgent(dataDir).then(async (agent) =>
     agent === undefined ? {} : { answer: await ask(agent).finally(() => agent.close()) },
   );
-  const reply = await unlessSilent(asked, patienceFor(dataDir));
+  const reply = await unlessSilent(asked, patienceFor(dataDir, workMs));
   return reply === 'silent' ? { silentPid: readAgentFile(dataDir)?.process.pid } : reply;
 }
 

@@ -1,4 +1,5 @@
 // Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
+
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
@@ -17,7 +18,6 @@ import {
 import type { EngineEvent, Incident, MoveStep } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { lastLineOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
 import { type AgentSettings, configuredSecret, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
@@ -37,7 +37,6 @@ import {
   isSpread,
   type Layout,
   nodeDirectory,
-  nodeLog,
   readLayout,
   secretPath,
   updateLayout,
@@ -47,6 +46,7 @@ import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 import { requireLinux } from './require-linux.js';
+import { failureOf, waitingFor } from './start-failures.js';
 
 export interface ClusterCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
@@ -255,7 +255,7 @@ export class SupervisedCluster {
     const othersBy = performance.now() + OTHERS_WITHIN_MS;
     for (;;) {
       const { subjects } = await this.agentStatus();
-      for (const failure of subjects.map((each) => this.#failureOf(each))) if (failure !== undefined) throw failure;
+      for (const failure of subjects.map((each) => failureOf(this.dataDir, each))) if (failure !== undefined) throw failure;
       const members = await this.members();
       const leaders = new Set(members.map((member) => member.leaderId));
       const led = members.every(isLed);
@@ -313,7 +313,7 @@ export class SupervisedCluster {
   }
 
   #tellFailures(subjects: AgentStatus['subjects'], told: Set<string>, tell: (text: string) => void): void {
-    const failures = subjects.map((each) => this.#failureOf(each));
+    const failures = subjects.map((each) => failureOf(this.dataDir, each));
     const mayComeBack = subjects.some(
       ({ subject, state, until }) => state === 'halted' && until !== undefined && this.#everReady.has(subject),
     );
@@ -388,14 +388,6 @@ export class SupervisedCluster {
   }
 
   /** A node that refuses to start says why in its last line, and no restart will help. */
-  #failureOf({ subject, state, restarts, reason }: AgentStatus['subjects'][number]): OperationError | undefined {
-    if (state === 'halted') return new OperationError(`${subject} cannot start: ${reason}`, `its log is below ${this.dataDir}`);
-    if (state === 'living' || state === 'finished' || restarts === 0) return undefined;
-    const log = nodeLog(this.dataDir, subject);
-    const refusal = /^reknit node: (.*)/s.exec(lastLineOf(log))?.[1];
-    return refusal === undefined ? undefined : new OperationError(`${subject} cannot start: ${refusal}`, `its log is ${log}`);
-  }
-
   /**
    * A subject on another host is that host's concern, and a removed one stays down. An observed subject need not answer, since
    * that may be the reason for observing it.
@@ -410,11 +402,6 @@ export class SupervisedCluster {
     const what = waiting.length === 0 ? 'the nodes have not found a leader' : waiting.join(', ');
     return new OperationError(`${what} after ${READY_WITHIN_MS / 1000} s`, `see the logs in ${this.dataDir}`);
   }
-}
-
-function waitingFor(subjects: AgentStatus['subjects']): string {
-  const what = subjects.map(({ subject, state, reason }) => `${subject} (${reason ?? state})`);
-  return `still waiting for ${what.length === 0 ? 'every node to follow a leader' : what.join(', ')}`;
 }
 
 /** Passes a text on only when the next reminder is due. */

@@ -120,7 +120,7 @@ export interface RolloutView extends Progress {
 
 export type EventLine = Omit<EngineEvent, 'about'> & { readonly incident?: string | undefined };
 
-export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request'> {
+export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request' | 'rootCause'> {
   readonly onset: number;
   /** The fault class, `failover` or `fenced`. */
   readonly verdict?: string | undefined;

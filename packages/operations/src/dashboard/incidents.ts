@@ -125,6 +125,7 @@ function rowOf(incident: Incident): IncidentRow {
     phase,
     times,
     ...(request && { request }),
+    ...(incident.rootCause && { rootCause: incident.rootCause }),
     onset: moments.onset,
     verdict: verdictOf(incident),
     evidence: cause.kind === 'root' ? cause.evidence : `follows incident ${cause.id}`,

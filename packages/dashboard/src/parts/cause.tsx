@@ -1,0 +1,64 @@
+// A root cause or a notice, with its evidence and the next step.
+import type { HealthCondition } from '@reknit/operations/dashboard-api';
+import type { JSX } from 'preact';
+import { componentLink } from '../route.js';
+import { capitalised } from '../text/format.js';
+import { t } from '../text/translate.js';
+import { Ago, Card, Fact } from './basics.js';
+
+type RootCause = NonNullable<HealthCondition['rootCause']>;
+
+export function CauseDetails({ evidence, nextStep }: Pick<RootCause, 'evidence'> & { nextStep?: string }): JSX.Element {
+  return (
+    <dl class="cause">
+      {evidence.map(({ source, text }, index) => (
+        <Fact key={index} name={capitalised(source)}>
+          {source === 'log' ? <code>{text}</code> : text}
+        </Fact>
+      ))}
+      {nextStep !== undefined && <Fact name={t('To fix')}>{capitalised(nextStep)}</Fact>}
+    </dl>
+  );
+}
+
+export function CauseSummary({ summary, confidence }: RootCause): JSX.Element {
+  return (
+    <>
+      <strong>{summary}</strong> <span class="tag plain">{t(confidence === 'confirmed' ? 'confirmed' : 'likely')}</span>
+    </>
+  );
+}
+
+export function CauseCard({ rootCause }: { rootCause: RootCause | undefined }): JSX.Element | null {
+  if (rootCause === undefined) return null;
+  return (
+    <Card title={t('Root cause')}>
+      <div class="body stack">
+        <p>
+          <CauseSummary {...rootCause} />
+        </p>
+        <CauseDetails {...rootCause} />
+      </div>
+    </Card>
+  );
+}
+
+export function Notices({ conditions }: { conditions: readonly HealthCondition[] }): JSX.Element | null {
+  const notices = conditions.flatMap((condition) => condition.notices ?? []);
+  if (notices.length === 0) return null;
+  return (
+    <Card title={t('Notices')}>
+      {notices.map((notice) => (
+        <div key={`${notice.subject} ${notice.kind}`} class="body stack">
+          <p>
+            <a href={componentLink(notice.subject)}>{notice.subject}</a>: <strong>{notice.summary}</strong>{' '}
+            <span class="muted">
+              · <Ago at={notice.since} />
+            </span>
+          </p>
+          <CauseDetails {...notice} />
+        </div>
+      ))}
+    </Card>
+  );
+}
