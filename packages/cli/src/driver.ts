@@ -5,6 +5,7 @@ export {
   type FieldSchema,
   type KindAction,
   type KindCall,
+  type KindCause,
   type KindContext,
   type KindInstance,
   type KindResult,

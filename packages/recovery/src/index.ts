@@ -52,6 +52,7 @@ export type {
   LogTail,
   Page,
   ProbeAnswer,
+  ProbeRecord,
   TailChunk,
   TailPosition,
 } from './detect/instruments.js';

@@ -17,6 +17,7 @@ export interface LogTask extends LogQuestion {
 export type Task = TextTask | LogTask | { readonly kind: 'close'; readonly log: number };
 
 export interface LogMatching extends Matching {
+  readonly skippedBytes: number;
   /** This is undefined while there is no file. */
   readonly position: TailPosition | undefined;
 }

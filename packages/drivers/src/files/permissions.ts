@@ -16,7 +16,7 @@ export function isPermitted(user: number, permission: Permission, { uid, gid, mo
   return forGroup !== forOthers && isInGroup(user, gid) ? forGroup : forOthers;
 }
 
-function isInGroup(user: number, group: number): boolean {
+export function isInGroup(user: number, group: number): boolean {
   const [name, , , primary] = rowOf('/etc/passwd', user);
   const [, , , members = ''] = rowOf('/etc/group', group);
   return name !== undefined && (primary === `${group}` || members.split(',').includes(name));

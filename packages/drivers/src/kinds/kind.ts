@@ -50,6 +50,20 @@ export interface KindResult {
   readonly ok: boolean;
   /** One line for people. */
   readonly detail?: string;
+  /** Why the probe fails, if the kind knows. It is shown as the root cause. */
+  readonly cause?: KindCause;
+}
+
+export interface KindCause {
+  /** A short name in kebab case, such as `license-expired`. */
+  readonly name: string;
+  readonly summary: string;
+  readonly nextStep: string;
+  /** The default is `likely`. A `confirmed` cause outside the process holds restarts back. */
+  readonly confidence?: 'confirmed' | 'likely';
+  /** The default is `process`, which means that a restart cures it. */
+  readonly location?: 'process' | 'deployment' | 'host' | 'dependency';
+  readonly evidence?: readonly string[];
 }
 
 /**

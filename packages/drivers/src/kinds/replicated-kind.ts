@@ -1,6 +1,8 @@
 // A built-in kind whose instances are a primary and its replicas.
+
 import type { Millis } from '@reknit/base';
 import type { BackedUpDriver, Call, Peer, ReplicationMode } from '@reknit/recovery';
+import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { DatabaseUpdate } from '@reknit/recovery/rollout';
 import type { Launch } from '../process/launch.js';
 import type { ComponentKind } from './kind.js';
@@ -28,6 +30,8 @@ export interface DatabaseDriver<Settings> extends BackedUpDriver {
    * Unless it ends with `done`, the settings are changed back and it is called again.
    */
   reload?(previous: Settings, call: Call): Promise<'done' | 'needs-restart'>;
+  /** Returns what the running server knows of its clients. It changes nothing, and may run beside any other call. */
+  activity?(call: Call): Promise<DatabaseActivity>;
 }
 
 export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {

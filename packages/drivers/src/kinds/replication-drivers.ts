@@ -1,6 +1,8 @@
 // Keeps one driver open for each database instance, and opens a new one when its declaration changes.
+
 import { assert, type Millis, ownValue } from '@reknit/base';
 import type { BackedUpDriver, Call } from '@reknit/recovery';
+import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
 import { KINDS } from './built-in.js';
@@ -8,11 +10,13 @@ import { checkDisks } from './check-disks.js';
 import { type DatabaseDriver, isReplicatedKind } from './replicated-kind.js';
 
 const RELOAD_MS: Millis = 60_000;
+const ACTIVITY_MS: Millis = 2000;
 
 interface Opened {
   declaration: string;
   readonly instance: { settings: unknown };
   readonly driver: DatabaseDriver<unknown>;
+  activity?: Promise<DatabaseActivity> | undefined;
 }
 
 export class ReplicationDrivers {
@@ -66,6 +70,14 @@ export class ReplicationDrivers {
     this.#open.clear();
   }
 
+  /** Clients that fail together share one question. */
+  #activityOf(subject: string): Promise<DatabaseActivity> | undefined {
+    const opened = this.#open.get(subject);
+    if (opened === undefined) return undefined;
+    const call: Call = { signal: AbortSignal.timeout(ACTIVITY_MS), onProgress: () => undefined };
+    return (opened.activity ??= opened.driver.activity?.(call).finally(() => (opened.activity = undefined)));
+  }
+
   #describe(subject: string, process: 'present' | 'next'): string {
     const processes = this.#processes();
     const { peers, mode, proxyPort } = processes.policy(subject).replication ?? {};
@@ -94,6 +106,7 @@ export class ReplicationDrivers {
     };
     const opened = { declaration, instance, driver: kind.replication.open(instance) };
     this.#open.set(subject, opened);
+    processes.examiner?.databases.set(subject, () => this.#activityOf(subject));
     return opened;
   }
 }

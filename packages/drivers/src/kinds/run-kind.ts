@@ -2,7 +2,14 @@
 import { type Millis, messageOf } from '@reknit/base';
 import type { DriverTarget, ProbeAnswer } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
-import { type ComponentKind, KIND_ACTIONS, type KindAction, type KindContext, type ProcessFields } from './kind.js';
+import {
+  type ComponentKind,
+  KIND_ACTIONS,
+  type KindAction,
+  type KindCause,
+  type KindContext,
+  type ProcessFields,
+} from './kind.js';
 
 export interface FieldProblem {
   /** The keys that lead from the component to the field. */
@@ -40,6 +47,7 @@ export interface CallRequest {
 /** The rest of the timeout is left for the answer to reach the agent. */
 const ABORT_AT_SHARE = 0.8;
 const DETAIL_CHARACTERS_MAX = 200;
+const EVIDENCE_MAX = 5;
 /** `fetch` and most clients throw these when the instance is down, so they are no failure of the kind. */
 const CONNECTION_ERRORS = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'];
 
@@ -86,6 +94,7 @@ export async function callKind(kind: ComponentKind, { call, target, timeoutMs }:
     const result = await run({ ...target, port: target.port, signal: abort.signal });
     if (typeof result?.ok !== 'boolean') return skipped(`its ${call} did not return { ok }`);
     if (!result.ok && abort.signal.aborted) return silent;
+    if (!result.ok && result.cause !== undefined) return withCause(oneLine(result.detail ?? 'failed'), result.cause);
     return { outcome: result.ok ? 'good' : 'bad', detail: oneLine(result.detail ?? (result.ok ? 'passed' : 'failed')) };
   } catch (error) {
     if (abort.signal.aborted) return silent;
@@ -95,6 +104,23 @@ export async function callKind(kind: ComponentKind, { call, target, timeoutMs }:
   } finally {
     timer.cancel();
   }
+}
+
+/** A malformed cause must not hide the failure. */
+function withCause(detail: string, given: KindCause): ProbeAnswer {
+  const { name, summary, nextStep, confidence = 'likely', location = 'process', evidence = [] }: KindCause = Object(given);
+  const isValid =
+    Array.isArray(evidence) &&
+    [name, summary, nextStep, ...evidence].every((text) => typeof text === 'string') &&
+    /^[a-z][a-z\d-]{0,39}$/.test(name) &&
+    ['confirmed', 'likely'].includes(confidence) &&
+    ['process', 'deployment', 'host', 'dependency'].includes(location);
+  if (!isValid) return { outcome: 'bad', detail: `${detail} (its cause is ignored, because it is not a valid KindCause)` };
+  return {
+    outcome: 'bad',
+    detail,
+    cause: { name, summary, nextStep, confidence, location, evidence: evidence.slice(0, EVIDENCE_MAX) },
+  };
 }
 
 /** A failure of the kind's own code must not count against the instance. */

@@ -1,9 +1,12 @@
 // The replication driver of PostgreSQL. Each call is handed to the file that does that job.
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import type { Call, Inspection, Observation, Peer, ReplicaSet } from '@reknit/recovery';
+import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { accessCheck } from './access-check.js';
+import { readActivity } from './activity.js';
 import { Archive } from './archive/archive.js';
 import { dropBacklogOfStopped } from './backup/backlog.js';
 import { installRestored, setAside } from './backup/directories.js';
@@ -170,6 +173,10 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
 
   async inspect(call: Call): Promise<Inspection> {
     return this.#parts.inspector.inspect(call);
+  }
+
+  async activity(call: Call): Promise<DatabaseActivity> {
+    return readActivity(this.#parts.server, call);
   }
 
   async verifyWrite(through: Pick<Peer, 'address' | 'port'>, call: Call): Promise<void> {

@@ -9,6 +9,8 @@ type HttpProbe = Extract<ProbeSpec, { readonly kind: 'http' }>;
 
 /** The relevant part of a health page is at its beginning. */
 const BODY_BYTES_MAX = 64 * 1024;
+/** This much of a bad answer is kept for the search for its cause. */
+const KEPT_CHARACTERS_MAX = 4096;
 
 export async function askHttp(probe: HttpProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
   const { url, method, headers } = probe;
@@ -37,8 +39,9 @@ async function judge(answer: HttpAnswer, probe: HttpProbe, timeoutMs: Millis): P
 
 async function judgePage({ status, text, body }: HttpPage, { expectStatus, expectBody }: HttpProbe): Promise<ProbeAnswer> {
   const said = `${status} ${text}`.trim();
-  if (!expectStatus.some(({ from, to }) => status >= from && status <= to)) return { outcome: 'bad', detail: said };
+  const kept = body === '' ? {} : { body: body.slice(0, KEPT_CHARACTERS_MAX) };
+  if (!expectStatus.some(({ from, to }) => status >= from && status <= to)) return { outcome: 'bad', detail: said, ...kept };
   const verdict = expectBody === undefined ? 'matches' : await tryOn(expectBody, body);
   if (verdict === 'matches') return { outcome: 'good', detail: said };
-  return { outcome: 'bad', detail: `${said}, but the body ${verdict} ${expectBody}` };
+  return { outcome: 'bad', detail: `${said}, but the body ${verdict} ${expectBody}`, ...kept };
 }

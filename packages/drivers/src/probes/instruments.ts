@@ -7,11 +7,20 @@ import type { Logger } from '@reknit/runtime';
 import { createLogReader } from '../expressions/expression-host.js';
 import { askProbe } from './ask-probe.js';
 import { createLogTail } from './log-tail.js';
+import { recordingProbes } from './probe-records.js';
 import { scrape } from './scrape.js';
 
 /** @param log is told when the code of a kind starts and stops failing */
 export function createInstruments(log?: Logger): Instruments {
-  return { ...reportingSkips(log), scrape, tail: createLogTail, readLog: createLogReader, room: measuringRoom() };
+  const probes = reportingSkips(log);
+  return {
+    ...probes,
+    ...recordingProbes(probes.ask),
+    scrape,
+    tail: createLogTail,
+    readLog: createLogReader,
+    room: measuringRoom(),
+  };
 }
 
 function reportingSkips(log: Logger | undefined): Pick<Instruments, 'ask' | 'whySkipped'> {

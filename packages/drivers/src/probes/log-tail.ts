@@ -1,7 +1,7 @@
 // Reads the lines that are appended to a log, and follows rotation. After a rename it reads the old file to its end and
 // then the new one from its beginning. A file that has shrunk is read from its beginning.
 //
-// It does not catch up with a faster writer: each read takes at most the newest megabyte and reports what it skipped.
+// Each read takes a bounded amount, and later reads catch up with a burst. What it cannot catch up with, it skips and reports.
 // Reads are synchronous, because logs lie on local disks. A truncation goes unnoticed if the file has grown beyond the
 // old position before the next read.
 
@@ -10,8 +10,12 @@ import { attempt } from '@reknit/base';
 import type { LogTail, TailChunk, TailPosition } from '@reknit/recovery';
 import { guardedFs } from '../files/guarded-fs.js';
 
-/** This is about ten thousand lines, which are judged in a few milliseconds. */
-const READ_BYTES_MAX = 1024 * 1024;
+/** This is about twenty thousand lines, which are judged in a few milliseconds. */
+const READ_BYTES_MAX = 2 * 1024 * 1024;
+/** At four reads a second, a match is up to 4 s late. */
+const BACKLOG_BYTES_MAX = 16 * READ_BYTES_MAX;
+/** An older `.1` is not the copy that was made when the log was emptied. */
+const COPY_AGE_MS_MAX = 5000;
 /** A longer line is cut to this length. */
 const LINE_BYTES_MAX = 64 * 1024;
 const NEWLINE = 0x0a;
@@ -45,10 +49,12 @@ class FileTail implements LogTail {
   read(): TailChunk {
     this.#open ??= openLog(this.#path);
     if (this.#open === undefined) return { lines: [], skippedBytes: 0, position: undefined };
+    this.#open = this.#copyIfEmptied(this.#open) ?? this.#open;
     // This is checked before the old file is read: a program that writes to the new file has finished with the old one.
     const wasReplaced = this.#wasReplaced(this.#open);
     const first = readNew(this.#open);
-    if (!wasReplaced) return { ...first, position: positionOf(this.#open) };
+    if (!wasReplaced || (first.lines.length > 0 && this.#open.offset < sizeOf(this.#open)))
+      return { ...first, position: positionOf(this.#open) };
     const { partial, isMidLine } = this.#open;
     this.close();
     this.#open = openLog(this.#path);
@@ -63,6 +69,16 @@ class FileTail implements LogTail {
   close(): void {
     if (this.#open !== undefined) closeSync(this.#open.descriptor);
     this.#open = undefined;
+  }
+
+  /** Rotation copies a log to `.1` and empties it. The lines that were not read by then are read from the copy. */
+  #copyIfEmptied(open: Open): Open | undefined {
+    if (sizeOf(open) >= open.offset) return undefined;
+    const stats = attempt(() => statSync(`${this.#path}.1`));
+    const holdsRest = stats !== undefined && stats.size > open.offset && Date.now() - stats.mtimeMs < COPY_AGE_MS_MAX;
+    const copy = holdsRest ? openLog(`${this.#path}.1`) : undefined;
+    if (copy !== undefined) closeSync(open.descriptor);
+    return copy && { ...open, descriptor: copy.descriptor, file: copy.file };
   }
 
   /**
@@ -81,6 +97,8 @@ interface NewLines {
 }
 
 const NOTHING: NewLines = { lines: [], skippedBytes: 0 };
+
+const sizeOf = ({ descriptor, offset }: Open): number => attempt(() => fstatSync(descriptor).size) ?? offset;
 
 const positionOf = ({ file, offset, partial }: Open): TailPosition => ({ file, offset: offset - partial.length });
 
@@ -108,12 +126,14 @@ function readNew(open: Open): NewLines {
   try {
     const size = fstatSync(open.descriptor).size;
     if (size < open.offset) beginAt(open, 0, false);
-    const skippedBytes = Math.max(0, size - open.offset - READ_BYTES_MAX);
-    if (skippedBytes > 0) beginAt(open, size - READ_BYTES_MAX, true);
-    const chunk = Buffer.alloc(size - open.offset);
+    const chunk = Buffer.alloc(Math.min(size - open.offset, READ_BYTES_MAX));
     const length = chunk.length === 0 ? 0 : readSync(open.descriptor, chunk, 0, chunk.length, open.offset);
     open.offset += length;
-    return { lines: takeLines(open, chunk.subarray(0, length)), skippedBytes };
+    const lines = takeLines(open, chunk.subarray(0, length));
+    // The beginning of a flood is read first, because it tends to give the reason.
+    const skippedBytes = Math.max(0, size - open.offset - BACKLOG_BYTES_MAX);
+    if (skippedBytes > 0) beginAt(open, open.offset + skippedBytes, true);
+    return { lines, skippedBytes };
   } catch {
     return NOTHING;
   }

@@ -7,7 +7,7 @@ import { devNull } from 'node:os';
 import { attempt } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
 import { readEnd } from '../node/exit-files.js';
-import { LAST_BYTES_MAX, linesOf } from './last-output.js';
+import { LAST_BYTES_MAX, linesOf, shownLines } from './last-output.js';
 
 const BYTES_MAX = 1024 * 1024;
 
@@ -44,7 +44,7 @@ export class CommandOutput {
   lastLines(): readonly string[] {
     const size = this.#size();
     const before = size < LAST_BYTES_MAX ? this.#dropped.end : '';
-    return linesOf(before + this.#end(), this.#dropped.bytes + size, this.#redact);
+    return shownLines(linesOf(before + this.#end(), this.#dropped.bytes + size, this.#redact));
   }
 
   #end(): string {

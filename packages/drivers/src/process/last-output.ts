@@ -1,6 +1,7 @@
 // Extracts the end of a program's output for people and for the diagnosis of its exit. Secrets are redacted, because the
 // text goes into the incident and thus into the store.
 import { stripVTControlCharacters } from 'node:util';
+import { CAUSES, type ErrorBlock, finalErrorsIn } from '@reknit/recovery/causes';
 
 export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */
@@ -19,14 +20,27 @@ export function linesOf(end: string, bytes: number, redact: (text: string) => st
   if (text.trim() === '' && end.trim() !== '') return [TOO_LONG];
   return redact(stripVTControlCharacters(text))
     .split(/[\r\n]+/)
-    .filter((line) => line.trim() !== '' && !STACK_FRAME.test(line))
+    .filter((line) => line.trim() !== '');
+}
+
+/** Returns the last few lines, shortened. */
+export function shownLines(lines: readonly string[]): readonly string[] {
+  return lines
+    .filter((line) => !STACK_FRAME.test(line))
     .slice(-LINES_MAX)
     .map((line) => line.trimEnd().slice(0, LINE_CHARACTERS_MAX));
 }
 
 /** Returns the line that says why the program ended, or else the last line. */
-export const tellingLine = (lines: readonly string[]): string | undefined =>
-  lines.findLast((line) => TELLS_WHY.test(line))?.trim() ?? lines.at(-1);
+export function tellingLine(lines: readonly string[]): string | undefined {
+  const errors = finalErrorsIn(lines).filter(({ severity }) => severity !== 'remark');
+  const hasClue = ({ headline }: ErrorBlock): boolean =>
+    CAUSES.some(({ name, clue }) => name !== 'new-error' && clue?.test(headline));
+  const error = errors.find((each) => each.severity === 'trace' || hasClue(each) || TELLS_WHY.test(each.headline)) ?? errors[0];
+  const line =
+    error?.headline ?? lines.findLast((each) => /[\p{L}\d]/u.test(each) && !each.startsWith('Node.js v')) ?? lines.at(-1);
+  return line?.slice(0, LINE_CHARACTERS_MAX);
+}
 
 /**
  * Returns two lines of a command's output, because checks such as `nginx -t` name the mistake first and then only say

@@ -25,6 +25,8 @@ export interface ManagedInstance {
     /** The digests of its env files, which a reload does not read again. */
     readonly envFiles?: Readonly<Record<string, string>> | undefined;
   };
+  /** The variables that this agent gave its latest process, beside its own. */
+  variables?: Readonly<Record<string, string>>;
   /** The boot id that the detectors are watching. */
   watched: string | undefined;
   /** The position at which the current incarnation's output begins. */

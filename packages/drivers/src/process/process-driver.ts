@@ -15,6 +15,8 @@ import type {
   Detectors,
   Driver,
   Effort,
+  Examination,
+  ExaminationRequest,
   ExitStatus,
   FenceOutcome,
   Hook,
@@ -28,10 +30,12 @@ import type {
   Seen,
   Signal,
   StopOutcome,
+  SubjectNotice,
 } from '@reknit/recovery';
 import { sameProcess } from '@reknit/recovery';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
-import type { ProcessIdentity, ProcessState, Runtime, SpawnOptions } from '@reknit/runtime';
+import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
+import type { Examiner } from '../examine/examiner.js';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
 import type { ProcessComponent, ProcessRollout } from './component.js';
@@ -42,9 +46,8 @@ import { InstanceCommands } from './instance-commands.js';
 import { endpointOf, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
-import { isAnsweredByAnother, listenersOf, serversOf } from './instance-sockets.js';
-import { tellingLine } from './last-output.js';
-import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
+import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
+import { shownLines, tellingLine } from './last-output.js';
 import { Logs } from './logs.js';
 import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
@@ -52,6 +55,7 @@ import { createProcessPlatform, type ProcessPlatform } from './process-platform.
 import { noteRollBackTarget } from './roll-back-target.js';
 import { Secrets } from './secrets.js';
 import { Servers } from './socket-holders.js';
+import { type Spawner, spawnInstance } from './spawn-instance.js';
 import { verifyDeclared } from './verify.js';
 
 export interface ProcessDriverOptions {
@@ -73,6 +77,8 @@ type Ended = Pick<Incarnation, 'process' | 'bootId'> & { readonly code?: number 
 const DAEMONISED = 'reknit: it exited and left processes in the background, which were ended; make it stay in the foreground';
 
 export class ProcessDriver implements Driver {
+  readonly examiner: Examiner | undefined;
+  readonly #spawner: Spawner;
   readonly #runtime: Runtime;
   readonly #platform: ProcessPlatform;
   readonly #host: GroupHost;
@@ -119,6 +125,8 @@ export class ProcessDriver implements Driver {
     const processOf = (subject: string): ProcessIdentity | undefined => this.leaderOf(subject);
     this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf, instruments });
     this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf });
+    this.#spawner = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets: this.#secrets };
+    this.examiner = this.#platform.examiner?.({ ...this.#spawner, instruments, bySubject, processOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }
 
@@ -194,37 +202,13 @@ export class ProcessDriver implements Driver {
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
     const managed = this.#managed(subject);
     takeNextDeclaration(managed);
-    const { instance } = managed;
-    const { cwd, limits } = instance;
-    if (managed.changes.component.observe !== undefined)
-      throw new Error(`${subject} is only observed: whoever started it starts it again`);
-    if (!this.#runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
-    const { options, fromFiles } = prepareLaunch(instance);
-    this.#secrets.add(subject, Object.values(fromFiles));
-    const [command = '', ...args] = withFileLimit([instance.command, ...instance.args], limits?.files);
-    const warning = fileLimitWarning(limits?.files);
-    if (warning !== undefined) this.#runtime.log.log('warn', `${subject}: ${warning}`, { subject });
-    const from = this.#platform.endOf(this.#logs.choose(instance, options.ids));
     const way = digestOf(managed.component);
     const files = this.#registry.filesOf(managed.component);
     const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#incarnations.ownerOf(subject), [SETTINGS_VARIABLE]: way };
-    managed.earlierListeners = listenersOf(this.#platform, managed);
-    managed.hasDaemonised = false;
-    managed.notReady = undefined;
-    managed.isAnsweringBadly = false;
-    const env = { ...options.env, ...marks };
-    const spawn = (logFile: string, marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
-      spawnAs(this.#runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
-        const exit = { ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) };
-        this.#ended(subject, { process, bootId: token, code }, () => onEnd(this.#endOf(subject, process, exit)));
-      });
-    const process = this.#logs.withOpen(
-      instance,
-      options.ids,
-      (log) => this.#host.trees?.start(subject, token, (marker) => spawn(log, marker), limits) ?? spawn(log, {}),
+    const process = spawnInstance(this.#spawner, managed, marks, (exit) =>
+      this.#ended(subject, { process, bootId: token, code: exit.code }, () => onEnd(this.#endOf(subject, process, exit))),
     );
-    const created = this.#platform.endOf(this.#logs.fileOf(instance));
-    managed.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
+    this.examiner?.noteProcess(subject);
     this.#incarnations.begin(subject, { process, bootId: token, way });
     this.#registry.noteStarted(managed, process, files);
     this.#heartbeat.forget(subject);
@@ -237,6 +221,7 @@ export class ProcessDriver implements Driver {
     this.#secrets.addAdopted(managed.instance, (name) => this.#platform.groups.variableOf(process.pid, name));
     if (managed.started?.process.pid !== process.pid) this.#registry.noteStarted(managed, process);
     if (managed.component.observe === undefined) this.#host.trees?.adopt(subject, process, incarnation.bootId);
+    this.examiner?.noteProcess(subject);
     return this.#runtime.processes.watch(process, () =>
       this.#ended(subject, incarnation, () => onEnd(this.#endOf(subject, process, undefined))),
     );
@@ -307,13 +292,24 @@ export class ProcessDriver implements Driver {
   }
 
   lastWords(subject: string): string | undefined {
-    return tellingLine(this.lastLines(subject));
+    const { instance, outputFrom, hasDaemonised } = this.#managed(subject);
+    return hasDaemonised
+      ? DAEMONISED
+      : tellingLine(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
   }
 
   lastLines(subject: string): readonly string[] {
     const { instance, outputFrom, hasDaemonised } = this.#managed(subject);
-    const lines = this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance));
+    const lines = shownLines(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
     return hasDaemonised === true ? [...lines, DAEMONISED] : lines;
+  }
+
+  examine(subject: string, request: ExaminationRequest): Promise<Examination> | undefined {
+    return this.examiner?.examine(subject, request);
+  }
+
+  notices(subject: string): readonly SubjectNotice[] {
+    return this.examiner?.notices(subject) ?? [];
   }
 
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined {
@@ -406,6 +402,7 @@ export class ProcessDriver implements Driver {
 
   /** Releases everything and leaves the processes running. */
   end(): void {
+    this.examiner?.end();
     this.#logs.end();
     this.#commands.end();
     this.#host.trees?.end();

@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
+import { Examiner, type ExaminerOptions } from '../examine/examiner.js';
 import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import type { ProcessInstance } from './instantiate.js';
@@ -21,6 +22,8 @@ export interface ProcessPlatform {
   readonly groups: ProcessGroups;
   /** Without this method, processes are found by their group and their environment only. */
   trees?(runtime: TreesRuntime, directory: string): ProcessTrees;
+  /** Without it, no root cause is found and no history is kept. */
+  examiner?(options: ExaminerOptions): Examiner;
   /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
   listenersOn?(port: number): readonly string[];
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
@@ -48,6 +51,7 @@ const DIGESTED_BYTES_MAX = 4 * 1024 * 1024;
 export const createProcessPlatform = (processes: Processes): ProcessPlatform => ({
   groups: createProcessGroups(processes),
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
+  examiner: (options) => new Examiner(options),
   listenersOn,
   holdsSocket,
   startObstacle,

@@ -36,3 +36,10 @@ function treeOf(leader: number, all: readonly ProcessEntry[]): readonly ProcessE
 }
 
 const residentBytes = (pid: number): number => 1024 * Number(/^VmRSS:\s*(\d+)/m.exec(readText(`/proc/${pid}/status`))?.[1] ?? 0);
+
+/** Measures one process alone. Its memory is without files and shared pages, which a leak does not grow. */
+export function usageOfProcess(pid: number): Omit<Usage, 'uptimeMs'> | undefined {
+  const entry = entryOf(pid);
+  const kilobytes = Number(/^RssAnon:\s*(\d+)/m.exec(readText(`/proc/${pid}/status`))?.[1] ?? 0);
+  return entry && { cpuMs: entry.cpuTicks * TICK_MS, memoryBytes: 1024 * kilobytes };
+}

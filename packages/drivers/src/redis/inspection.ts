@@ -1,6 +1,8 @@
 // Finds what a person should know about a running server.
+
 import { createHash } from 'node:crypto';
 import type { Inspection } from '@reknit/recovery';
+import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { type Info, isPrimary } from './observation.js';
 import { AT_MAXCLIENTS } from './refusals.js';
 import { SERVER_DEFAULTS } from './server-defaults.js';
@@ -53,6 +55,16 @@ export function inspectionOf(server: Inspected): Inspection {
     problems: [...problemsOf(server), ...unsaved.map(({ what, cure }) => `a restart or a failover loses ${what}; ${cure}`)],
     unreplicated: isPrimary(info) ? unsaved.map(({ what }) => what) : [],
     settings: { ...Object.fromEntries(changed), ...(rules.length === 0 ? {} : { user: `checksum ${checksumOf(rules)}` }) },
+  };
+}
+
+export function activityOf(info: Info): DatabaseActivity {
+  const used = Number(info.connected_clients ?? 0) + Number(info.connected_slaves ?? 0);
+  const memory = { used: Number(info.used_memory), limit: Number(info.maxmemory) };
+  return {
+    connections: { used, limit: Number(info.maxclients ?? Number.MAX_SAFE_INTEGER), setting: 'maxclients' },
+    memory: memory.limit > 0 ? memory : undefined,
+    sessions: [],
   };
 }
 

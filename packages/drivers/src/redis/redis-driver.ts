@@ -3,6 +3,7 @@
 // A replica reconnects by itself, and replaces its data with those of whatever primary it finds. Two things keep it from finding an
 // empty one: every process starts as a disconnected replica, and replicas log in as a user that is named after their dataset, which
 // a server has only after this driver has created it.
+
 import { createHash, randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,13 +11,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { RedisBackup } from './backup/redis-backup.js';
 import { type Command, Connection, type Endpoint, failedWith, type Login, textOfEndpoint } from './connection.js';
 import { DataDirectory } from './data-directory.js';
-import { INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
+import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
 import { isComputing } from './main-thread.js';
 import {
   hasJoined,
@@ -73,6 +75,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   /** A change of files cannot be cancelled halfway, so the next call waits for it. */
   #writing: Promise<unknown> = Promise.resolve();
   #pid = 0;
+  #lastInfo: Info = {};
   #isUpgraded = false;
   /** The settings of a reload that has not succeeded. */
   #unapplied: RedisSettings | undefined;
@@ -235,6 +238,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     );
   }
 
+  /** The server is observed all the time, so this sends nothing that could get between the commands of a failover. */
+  async activity(): Promise<DatabaseActivity> {
+    return activityOf(this.#lastInfo);
+  }
+
   inspect(call: Call): Promise<Inspection> {
     return this.#within(OBSERVE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
@@ -375,6 +383,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     );
     const info = parseInfo(reply);
     this.#pid = Number(info.process_id);
+    this.#lastInfo = info;
     return { info, isLast };
   }
 

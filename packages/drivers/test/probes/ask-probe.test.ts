@@ -52,6 +52,7 @@ describe('HTTP', () => {
     expect(await askProbe(httpProbe(port, { url: `http://127.0.0.1:${port}/` }), TIMEOUT)).toEqual({
       outcome: 'bad',
       detail: '503 Service Unavailable',
+      body: 'status: up',
     });
     expect(await outcomeOf(httpProbe(port, { expectStatus: [{ from: 503, to: 503 }] }))).toBe('bad');
   });

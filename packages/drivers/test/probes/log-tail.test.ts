@@ -1,4 +1,13 @@
-import { appendFileSync, mkdirSync, readdirSync, renameSync, truncateSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  truncateSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { LogTail, TailPosition } from '@reknit/recovery';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -99,13 +108,27 @@ describe('the tail of a log', () => {
     expect(tail.read().lines).toEqual(['b']);
   });
 
-  test('of a flood the newest megabyte is read, and the rest is told', () => {
+  const noise = (lines: number): string => `${'x'.repeat(99)}\n`.repeat(lines);
+
+  test('later reads catch up with a burst, also when the log is rotated meanwhile', () => {
     const tail = openAfter('');
-    appendFileSync(path, 'x'.repeat(99).concat('\n').repeat(30_000));
+    appendFileSync(path, `first\n${noise(50_000)}last\n`);
+    const reads = [tail.read()];
+    copyFileSync(path, `${path}.1`);
+    writeFileSync(path, 'after\n');
+    reads.push(tail.read(), tail.read(), tail.read());
+    const lines = reads.flatMap((each) => each.lines);
+    expect(lines.filter((line) => !line.startsWith('x'))).toEqual(['first', 'last', 'after']);
+    expect(lines).toHaveLength(50_003);
+  });
+
+  test('of a flood the beginning is read, and what is skipped is reported', () => {
+    const tail = openAfter('');
+    appendFileSync(path, `first\n${noise(400_000)}`);
     const { lines, skippedBytes } = tail.read();
-    expect(skippedBytes).toBe(3_000_000 - 1024 * 1024);
-    expect(lines.length).toBeGreaterThan(10_000);
-    expect(new Set(lines)).toEqual(new Set(['x'.repeat(99)]));
+    expect(lines[0]).toBe('first');
+    expect(skippedBytes).toBe(40_000_006 - 34 * 1024 * 1024);
+    expect(new Set(tail.read().lines)).toEqual(new Set(['x'.repeat(99)]));
   });
 
   test('a line without an end does not grow in memory: its beginning is told once', () => {

@@ -79,3 +79,10 @@ export interface Examination {
   /** At most 60 samples of the last minutes, oldest first. They span restarts. */
   readonly history: readonly HistorySample[];
 }
+
+/** A cause that the probe of a custom driver reports. By default it is `likely`, and lies in the `process`. */
+export interface ReportedCause
+  extends Pick<RootCause, 'name' | 'summary' | 'nextStep'>,
+    Partial<Pick<RootCause, 'confidence' | 'location'>> {
+  readonly evidence?: readonly string[];
+}

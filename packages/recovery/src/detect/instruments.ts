@@ -1,6 +1,8 @@
 // The I/O that detectors need, supplied by a driver. Every call has a deadline and always resolves: a failure is a result
 // too, never a rejection.
+
 import type { Millis } from '@reknit/base';
+import type { ReportedCause } from '../causes/root-cause.js';
 import type { Room } from './disk-space.js';
 import type { ProbeOutcome } from './signal.js';
 import type { ProbeSpec, TlsSpec } from './spec.js';
@@ -11,6 +13,20 @@ export interface ProbeAnswer {
   readonly detail: string;
   /** The subject was not asked, because the code of the probe is still loading or has failed. The outcome is then `good`. */
   readonly skipped?: 'loading' | 'failed';
+  /** The beginning of the body of a bad answer. It may hold secrets. */
+  readonly body?: string;
+  readonly cause?: ReportedCause;
+}
+
+/** The last answer of a probe. Times are monotonic. */
+export interface ProbeRecord {
+  readonly answer: ProbeAnswer;
+  readonly askedAt: Millis;
+  readonly tookMs: Millis;
+  /** When the first and the last of its latest series of good answers were asked for. */
+  readonly good: { readonly from: Millis; readonly to: Millis } | undefined;
+  /** Since when a newer request has been waiting. */
+  readonly pendingSince: Millis | undefined;
 }
 
 /** A page of metrics, or why there is none. */
@@ -53,6 +69,8 @@ export interface LogMatches {
   readonly last?: string;
   /** Lines that were not judged, since the pattern needs too long for them. */
   readonly passedOver: number;
+  /** The bytes that were not read, because the program writes too fast. */
+  readonly skippedBytes?: number;
   /** Why this read failed and its lines were skipped. */
   readonly failed?: string;
 }
@@ -68,6 +86,7 @@ export interface Instruments {
   ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer>;
   /** Returns why the last answer of this probe was skipped, if its code has failed. */
   whySkipped?(probe: ProbeSpec): string | undefined;
+  recordOf?(probe: ProbeSpec): ProbeRecord | undefined;
   scrape(url: string, timeoutMs: Millis, tls?: TlsSpec): Promise<Page>;
   /** @param from 'end': only what is written from now on. A file that appears later is read from its beginning. */
   tail(path: string, from: TailPosition | 'end'): LogTail;

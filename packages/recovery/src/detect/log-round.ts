@@ -15,6 +15,7 @@ const LOG_EVERY_MS: Millis = 250;
 const PATTERN_MS_MAX: Millis = 500;
 /** It takes this many slow rounds in a row, because one may be slow while the whole machine stands still. */
 const PATTERN_SLOW_LOOKS = 2;
+const SKIPS_REPORTED_EVERY_MS: Millis = 60_000;
 
 export function logRound(spec: LogSpec, context: RoundContext, output: OutputLog | undefined): Round {
   const { name, pattern, count, withinMs, source } = spec;
@@ -34,8 +35,10 @@ function readElsewhere(
   const reader = context.instruments.readLog?.({ ...log, pattern, lineCharactersMax: LINE_CHARACTERS_MAX });
   if (reader === undefined) return undefined;
   let warned = false;
+  const noteSkipped = skipReporter(name, context);
   const read = async (): Promise<Signal | undefined> => {
-    const { matched, last, passedOver, failed } = await reader.read();
+    const { matched, last, passedOver, failed, skippedBytes = 0 } = await reader.read();
+    noteSkipped(skippedBytes);
     if (failed !== undefined) context.warn(`${name}: recent log lines were skipped: ${failed}`);
     if (last !== undefined) matcher.noteMatches(matched, last, context.stamp());
     if (passedOver > 0 && !warned)
@@ -48,10 +51,12 @@ function readElsewhere(
 
 function readHere({ name, pattern }: LogSpec, context: RoundContext, log: OutputLog, matcher: LogPattern): Round {
   const tail = context.instruments.tail(log.path, log.from);
+  const noteSkipped = skipReporter(name, context);
   let slowInARow = 0;
   const read = (): Signal | undefined => {
     if (slowInARow >= PATTERN_SLOW_LOOKS) return undefined;
-    const { lines } = tail.read();
+    const { lines, skippedBytes } = tail.read();
+    noteSkipped(skippedBytes);
     const before = context.clock.now();
     matcher.note(lines, context.stamp());
     const isSlow = context.clock.now() - before > PATTERN_MS_MAX;
@@ -61,4 +66,15 @@ function readHere({ name, pattern }: LogSpec, context: RoundContext, log: Output
     return matcher.signal(context.stamp());
   };
   return { everyMs: LOG_EVERY_MS, run: () => Promise.resolve(read()), end: () => tail.close() };
+}
+
+function skipReporter(name: string, { clock, warn }: RoundContext): (bytes: number) => void {
+  let unreported = 0;
+  let reportedAt = Number.NEGATIVE_INFINITY;
+  return (bytes) => {
+    unreported += bytes;
+    if (unreported === 0 || clock.now() - reportedAt < SKIPS_REPORTED_EVERY_MS) return;
+    warn(`${name}: ${unreported} bytes of the log were skipped, so a match may have been missed: make the program log less`);
+    [unreported, reportedAt] = [0, clock.now()];
+  };
 }

@@ -1,0 +1,231 @@
+// One examination. It reads the errors first, and then runs the other collectors side by side under one deadline.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { attempt, type Millis } from '@reknit/base';
+import type { ExaminationRequest } from '@reknit/recovery';
+import {
+  addressesIn,
+  type CauseFacts,
+  type ErrorBlock,
+  errorBlocksIn,
+  type LoggedError,
+  type NoticeFacts,
+  portOf,
+  portsIn,
+  says,
+  variablesIn,
+  wasKilled,
+} from '@reknit/recovery/causes';
+import { resolveAccount } from '../process/accounts.js';
+import { digestOf } from '../process/change-history.js';
+import { probedPort } from '../process/heartbeat.js';
+import { declaredAddresses, redactorForAnalysis } from './declared.js';
+import { addressesOf, collectDependencies, type Neighbour } from './dependency-facts.js';
+import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
+import { collectChanges, collectDisks, collectPaths, type FileScope } from './file-facts.js';
+import { LOCAL, REMOTE, within } from './lanes.js';
+import { type Mount, readMounts } from './mounts.js';
+import { collectPeers, collectTakenPorts } from './network-facts.js';
+import { collectProcess, mayInspect } from './process-facts.js';
+import { hasServed, type Recorder, type Run, suspectSince } from './recorder.js';
+import type { AskedProbe, SubjectView } from './subject-view.js';
+
+const EXAMINATION_MS_MAX: Millis = 2700;
+/** The next process gets this head start after an exit. What the last one has left behind does not go away. */
+const AFTER_EXIT_MS: Millis = 150;
+const ERRORS_MAX = 24;
+/** A change is suspected for this long after the start that took it up. */
+const CHANGE_MS: Millis = 15 * 60_000;
+
+export interface Examined {
+  readonly view: SubjectView;
+  readonly recorder: Recorder;
+  readonly neighbours: readonly Neighbour[];
+  readonly disks: NoticeFacts['disks'];
+  readonly stamp: () => number;
+}
+
+export class FactCollection {
+  readonly unavailable: string[] = [];
+  readonly #of: Examined;
+  readonly #request: ExaminationRequest;
+  readonly #deadline: Millis = performance.now() + EXAMINATION_MS_MAX;
+  readonly #run: Run;
+  readonly #pids: readonly number[];
+  readonly #probe: AskedProbe | undefined;
+  #facts: CauseFacts;
+
+  /** It settles at once which process is meant, because the next one may be about to start. */
+  constructor(examined: Examined, request: ExaminationRequest) {
+    const { view, recorder, stamp } = examined;
+    const { exit, onset, startError } = request;
+    const living = view.pids();
+    const probe = recorder.checkProbes(view, living.length > 0);
+    this.#of = examined;
+    this.#request = request;
+    this.#run = exit !== undefined && living.length > 0 ? (recorder.previous ?? recorder.run) : recorder.run;
+    this.#pids = exit === undefined && startError === undefined ? living : [];
+    this.#probe = this.#pids.length > 0 ? probe : undefined;
+    this.#facts = {
+      subject: view.managed.instance.subject,
+      at: stamp(),
+      state: this.#state(),
+      since: hasServed(this.#run) ? suspectSince(this.#run, onset) : this.#run.startedAt,
+      exit: startError === undefined ? exit : undefined,
+      failedAtStart: !hasServed(this.#run),
+      history: recorder.historyUntilNow(this.#pids, this.#probe),
+      ...{ errors: [], disks: [], paths: [], takenPorts: [], peers: [], dependencies: [], setVariables: [], changes: [] },
+    };
+  }
+
+  async collect(): Promise<CauseFacts> {
+    const { view, recorder } = this.#of;
+    if (wasKilled(this.#facts) || (this.#facts.state === 'well' && this.#pids.length === 0)) return this.#facts;
+    if (this.#request.exit !== undefined) await sleep(AFTER_EXIT_MS);
+    const [mounts, descriptors] = [readMounts(), descriptorsOf(this.#pids)];
+    recorder.habits.noteProcesses(this.#pids, descriptors);
+    recorder.logs.follow(recorder.habits.logFiles(view), mounts);
+    this.#noteProbe();
+    const process = this.#step('its processes', this.#collectProcess(descriptors));
+    await this.#step('its log', this.#collectErrors());
+    await Promise.all([
+      process,
+      this.#step('its files and disks', this.#collectFiles(mounts)),
+      this.#step('its connections', this.#collectNetwork(descriptors)),
+    ]);
+    if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
+    for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
+    return this.#facts;
+  }
+
+  #state(): CauseFacts['state'] {
+    const { exit, onset, startError } = this.#request;
+    if (this.#pids.length === 0) return (exit ?? onset ?? startError) === undefined ? 'well' : 'exited';
+    if (this.#run.well === undefined) return 'starting';
+    return onset !== undefined || (this.#probe?.answer.outcome ?? 'good') !== 'good' ? 'failing' : 'well';
+  }
+
+  #add(facts: Partial<CauseFacts>): void {
+    this.#facts = { ...this.#facts, ...facts };
+  }
+
+  async #step(what: string, work: Promise<void>): Promise<void> {
+    const outcome = await within(
+      this.#deadline - performance.now(),
+      work.then(() => '', String),
+    );
+    if (outcome !== '') this.unavailable.push(`${what}: ${outcome ?? 'not read in time'}`);
+  }
+
+  #noteProbe(): void {
+    if (this.#probe === undefined) return;
+    const { probe, answer } = this.#probe;
+    const path = probe.kind === 'http' ? attempt(() => new URL(probe.url).pathname) : undefined;
+    const detail = redactorForAnalysis(this.#of.view.secrets())(answer.detail);
+    this.#add({ probe: { outcome: answer.outcome, detail, path }, reported: answer.cause });
+  }
+
+  async #collectErrors(): Promise<void> {
+    const { view, recorder, stamp } = this.#of;
+    const { logs } = recorder;
+    const { at, since, state, probe } = this.#facts;
+    const redact = redactorForAnalysis(view.secrets());
+    const once = (source: LoggedError['source'], block: ErrorBlock): LoggedError => ({
+      ...block,
+      source,
+      count: 1,
+      countBefore: 0,
+      firstAt: at,
+      lastAt: at,
+    });
+    const whole = (line: string): ErrorBlock => ({ headline: line, lines: [line], severity: 'error', linesAfter: 0 });
+    if (this.#request.startError !== undefined)
+      return this.#add({ errors: [once('system', whole(redact(this.#request.startError)))] });
+    await logs.read(view, stamp, state === 'exited' ? 'sample' : 'backlog');
+    const final = state === 'exited' ? await logs.finalErrors(view, this.#run, since) : undefined;
+    const logged = final
+      ?.filter((block) => !hasServed(this.#run) || !logs.errors.isUsual(block, since))
+      .map((block) => once('log', block));
+    // A health page names its checks as it likes, so it is read as plain text.
+    const body = redact(this.#probe?.answer.body ?? '')
+      .replace(/^\s*\{/, '')
+      .replace(/<[^<>]{0,200}>/g, '')
+      .replaceAll('\\"', '"');
+    const answered = probe?.outcome === 'bad' ? [...errorBlocksIn(body.split('\n')).slice(0, 4), whole(probe.detail)] : [];
+    const errors = [
+      ...(logged ?? logs.errors.newSince(since)).slice(0, ERRORS_MAX),
+      ...answered.map((block) => once('probe', block)),
+    ];
+    const { variables } = view.managed;
+    // Of an adopted process the variables are not known, so none is taken for missing.
+    const setVariables = [...new Set(errors.flatMap(variablesIn))].filter(
+      (name) => variables === undefined || (variables[name] ?? process.env[name] ?? '') !== '',
+    );
+    this.#add({ errors, setVariables });
+  }
+
+  async #collectProcess(descriptors: readonly Descriptor[]): Promise<void> {
+    const [leader] = this.#pids;
+    if (leader === undefined) return;
+    if (!mayInspect(leader)) this.unavailable.push("its open files and connections: the agent's user may not inspect it");
+    const { since, history, probe } = this.#facts;
+    const process = await collectProcess(this.#pids, descriptors, probe?.outcome === 'silent' ? 'silent' : 'answered');
+    const usualWaits = this.#usual()?.waits;
+    this.#add({ process: { ...process, usualWaits, usualCpuPercent: history.findLast(({ at }) => at <= since)?.cpuPercent } });
+  }
+
+  #usual(): ReturnType<Recorder['habits']['usualBefore']> {
+    return this.#of.recorder.habits.usualBefore(this.#run.well?.to ?? this.#run.startedAt);
+  }
+
+  async #collectFiles(mounts: readonly Mount[]): Promise<void> {
+    const { view, recorder, stamp } = this.#of;
+    const { habits } = recorder;
+    const { errors, since, at, failedAtStart } = this.#facts;
+    const user = attempt(() => resolveAccount(view.managed.instance).ids) ?? { uid: habits.uid ?? process.geteuid?.() ?? 0 };
+    const fullWhileWell = this.#of.disks.filter(({ fullSince = at }) => fullSince <= since).map(({ mount }) => mount);
+    const scope: FileScope = { view, habits, mounts, user, fullWhileWell, skewMs: Date.now() - stamp() };
+    const paths = await collectPaths(errors, scope);
+    this.#add({ paths });
+    this.#add({ disks: await collectDisks(paths, scope) });
+    if (errors.length === 0) return;
+    const { startedAt, component } = this.#run;
+    const lastGood = failedAtStart || at - startedAt < CHANGE_MS ? this.#run.lastGood : undefined;
+    const isRedeclared =
+      lastGood !== undefined &&
+      (digestOf(lastGood.component) !== digestOf(component) || lastGood.component.release !== component.release);
+    const files = await collectChanges(lastGood?.startedAt ?? since, paths, scope);
+    this.#add({ changes: [...(isRedeclared ? [{ what: 'its declaration', at: startedAt }] : []), ...files] });
+  }
+
+  async #collectNetwork(descriptors: readonly Descriptor[]): Promise<void> {
+    const { view, recorder, neighbours, stamp } = this.#of;
+    const { managed } = view;
+    const { errors, state } = this.#facts;
+    const sockets = await readSockets();
+    const probed = probedPort(managed.instance.detect);
+    const own = [managed.instance.port, probed].filter((port) => port !== undefined);
+    const { listening, outgoing: all } = ownSockets(sockets, descriptors);
+    // The connections of its clients outlive its listening socket.
+    const outgoing = all.filter(({ localPort }) => !own.includes(localPort));
+    recorder.habits.notePeers(outgoing.map(({ remote }) => remote));
+    const seen = recorder.habits.peers;
+    const ports = [...new Set(listening.map(({ localPort }) => localPort))];
+    if (probed !== undefined && descriptors.length > 0) this.#add({ ports: { probed, listening: ports } });
+    const isOwn = (address: string): boolean => /^(?:127|0)\./.test(address) && [...own, ...ports].includes(portOf(address));
+    const declared = declaredAddresses(managed, view.secrets()).filter((address) => !isOwn(address));
+    const components = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each.view.managed));
+    const calls = {
+      addresses: [...seen, ...declared, ...errors.flatMap(addressesIn)],
+      outgoing,
+      failing: this.#request.failingDependencies ?? [],
+    };
+    const mentioned = errors.filter((error) => says(error, /in ?use/i)).flatMap((error) => [...portsIn(error), ...own]);
+    const known = { seen, declared, probed: components, outgoing, usual: this.#usual()?.connections ?? [] };
+    await Promise.all([
+      collectPeers(errors, known).then((peers) => this.#add({ peers })),
+      collectDependencies(managed, neighbours, calls, stamp).then((dependencies) => this.#add({ dependencies })),
+      (state === 'exited' || mentioned.length > 0) &&
+        collectTakenPorts({ own, mentioned }, sockets, view.pids).then((takenPorts) => this.#add({ takenPorts })),
+    ]);
+  }
+}

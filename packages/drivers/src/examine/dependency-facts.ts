@@ -1,0 +1,106 @@
+// Collects what this agent knows of the components that an instance depends on or calls.
+import type { Millis } from '@reknit/base';
+import { CURRENT_MS, type DatabaseActivity, type DependencyFacts } from '@reknit/recovery/causes';
+import { probedPort } from '../process/heartbeat.js';
+import type { ManagedInstance } from '../process/managed-instance.js';
+import { isFront } from '../proxy/proxy-component.js';
+import { redactorForAnalysis } from './declared.js';
+import type { TcpSocket } from './descriptors.js';
+import { within } from './lanes.js';
+import type { Recorder } from './recorder.js';
+import type { SubjectView } from './subject-view.js';
+
+const DATABASE_MS_MAX: Millis = 1500;
+
+export interface Neighbour {
+  readonly view: SubjectView;
+  /** This is undefined if it has never run under this agent. */
+  readonly recorder: Recorder | undefined;
+  readonly activity: (() => Promise<DatabaseActivity> | undefined) | undefined;
+}
+
+export interface Calls {
+  /** The addresses that it was seen connected to, or that its errors mention. */
+  readonly addresses: readonly string[];
+  readonly outgoing: readonly TcpSocket[];
+  readonly failing: readonly string[];
+}
+
+export function addressesOf({ instance, component }: ManagedInstance): readonly string[] {
+  const { peers = [], proxyPort } = component.replication ?? {};
+  const ports = [instance.port, probedPort(instance.detect), proxyPort].filter((port) => port !== undefined);
+  const hosts = ['127.0.0.1', ...peers.map(({ address }) => address)];
+  return [...new Set(hosts.flatMap((host) => ports.map((port) => `${host}:${port}`)))];
+}
+
+export function collectDependencies(
+  own: ManagedInstance,
+  all: readonly Neighbour[],
+  calls: Calls,
+  stamp: () => number,
+): Promise<readonly DependencyFacts[]> {
+  const { name: ownName, policy, replication } = own.changes.component;
+  const called = all
+    .map(({ view }) => view.managed)
+    .filter(
+      ({ component, instance }) =>
+        component.name !== ownName && !isFront(component) && !policy.dependsOn.includes(instance.subject),
+    )
+    .filter((managed) => addressesOf(managed).some((address) => calls.addresses.includes(address)));
+  const relations = new Map<string, DependencyFacts['relation']>([
+    ...called.map(({ component }) => [component.name, 'called'] as const),
+    ...policy.dependsOn.map((name) => [name, 'declared'] as const),
+    ...(replication === undefined ? [] : [[own.instance.subject, 'self'] as const]),
+  ]);
+  const facts = [...relations].flatMap(([name, relation]) => {
+    const instances = all.filter(({ view: { managed } }) => managed.component.name === name || managed.instance.subject === name);
+    return instances.some(({ view }) => view.managed.component.policy.oneShot)
+      ? []
+      : [describe({ name, relation }, instances, calls, stamp)];
+  });
+  return Promise.all(facts);
+}
+
+async function describe(
+  named: Pick<DependencyFacts, 'name' | 'relation'>,
+  instances: readonly Neighbour[],
+  calls: Calls,
+  stamp: () => number,
+): Promise<DependencyFacts> {
+  const addresses = instances.flatMap(({ view }) => addressesOf(view.managed));
+  const running = instances.filter(({ view }) => view.pids().length > 0);
+  const serving = running.flatMap(({ view, recorder }) => {
+    const probe = recorder?.checkProbes(view, true);
+    if (probe === undefined) return recorder?.run.well === undefined ? [] : [{ probeMs: 0 }];
+    const probeMs = Math.max(probe.tookMs, stamp() - (probe.pendingSince ?? stamp()));
+    return probe.answer.outcome === 'good' ? [{ probeMs, usualProbeMs: recorder?.usualProbeMs }] : [];
+  });
+  // Instances on other hosts may serve, and only the engine knows of them.
+  const isAllHere =
+    instances.length > 0 && instances.every(({ view }) => (view.managed.component.policy.hosts ?? []).length === 0);
+  const failure = running.length > 0 ? 'failing' : 'down';
+  const databases = await Promise.all(running.map((each) => askDatabase(each, stamp)));
+  return {
+    ...named,
+    addresses,
+    state: serving.length > 0 ? 'up' : isAllHere || calls.failing.includes(named.name) ? failure : 'unknown',
+    ...serving.sort((a, b) => a.probeMs - b.probeMs)[0],
+    errors: databases.flatMap((each) => each?.errors ?? []),
+    // The instance with the most clients is the one in use.
+    database: databases.flatMap((each) => each?.activity ?? []).sort((a, b) => b.connections.used - a.connections.used)[0],
+    clientPorts: calls.outgoing.filter(({ remote }) => addresses.includes(remote)).map(({ localPort }) => localPort),
+  };
+}
+
+async function askDatabase(
+  { view, recorder, activity: ask }: Neighbour,
+  stamp: () => number,
+): Promise<{ readonly activity: DatabaseActivity; readonly errors: readonly string[] } | undefined> {
+  const asking = ask?.();
+  const activity = asking && (await within(DATABASE_MS_MAX, asking));
+  if (activity === undefined) return undefined;
+  await recorder?.logs.read(view, stamp, 'sample');
+  const redact = redactorForAnalysis(view.secrets());
+  const sessions = activity.sessions.map((each) => ({ ...each, statement: redact(each.statement) }));
+  return { activity: { ...activity, sessions }, errors: recorder?.logs.errors.headlinesSince(stamp() - CURRENT_MS) ?? [] };
+}

@@ -1,0 +1,132 @@
+// What processes have open: files, TCP sockets and file locks. Reading a link in /proc does not touch the file behind it.
+import { createReadStream, statSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { attempt, type Millis } from '@reknit/base';
+import { canonicalAddress, type OtherProcess } from '@reknit/recovery/causes';
+import { listDirectory, listPids, readLink, readProcFile, readText } from '../process/proc-table.js';
+
+/** Reading this many links takes about 10 ms. */
+const LINKS_MAX = 2048;
+/** Listing more descriptors than this would stall the event loop, so only the lowest are read. */
+const LISTED_MAX = 20_000;
+/** This holds about 14,000 sockets. The listeners come first. */
+const TABLE_BYTES_MAX: number = 2 * 2 ** 20;
+const SEARCH_MS_MAX: Millis = 600;
+
+export interface Descriptor {
+  readonly pid: number;
+  readonly number: string;
+  readonly target: string;
+}
+
+/** Since Linux 6.2 the size of the directory is the count. */
+const statedCount = (pid: number): number => attempt(() => statSync(`/proc/${pid}/fd`).size) ?? 0;
+
+export const countDescriptors = (pid: number): number => statedCount(pid) || listDirectory(`/proc/${pid}/fd`).length;
+
+export function descriptorsOf(pids: readonly number[]): readonly Descriptor[] {
+  const length = Math.ceil(LINKS_MAX / Math.max(1, pids.length));
+  return pids.flatMap((pid) => {
+    const numbers = statedCount(pid) > LISTED_MAX ? Array.from({ length }, (_, at) => `${at}`) : listDirectory(`/proc/${pid}/fd`);
+    const lowest = numbers.toSorted((a, b) => Number(a) - Number(b)).slice(0, length);
+    return lowest.map((number) => ({ pid, number, target: readLink(`/proc/${pid}/fd/${number}`) }));
+  });
+}
+
+export const infoOf = ({ pid, number }: Descriptor): string => readProcFile(pid, `fdinfo/${number}`);
+
+export const isWritable = (descriptor: Descriptor): boolean => /^flags:\s*\d*[12]$/m.test(infoOf(descriptor));
+
+export const otherProcess = (pid: number): OtherProcess => ({ pid, name: readProcFile(pid, 'comm').trim() });
+
+/** Searches the processes of the host for a limited time, the youngest first. */
+export async function searchDescriptors(isWanted: (target: string) => boolean, countMax: number): Promise<readonly Descriptor[]> {
+  const deadline = performance.now() + SEARCH_MS_MAX;
+  const found: Descriptor[] = [];
+  for (const pid of listPids().sort((a, b) => b - a)) {
+    found.push(...descriptorsOf([pid]).filter(({ target }) => isWanted(target)));
+    if (found.length >= countMax || performance.now() > deadline) break;
+    await nextTurn();
+  }
+  return found.slice(0, countMax);
+}
+
+export interface TcpSocket {
+  /** The target of a descriptor that leads to it. */
+  readonly target: string;
+  readonly state: 'listening' | 'connecting' | 'established' | 'closing';
+  readonly localPort: number;
+  readonly remote: string;
+}
+
+const STATES: Readonly<Record<string, TcpSocket['state']>> = { '0A': 'listening', '02': 'connecting', '01': 'established' };
+
+let reading: Promise<readonly TcpSocket[]> | undefined;
+
+/** The kernel walks its whole hash table for this, so callers share one reading. */
+export function readSockets(): Promise<readonly TcpSocket[]> {
+  const read = async (): Promise<readonly TcpSocket[]> => [...(await readTable('tcp')), ...(await readTable('tcp6'))];
+  return (reading ??= read().finally(() => (reading = undefined)));
+}
+
+async function readTable(name: string): Promise<readonly TcpSocket[]> {
+  const chunks = await createReadStream(`/proc/net/${name}`, { encoding: 'latin1', end: TABLE_BYTES_MAX })
+    .toArray()
+    .catch(() => []);
+  return chunks
+    .join('')
+    .split('\n')
+    .slice(1, -1)
+    .flatMap((line) => {
+      const [, local = '', remote = '', state = '', , , , , , inode = '0'] = line.trim().split(/ +/);
+      if (inode === '0') return [];
+      return {
+        target: `socket:[${inode}]`,
+        state: STATES[state] ?? 'closing',
+        localPort: portIn(local),
+        remote: addressIn(remote),
+      };
+    });
+}
+
+const portIn = (field: string): number => Number.parseInt(field.slice(-4), 16);
+
+/** The table prints each 32-bit word of an address in the host's byte order. */
+function addressIn(field: string): string {
+  const bytes = Buffer.from(field.slice(0, -5).replace(/^0{16}FFFF0000/, ''), 'hex').swap32();
+  const host =
+    bytes.length === 4 ? bytes.join('.') : new URL(`http://[${bytes.toString('hex').match(/..../g)?.join(':')}]`).hostname;
+  return canonicalAddress(`${host}:${portIn(field)}`);
+}
+
+export interface OwnSockets {
+  readonly listening: readonly TcpSocket[];
+  readonly outgoing: readonly TcpSocket[];
+}
+
+export function ownSockets(sockets: readonly TcpSocket[], descriptors: readonly Descriptor[]): OwnSockets {
+  const targets = new Set(descriptors.map(({ target }) => target));
+  const own = sockets.filter(({ target }) => targets.has(target));
+  const served = new Set(sockets.filter(({ state }) => state === 'listening').map(({ localPort }) => localPort));
+  return {
+    listening: own.filter(({ state }) => state === 'listening'),
+    outgoing: own.filter(({ localPort }) => !served.has(localPort)),
+  };
+}
+
+export interface FileLock {
+  readonly pid: number;
+  readonly minorDevice: number;
+  readonly inode: number;
+  readonly isAwaited: boolean;
+}
+
+export const readLocks = (): readonly FileLock[] =>
+  [...readText('/proc/locks').matchAll(/^\d+: +(-> )?\w+ +\w+ +\w+ +(\d+) \w+:(\w+):(\d+)/gm)].map(
+    ([, arrow, pid, minor, inode]) => ({
+      pid: Number(pid),
+      minorDevice: Number.parseInt(minor!, 16),
+      inode: Number(inode),
+      isAwaited: arrow !== undefined,
+    }),
+  );

@@ -1,0 +1,35 @@
+// Follows how full the disks of all instances are. Network file systems are left alone until something fails.
+import { type NoticeFacts, Trend } from '@reknit/recovery/causes';
+import { LOCAL } from './lanes.js';
+import { type Mount, measure } from './mounts.js';
+
+const NEARLY_FULL = 0.97;
+
+type Disk = NoticeFacts['disks'][number] & { readonly trend: Trend };
+
+export class DiskTrends {
+  disks: readonly Disk[] = [];
+
+  async sample(mounts: readonly Mount[], at: number): Promise<void> {
+    const disks: Disk[] = [];
+    for (const [path, mount] of new Map(mounts.map((each) => [each.path, each]))) {
+      const usage = mount.lane === LOCAL && !mount.isReadOnly ? await measure(mount) : {};
+      for (const unit of ['bytes', 'inodes'] as const) {
+        if (usage[unit] === undefined) continue;
+        const { used, limit } = usage[unit];
+        const { trend = new Trend(), fullSince = at } =
+          this.disks.find((each) => each.mount === path && each.unit === unit) ?? {};
+        trend.add(used, at);
+        disks.push({
+          mount: path,
+          unit,
+          trend,
+          limit,
+          growths: trend.growths,
+          fullSince: used >= NEARLY_FULL * limit ? fullSince : undefined,
+        });
+      }
+    }
+    this.disks = disks;
+  }
+}

@@ -1,0 +1,153 @@
+// The process driver's ability to find root causes: it samples all instances on one timer, and examines one on request.
+import { appendFileSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { attempt, createRedactor, type Millis, messageOf } from '@reknit/base';
+import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
+import { type DatabaseActivity, findRootCause, presentable } from '@reknit/recovery/causes';
+import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
+import type { Logs } from '../process/logs.js';
+import type { ManagedInstance } from '../process/managed-instance.js';
+import { isLiving, readText } from '../process/proc-table.js';
+import type { ProcessTrees } from '../process/process-trees.js';
+import type { Secrets } from '../process/secrets.js';
+import { FactCollection } from './collect-facts.js';
+import { DiskTrends } from './disk-trends.js';
+import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
+import type { SubjectView } from './subject-view.js';
+
+const YOUNG_EVERY_MS: Millis = 1000;
+/** After this long the sampling lets the agent's other work go first. */
+const SLICE_MS: Millis = 5;
+/** A database has a process for each client. */
+const PROCESSES_MAX = 64;
+
+export interface ExaminerOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly instruments: Instruments;
+  readonly bySubject: ReadonlyMap<string, ManagedInstance>;
+  readonly processOf: (subject: string) => ProcessIdentity | undefined;
+  readonly trees: ProcessTrees | undefined;
+  readonly logs: Logs;
+  readonly secrets: Secrets;
+}
+
+export class Examiner {
+  /** The driver of each database instance enters itself here. */
+  readonly databases: Map<string, () => Promise<DatabaseActivity> | undefined> = new Map();
+  readonly #options: ExaminerOptions;
+  readonly #stamp: () => number;
+  readonly #recorders: Map<string, Recorder> = new Map();
+  readonly #disks: DiskTrends = new DiskTrends();
+  #timer: Timer | undefined;
+  #state: 'waiting' | 'sampling' | 'ended' = 'waiting';
+  #round = -1;
+
+  constructor(options: ExaminerOptions) {
+    this.#options = options;
+    this.#stamp = steadyStamp(options.runtime.clock);
+  }
+
+  /** A process of the subject was started or adopted. */
+  noteProcess(subject: string): void {
+    this.#recorders.get(subject)?.noteStart(this.#viewOf(subject));
+    this.#recorderOf(subject);
+    this.#plan();
+  }
+
+  notices(subject: string): readonly SubjectNotice[] {
+    return this.#recorders.get(subject)?.notices ?? [];
+  }
+
+  async examine(subject: string, request: ExaminationRequest): Promise<Examination> {
+    try {
+      const view = this.#viewOf(subject);
+      const neighbours = [...this.#options.bySubject.keys()].map((name) => ({
+        view: this.#viewOf(name),
+        recorder: this.#recorders.get(name),
+        activity: this.databases.get(name),
+      }));
+      const collection = new FactCollection(
+        { view, recorder: this.#recorderOf(subject), neighbours, disks: this.#disks.disks, stamp: this.#stamp },
+        request,
+      );
+      const facts = await collection.collect();
+      const recording = process.env.REKNIT_RECORD_FACTS;
+      if (recording !== undefined) attempt(() => appendFileSync(recording, `${JSON.stringify(facts)}\n`, { mode: 0o600 }));
+      const cause = findRootCause(facts);
+      const redact = createRedactor(view.secrets());
+      const unavailable = collection.unavailable.map((text) => redact(text));
+      return { at: facts.at, ...(cause && { rootCause: presentable(cause, redact) }), unavailable, history: facts.history };
+    } catch (error) {
+      return { at: this.#stamp(), unavailable: [`all facts: ${messageOf(error)}`], history: [] };
+    }
+  }
+
+  end(): void {
+    this.#state = 'ended';
+    this.#timer?.cancel();
+  }
+
+  #recorderOf(subject: string): Recorder {
+    const recorder = this.#recorders.get(subject) ?? new Recorder(this.#viewOf(subject), this.#options.instruments, this.#stamp);
+    this.#recorders.set(subject, recorder);
+    return recorder;
+  }
+
+  #viewOf(subject: string): SubjectView {
+    const { bySubject, logs, secrets } = this.#options;
+    const managed = bySubject.get(subject);
+    if (managed === undefined) throw new Error(`no component has an instance "${subject}" here`);
+    return {
+      managed,
+      logFile: logs.fileOf(managed.instance),
+      pids: () => this.#pidsOf(subject),
+      secrets: () => secrets.of(managed.instance),
+    };
+  }
+
+  /** It uses what is tracked anyway, because a search would read all of /proc. */
+  #pidsOf(subject: string): readonly number[] {
+    const leader = this.#options.processOf(subject);
+    if (leader === undefined) return [];
+    const { cgroup, seen = [] } = this.#options.trees?.known.get(subject) ?? {};
+    const others =
+      cgroup === undefined
+        ? seen.filter(isLiving).map(({ pid }) => pid)
+        : readText(`${cgroup}/cgroup.procs`).split('\n').map(Number);
+    return [...new Set([leader.pid, ...others])].filter((pid) => pid > 0 && pid !== process.pid).slice(0, PROCESSES_MAX);
+  }
+
+  /** Samples fall half a second after the probes, so that they do not count a probe's connection and thread. */
+  #plan(): void {
+    if (this.#state !== 'waiting') return;
+    const { clock, log } = this.#options.runtime;
+    const everyMs = [...this.#recorders.values()].some(({ isYoung }) => isYoung) ? YOUNG_EVERY_MS : SAMPLE_EVERY_MS;
+    this.#timer?.cancel();
+    this.#timer = clock.after(everyMs - ((clock.now() + everyMs - 495) % everyMs) + 5, () => {
+      this.#state = 'sampling';
+      void this.#sample()
+        .catch((error: unknown) => log.log('debug', `the history has a gap: ${messageOf(error)}`))
+        .then(() => {
+          if (this.#state === 'sampling') this.#state = 'waiting';
+          this.#plan();
+        });
+    });
+  }
+
+  async #sample(): Promise<void> {
+    const round = Math.floor(this.#options.runtime.clock.now() / SAMPLE_EVERY_MS);
+    const isDue = round !== this.#round;
+    this.#round = round;
+    if (isDue)
+      await this.#disks.sample(
+        [...this.#recorders.values()].flatMap(({ habits }) => habits.mounts),
+        this.#stamp(),
+      );
+    let turnAt = performance.now();
+    for (const [subject, recorder] of this.#recorders) {
+      if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
+      else if (isDue || recorder.isYoung) await recorder.sample(this.#viewOf(subject), this.#disks.disks);
+      if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
+    }
+  }
+}

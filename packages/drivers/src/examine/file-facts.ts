@@ -1,0 +1,233 @@
+// Collects facts on paths and disks. A path from a log is only resolved and `stat`ed. The only files that are opened are pid
+// files, and those are found by listing the program's own directories.
+import type { Stats } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import {
+  type CauseFacts,
+  type Denial,
+  type DiskFacts,
+  isFull,
+  type LoggedError,
+  type PathFacts,
+  pathsIn,
+  says,
+  staleLockFile,
+} from '@reknit/recovery/causes';
+import { guardedFs as fs } from '../files/guarded-fs.js';
+import { isInGroup } from '../files/permissions.js';
+import { withPinned } from '../files/pinned-path.js';
+import { entryOf } from '../process/proc-table.js';
+import { withAncestors } from '../process/start-obstacle.js';
+import { declaredPaths } from './declared.js';
+import { otherProcess, readLocks, searchDescriptors } from './descriptors.js';
+import type { Habits } from './habits.js';
+import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
+import type { SubjectView } from './subject-view.js';
+
+const PATHS_MAX = 10;
+const FILES_MAX = 40;
+const DEPTH_MAX = 24;
+/** A larger directory holds data, and listing it would take long. */
+const DIRECTORY_BYTES_MAX: number = 64 * 1024;
+const PID_FILE_BYTES_MAX = 256;
+const LOCK_FILE = /\.(?:pid|lock|lck)$|^lock$/i;
+const LOCK_DIRECTORIES = ['.', 'run', 'var', 'tmp', 'tmp/pids', 'data'];
+const DEPLOYED_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env|[cm]?js|ts|py|rb|php|pl|sh|jar|class)$/;
+
+export interface FileScope {
+  readonly view: SubjectView;
+  readonly habits: Habits;
+  readonly mounts: readonly Mount[];
+  readonly user: { readonly uid: number; readonly gid?: number | undefined };
+  /** The mounts that were nearly full before its failure. */
+  readonly fullWhileWell: readonly string[];
+  /** How far the times of files are ahead of stamps. */
+  readonly skewMs: number;
+}
+
+const statOf = (path: string, { mounts }: FileScope): Promise<Stats | undefined> =>
+  onMountOf(path, mounts, () => fs.promises.stat(path));
+
+async function filesIn(directory: string, pattern: RegExp, { mounts }: FileScope): Promise<readonly string[]> {
+  const names = await onMountOf(directory, mounts, async () =>
+    (await fs.promises.stat(directory)).size > DIRECTORY_BYTES_MAX ? [] : fs.promises.readdir(directory),
+  );
+  return (names ?? [])
+    .filter((name) => pattern.test(name))
+    .slice(0, FILES_MAX)
+    .map((name) => join(directory, name));
+}
+
+export async function collectPaths(errors: readonly LoggedError[], scope: FileScope): Promise<readonly PathFacts[]> {
+  const lockFiles = errors.some((error) => says(error, staleLockFile.clue!))
+    ? await findLockFiles(scope)
+    : new Map<string, number>();
+  const opened = lockFiles.size > 0 || errors.some((error) => says(error, /locked/)) ? scope.habits.written.slice(-4) : [];
+  const named = [...new Set(errors.flatMap(pathsIn))].slice(0, PATHS_MAX);
+  const locks = named.length + lockFiles.size + opened.length === 0 ? [] : readLocks();
+  const ownPaths = scope.habits.ownPaths(scope.view);
+  const { cwd } = scope.view.managed.instance;
+  const facts: PathFacts[] = [];
+  for (const name of new Set([...named, ...lockFiles.keys(), ...opened])) {
+    const path = resolve(scope.view.pids().length > 0 ? (scope.habits.realCwd ?? cwd) : cwd, name);
+    const found = isKernelPath(path) ? undefined : await onMountOf(path, scope.mounts, () => walk(path));
+    if (found === undefined) continue;
+    const { stats } = found.entries.at(-1)!;
+    const pid = lockFiles.get(path) || undefined;
+    const livingPid = pid && entryOf(pid)?.pid;
+    const locker = locks.find(
+      (lock) => found.exists && !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256,
+    );
+    const holder = locker?.pid ?? livingPid;
+    facts.push({
+      named: name,
+      path,
+      exists: found.exists,
+      isOwn: ownPaths.some((own) => isBelow(path, own)),
+      mount: mountOf(found.realPath, scope.mounts).path,
+      denied: denialIn(found, name, scope),
+      holder: holder === undefined || scope.view.pids().includes(holder) ? undefined : otherProcess(holder),
+      deadPid: livingPid === undefined ? pid : undefined,
+    });
+  }
+  return facts;
+}
+
+/** Returns each with the pid in it, or 0. */
+async function findLockFiles(scope: FileScope): Promise<ReadonlyMap<string, number>> {
+  const { managed } = scope.view;
+  const declared = declaredPaths(managed);
+  const directories = [...LOCK_DIRECTORIES.map((name) => join(managed.instance.cwd, name)), ...declared];
+  const listed =
+    managed.instance.cwd === '/' ? [] : await Promise.all(directories.map((each) => filesIn(each, LOCK_FILE, scope)));
+  const files = new Map<string, number>();
+  for (const path of [...declared.filter((each) => LOCK_FILE.test(basename(each))), ...listed.flat()].slice(0, PATHS_MAX)) {
+    const stats = await statOf(path, scope);
+    if (!stats?.isFile() || stats.size > PID_FILE_BYTES_MAX) continue;
+    const text = await onMountOf(path, scope.mounts, () => fs.promises.readFile(path, 'latin1'));
+    files.set(path, Number(/^\s*(\d{1,7})(?:\n|$)/.exec(text ?? '')?.[1] ?? 0));
+  }
+  return files;
+}
+
+interface Walked {
+  /** The entries from the root down, as far as they can be seen. */
+  readonly entries: readonly { readonly path: string; readonly stats: Stats }[];
+  /** It is also true if the agent may not look. */
+  readonly exists: boolean;
+  readonly realPath: string;
+}
+
+/** @throws UnsafePath if another user's link leads where that user may not look */
+async function walk(path: string): Promise<Walked> {
+  const entries: Walked['entries'][number][] = [];
+  let exists = true;
+  let hasLink = false;
+  for (const each of ['/', ...withAncestors(path).toReversed().slice(0, DEPTH_MAX)]) {
+    try {
+      const own = await fs.promises.lstat(each);
+      hasLink ||= own.isSymbolicLink();
+      entries.push({ path: each, stats: own.isSymbolicLink() ? await fs.promises.stat(each) : own });
+    } catch (error) {
+      exists = !['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
+      break;
+    }
+  }
+  const last = entries.at(-1)!.path;
+  return { entries, exists, realPath: hasLink ? await withPinned(last, { to: 'read' }, async ({ realPath }) => realPath) : last };
+}
+
+const BITS: Readonly<Record<Denial['to'], number>> = { read: 4, write: 2, enter: 1, execute: 1 };
+
+function denialIn({ entries, exists }: Walked, name: string, { user, view, skewMs }: FileScope): Denial | undefined {
+  const { cwd, command } = view.managed.instance;
+  const last = entries.at(-1)!;
+  // The working directory is entered before the user changes.
+  const passed = entries.filter(
+    ({ path, stats }) => stats.isDirectory() && (name.startsWith('/') || !isBelow(dirname(cwd), path)),
+  );
+  const uses: readonly Denial['to'][] =
+    last.path === resolve(cwd, command) ? ['execute'] : exists ? ['read', 'write'] : ['write'];
+  const needs = [...passed.map((entry) => ({ ...entry, to: 'enter' as const })), ...uses.map((to) => ({ ...last, to }))];
+  // Replacing or removing a file writes to its directory.
+  if (exists && last.stats.isFile() && last.stats.uid === user.uid) needs.push({ ...entries.at(-2)!, to: 'write' });
+  const denied = needs.find(({ stats: { uid, gid, mode }, to }) => {
+    if (user.uid === 0) return to === 'execute' && (mode & 0o111) === 0;
+    const shift = uid === user.uid ? 6 : gid === user.gid || (gid !== 0 && isInGroup(user.uid, gid)) ? 3 : 0;
+    return ((mode >> shift) & BITS[to]) === 0;
+  });
+  if (denied === undefined) return undefined;
+  const { path, to, stats } = denied;
+  return {
+    path,
+    to,
+    user: user.uid,
+    owner: stats.uid,
+    mode: (stats.mode & 0o7777).toString(8).padStart(4, '0'),
+    changedAt: stats.ctimeMs - skewMs,
+  };
+}
+
+export async function collectDisks(paths: readonly PathFacts[], scope: FileScope): Promise<readonly DiskFacts[]> {
+  const { habits, view, mounts } = scope;
+  const own = habits.ownMounts(view, mounts);
+  const named = [...paths.map(({ mount }) => mount), tmpdir()].map((path) => mountOf(path, mounts));
+  const present = [...new Set([...own, ...named])].map(async (mount): Promise<DiskFacts> => {
+    const usage = await measure(mount);
+    const state = mount.lane.stuckOn === mount.path ? 'unresponsive' : mount.isReadOnly ? 'read-only' : 'writable';
+    const disk: DiskFacts = {
+      mount: mount.path,
+      use: own.includes(mount) ? 'own' : 'named',
+      state,
+      ...usage,
+      wasFull: scope.fullWhileWell.includes(mount.path),
+    };
+    return isFull(disk) ? { ...disk, largestOpen: await largestOpenOn(mount, usage.bytes!.limit / 10, scope) } : disk;
+  });
+  const gone = habits.mounts.filter(({ path }) => !mounts.some((each) => each.path === path));
+  return [
+    ...(await Promise.all(present)),
+    ...gone.map(({ path }): DiskFacts => ({ mount: path, use: 'own', state: 'unmounted' })),
+  ];
+}
+
+async function largestOpenOn(mount: Mount, bytesMin: number, { mounts, view }: FileScope): Promise<DiskFacts['largestOpen']> {
+  const open = await searchDescriptors(
+    (target) => target.startsWith('/') && !isKernelPath(target) && mountOf(target, mounts) === mount,
+    2000,
+  );
+  const suspicion = (target: string): number => 2 * Number(target.endsWith(' (deleted)')) + Number(target.includes('log'));
+  const suspects = [...new Map(open.map((each) => [each.target, each])).values()].sort(
+    (a, b) => suspicion(b.target) - suspicion(a.target),
+  );
+  const sized = await Promise.all(
+    suspects.slice(0, FILES_MAX).map(async ({ pid, number, target }) => {
+      const stats = await mount.lane.run(mount.path, () => fs.promises.stat(`/proc/${pid}/fd/${number}`));
+      return { path: target, bytes: 512 * (stats?.blocks ?? 0), holder: otherProcess(pid), isOwn: view.pids().includes(pid) };
+    }),
+  );
+  return sized.filter(({ bytes }) => bytes >= bytesMin).sort((a, b) => b.bytes - a.bytes)[0];
+}
+
+/** Returns its code and configuration files that were written after this stamp, except those that it writes itself. */
+export async function collectChanges(
+  since: number,
+  paths: readonly PathFacts[],
+  scope: FileScope,
+): Promise<CauseFacts['changes']> {
+  const { managed } = scope.view;
+  const { cwd, command, envFiles = [] } = managed.instance;
+  const beside = await Promise.all([cwd, join(cwd, 'config')].map((directory) => filesIn(directory, DEPLOYED_FILE, scope)));
+  const guessed = [
+    ...declaredPaths(managed),
+    ...paths.flatMap(({ path, isOwn }) => (isOwn ? [path] : [])),
+    ...beside.flat(),
+  ].filter((path) => DEPLOYED_FILE.test(path) && !scope.habits.written.includes(path) && !basename(path).startsWith('reknit.'));
+  const files = [...new Set([...managed.component.config, ...envFiles, resolve(cwd, command), ...guessed])].slice(0, FILES_MAX);
+  const written = files.map(async (what) => {
+    const stats = await statOf(what, scope);
+    return { what, at: stats?.isFile() ? stats.mtimeMs - scope.skewMs : 0 };
+  });
+  return (await Promise.all(written)).filter(({ at }) => at > since).sort((a, b) => b.at - a.at);
+}

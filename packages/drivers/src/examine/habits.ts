@@ -1,0 +1,90 @@
+// What an instance does while it is well: the files that it writes, the peers that it calls, and what its threads wait for.
+import { basename, dirname } from 'node:path';
+import type { ThreadWaits } from '@reknit/recovery/causes';
+import { readLink, userOf } from '../process/proc-table.js';
+import { declaredPaths } from './declared.js';
+import { type Descriptor, descriptorsOf, isWritable, ownSockets, readSockets } from './descriptors.js';
+import { isBelow, isKernelPath, type Mount, mountOf } from './mounts.js';
+import { descriptorLimitOf, waitsOf } from './process-facts.js';
+import type { SubjectView } from './subject-view.js';
+
+const FILES_MAX = 64;
+const PEERS_MAX = 16;
+const MOUNTS_MAX = 12;
+
+interface Behaviour {
+  readonly at: number;
+  readonly waits: ThreadWaits;
+  readonly connections: readonly string[];
+}
+
+export class Habits {
+  /** The files that it has had open for writing, the latest last. */
+  written: readonly string[] = [];
+  peers: readonly string[] = [];
+  /** Its working directory with links resolved. */
+  realCwd: string | undefined;
+  /** The user of its workers, which may have dropped the privileges of the leader. */
+  uid: number | undefined;
+  descriptorLimit: number | undefined;
+  mounts: readonly Mount[] = [];
+  /** The last few, because a failure may have begun before a probe has shown it. */
+  #behaviours: readonly Behaviour[] = [];
+  #sockets = '';
+
+  usualBefore(moment: number): Behaviour | undefined {
+    return this.#behaviours.findLast(({ at }) => at <= moment);
+  }
+
+  async survey(view: SubjectView, mounts: readonly Mount[], at: number): Promise<void> {
+    const pids = view.pids();
+    const descriptors = descriptorsOf(pids);
+    this.noteProcesses(pids, descriptors);
+    this.mounts = this.ownMounts(view, mounts);
+    const waits = waitsOf(pids);
+    const sockets = descriptors.flatMap(({ target }) => (target.startsWith('socket:') ? [target] : [])).join();
+    const connections =
+      sockets === this.#sockets
+        ? (this.#behaviours.at(-1)?.connections ?? [])
+        : ownSockets(await readSockets(), descriptors).outgoing.map(({ remote }) => remote);
+    this.#sockets = sockets;
+    this.notePeers(connections);
+    this.#behaviours = [...this.#behaviours.slice(-3), { at, waits, connections }];
+  }
+
+  notePeers(addresses: readonly string[]): void {
+    this.peers = [...new Set([...addresses, ...this.peers])].slice(0, PEERS_MAX);
+  }
+
+  noteProcesses(pids: readonly number[], descriptors: readonly Descriptor[]): void {
+    if (pids[0] === undefined) return;
+    const files = descriptors.filter(({ target }) => target.startsWith('/') && !isKernelPath(target)).slice(0, FILES_MAX);
+    this.written = [...new Set([...this.written, ...files.filter(isWritable).map(({ target }) => target)])].slice(-FILES_MAX);
+    this.realCwd = readLink(`/proc/${pids[0]}/cwd`) || this.realCwd;
+    this.uid = pids.map(userOf).find((uid) => uid > 0);
+    this.descriptorLimit = descriptorLimitOf(pids.at(-1)!) || undefined;
+  }
+
+  /** A program that runs in the root directory does not own the whole host. */
+  ownPaths({ managed, logFile }: SubjectView): readonly string[] {
+    const directories = this.written.filter((path) => dirname(path) !== dirname(logFile)).map((path) => dirname(path));
+    return [managed.instance.cwd, this.realCwd ?? '/', ...declaredPaths(managed), ...directories].filter((path) => path !== '/');
+  }
+
+  ownMounts(view: SubjectView, mounts: readonly Mount[]): readonly Mount[] {
+    const paths = this.ownPaths(view);
+    const below = mounts.filter((mount) => !isKernelPath(mount.path) && paths.some((path) => isBelow(mount.path, path)));
+    return [...new Set([...[view.logFile, ...paths].map((path) => mountOf(path, mounts)), ...below])].slice(0, MOUNTS_MAX);
+  }
+
+  /** The logs that it writes beside its output. A numbered one is a database's write-ahead log. */
+  logFiles({ managed, logFile }: SubjectView): readonly string[] {
+    const watched = managed.instance.detect.flatMap((spec) =>
+      spec.kind === 'log' && spec.source.kind === 'file' ? [spec.source.path] : [],
+    );
+    const isLog = (path: string): boolean => /^(?!\d+\.|.*access).*(?:[._]log|\.err)$/.test(basename(path));
+    return [...new Set([...watched, ...[...declaredPaths(managed), ...this.written.toReversed()].filter(isLog)])].filter(
+      (path) => path !== logFile,
+    );
+  }
+}

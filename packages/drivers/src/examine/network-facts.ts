@@ -1,0 +1,109 @@
+// Collects facts on ports and peers. It contacts only an address that is declared for the program, or that the program was seen
+// connected to. The log merely chooses among those.
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import type { Millis } from '@reknit/base';
+import {
+  addressesIn,
+  type CauseFacts,
+  certificateExpired,
+  hostNameIn,
+  hostOf,
+  type LoggedError,
+  type PeerFacts,
+  portOf,
+  says,
+} from '@reknit/recovery/causes';
+import { askTcp } from '../probes/ask-tcp.js';
+import { descriptorsOf, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
+import { REMOTE, within } from './lanes.js';
+
+const CONTACTS_MAX = 4;
+const CONNECT_MS: Millis = 800;
+
+export interface KnownPeers {
+  readonly seen: readonly string[];
+  readonly declared: readonly string[];
+  /** The addresses of components, whose own probes say more than a connection would. */
+  readonly probed: readonly string[];
+  readonly outgoing: readonly TcpSocket[];
+  readonly usual: readonly string[];
+}
+
+export function collectPeers(
+  errors: readonly LoggedError[],
+  { seen, declared, probed, outgoing, usual }: KnownPeers,
+): Promise<readonly PeerFacts[]> {
+  const mentioned = errors.flatMap((error) => [...addressesIn(error), hostNameIn(error)]);
+  const isMentioned = (address: string): boolean => mentioned.includes(address) || mentioned.includes(hostOf(address));
+  const wantsCertificate = errors.some((error) => says(error, certificateExpired.clue!));
+  const addresses = [...new Set([...seen, ...declared])].sort((a, b) => Number(isMentioned(b)) - Number(isMentioned(a)));
+  return Promise.all(
+    addresses.map(async (address, at) => {
+      const count = (state: TcpSocket['state']): number =>
+        outgoing.filter((each) => each.remote === address && each.state === state).length;
+      const peer = {
+        address,
+        connections: count('established'),
+        connecting: count('connecting'),
+        usualConnections: usual.filter((each) => each === address).length,
+      };
+      const isSuspect =
+        isMentioned(address) || peer.connecting > 0 || (peer.connections === 0 && errors.length + peer.usualConnections > 0);
+      const isAsked = at < CONTACTS_MAX && (wantsCertificate || (isSuspect && !probed.includes(address)));
+      return isAsked ? { ...peer, ...(await contact(address, wantsCertificate)) } : peer;
+    }),
+  );
+}
+
+async function contact(address: string, wantsCertificate: boolean): Promise<Pick<PeerFacts, 'reach' | 'certificate'>> {
+  const [name, port] = [hostOf(address), portOf(address)];
+  if (port > 65_535) return {};
+  const host = isIP(name)
+    ? name
+    : await REMOTE.run(name, () =>
+        lookup(name).then(
+          (found) => found.address,
+          () => '',
+        ),
+      );
+  if (host === undefined || host === '') return host === '' ? { reach: 'unresolved' } : {};
+  const { outcome } = await askTcp(`${host.includes(':') ? `[${host}]` : host}:${port}`, CONNECT_MS);
+  // Both loopback addresses go by one name here.
+  if (outcome === 'refused' && host === '127.0.0.1' && (await askTcp(`[::1]:${port}`, CONNECT_MS)).outcome === 'good')
+    return { reach: 'accepted' };
+  if (outcome !== 'good') return { reach: outcome === 'refused' ? 'refused' : 'silent' };
+  return { reach: 'accepted', certificate: wantsCertificate ? await certificateAt(host, port, name) : undefined };
+}
+
+/** Nothing is sent after the handshake, so the certificate need not be trusted. */
+async function certificateAt(host: string, port: number, name: string): Promise<PeerFacts['certificate']> {
+  const socket = connect({ host, port, rejectUnauthorized: false, ...(name !== host && { servername: name }) });
+  const shown = new Promise<string>((resolve, reject) =>
+    socket.on('secureConnect', () => resolve(socket.getPeerCertificate().valid_to)).on('error', reject),
+  );
+  const validTo = await within(CONNECT_MS, shown);
+  socket.destroy();
+  return validTo === undefined ? undefined : { validTo, isExpired: Date.parse(validTo) <= Date.now() };
+}
+
+/** @param pids is asked last, because the instance may have been started again, and then holds its port rightly */
+export async function collectTakenPorts(
+  ports: { readonly own: readonly number[]; readonly mentioned: readonly number[] },
+  sockets: readonly TcpSocket[],
+  pids: () => readonly number[],
+): Promise<CauseFacts['takenPorts']> {
+  const held = new Set(descriptorsOf(pids()).map(({ target }) => target));
+  const taken: CauseFacts['takenPorts'][number][] = [];
+  for (const port of [...new Set([...ports.own, ...ports.mentioned])].slice(0, CONTACTS_MAX)) {
+    const socket = sockets.find(
+      ({ state, localPort, target }) => state === 'listening' && localPort === port && !held.has(target),
+    );
+    if (socket === undefined) continue;
+    const [holder] = await searchDescriptors((target) => target === socket.target, 1);
+    const isForeign = holder === undefined ? ports.mentioned.length > 0 : !pids().includes(holder.pid);
+    if (isForeign) taken.push({ port, isOwn: ports.own.includes(port), holder: holder && otherProcess(holder.pid) });
+  }
+  return taken;
+}

@@ -1,0 +1,182 @@
+// Keeps the history of one instance across its restarts, and derives its notices. A sample reads two small files of each process.
+import type { Millis } from '@reknit/base';
+import { createRedactor } from '@reknit/base';
+import type { HistorySample, Instruments, SubjectNotice, TailPosition } from '@reknit/recovery';
+import { isSlowerThanUsual, type NoticeFacts, noticesOf, presentable, Rhythms, Trend } from '@reknit/recovery/causes';
+import type { ProcessComponent } from '../process/component.js';
+import { usageOfProcess } from '../process/usage.js';
+import { countDescriptors } from './descriptors.js';
+import { Habits } from './habits.js';
+import { LogWatch } from './log-watch.js';
+import { readMounts } from './mounts.js';
+import { type AskedProbe, probesOf, type SubjectView } from './subject-view.js';
+
+export const SAMPLE_EVERY_MS: Millis = 5000;
+const SAMPLES_MAX = 60;
+/** A process is sampled every second at first, so that even an early failure has something to be compared with. */
+const YOUNG_MS: Millis = 10_000;
+/** The pause between two surveys of its habits is its age, up to this. */
+const SURVEY_EVERY_MS_MAX: Millis = 120_000;
+/** Errors may come this long before a probe fails. */
+const LEAD_MS_MAX: Millis = 60_000;
+
+/** The life of one process. */
+export interface Run {
+  readonly startedAt: number;
+  readonly component: ProcessComponent;
+  /** Its part of the log. */
+  readonly from: TailPosition | undefined;
+  to?: TailPosition | undefined;
+  /** The last stretch of time in which it passed all its probes, or lived if it has none. */
+  well?: { readonly from: number; readonly to: number };
+  /** The last run before it that was well. */
+  readonly lastGood: Pick<Run, 'startedAt' | 'component'> | undefined;
+}
+
+export class Recorder {
+  readonly logs: LogWatch = new LogWatch();
+  readonly habits: Habits = new Habits();
+  run: Run;
+  previous: Run | undefined;
+  history: readonly HistorySample[] = [];
+  notices: readonly SubjectNotice[] = [];
+  usualProbeMs: Millis | undefined;
+  readonly #instruments: Instruments;
+  readonly #stamp: () => number;
+  #trends = { memory: new Trend(), descriptors: new Trend() };
+  #counters: { readonly at: number; readonly cpuMs: Millis; readonly errors: number } | undefined;
+  #surveyAt = 0;
+  #firstWellAt: number | undefined;
+
+  constructor({ managed }: SubjectView, instruments: Instruments, stamp: () => number) {
+    this.#instruments = instruments;
+    this.#stamp = stamp;
+    this.run = { startedAt: stamp(), component: managed.component, from: managed.outputFrom, lastGood: undefined };
+  }
+
+  /** It does no I/O, because it is part of the start after a crash. */
+  noteStart(view: SubjectView): void {
+    const { component, outputFrom: from } = view.managed;
+    const ended = this.run;
+    const lastGood = hasServed(ended) ? { startedAt: ended.startedAt, component: ended.component } : ended.lastGood;
+    ended.to = from;
+    this.previous = ended;
+    this.run = { startedAt: this.#stamp(), component, from, lastGood };
+    this.#trends = { memory: new Trend(), descriptors: new Trend() };
+    this.logs.rhythms = new Rhythms();
+    this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
+    this.#surveyAt = 0;
+    this.#firstWellAt = undefined;
+  }
+
+  get isYoung(): boolean {
+    return this.#stamp() - (this.#firstWellAt ?? this.run.startedAt) < YOUNG_MS;
+  }
+
+  /** Returns the last answer of a probe that fails, or else of the first one. It also brings `run.well` up to date. */
+  checkProbes(view: SubjectView, isAlive: boolean): AskedProbe | undefined {
+    const { run } = this;
+    const now = this.#stamp();
+    const probes = probesOf(view, this.#instruments, run.startedAt, now);
+    const asked = probes.filter((each) => each !== undefined);
+    const stretches = asked.flatMap(({ good }) => good ?? []);
+    if (probes.length === 0 && isAlive) run.well = { from: run.startedAt, to: now };
+    else if (asked.length > 0 && stretches.length === asked.length)
+      run.well = { from: Math.max(...stretches.map(({ from }) => from)), to: Math.min(...stretches.map(({ to }) => to)) };
+    if (run.well !== undefined) {
+      this.#firstWellAt ??= now;
+      this.logs.errors.noteWell(run.well.from, run.well.to);
+    }
+    return asked.find(({ answer }) => answer.outcome !== 'good') ?? asked[0];
+  }
+
+  async sample(view: SubjectView, disks: NoticeFacts['disks']): Promise<void> {
+    const pids = view.pids();
+    const probe = this.checkProbes(view, pids.length > 0);
+    const at = this.#stamp();
+    const isWell = pids.length > 0 && this.run.well !== undefined && (probe?.answer.outcome ?? 'good') === 'good';
+    if (isWell && probe !== undefined) this.#noteLatency(probe.tookMs);
+    if (isWell && at >= this.#surveyAt) {
+      this.#surveyAt = at + Math.min(at - (this.#firstWellAt ?? at), SURVEY_EVERY_MS_MAX);
+      const mounts = readMounts();
+      await this.habits.survey(view, mounts, at);
+      this.logs.follow(this.habits.logFiles(view), mounts);
+    }
+    await this.logs.read(view, this.#stamp, 'sample');
+    // What it prints while it starts is no rhythm.
+    if (this.run.well === undefined) this.logs.rhythms = new Rhythms();
+    if (at - (this.history.at(-1)?.at ?? 0) >= 0.9 * SAMPLE_EVERY_MS) this.#record(pids, probe);
+    if (pids.length === 0) this.notices = [];
+    else this.notices = this.#noticesAt(view, disks, isWell).map((notice) => presentable(notice, createRedactor(view.secrets())));
+  }
+
+  /** Returns the history with a sample of this moment. */
+  historyUntilNow(pids: readonly number[], probe: AskedProbe | undefined): readonly HistorySample[] {
+    return [...this.history, this.#measure(pids, probe).sample].slice(-SAMPLES_MAX);
+  }
+
+  #noteLatency(ms: Millis): void {
+    // The first answers of a process are slow, so the usual latency falls fast. A slow spell hardly raises it.
+    const usual = this.usualProbeMs ?? ms;
+    const upwards = isSlowerThanUsual(ms, usual) ? 0.0001 : 0.1;
+    this.usualProbeMs = usual + (ms - usual) * (ms < usual ? 0.7 : upwards);
+  }
+
+  #record(pids: readonly number[], probe: AskedProbe | undefined): void {
+    const { sample, cpuMs } = this.#measure(pids, probe);
+    const { at, memoryBytes, descriptors } = sample;
+    this.#counters = { at, cpuMs, errors: this.logs.errorCount };
+    this.history = [...this.history.slice(1 - SAMPLES_MAX), sample];
+    if (this.run.well === undefined) return;
+    if (memoryBytes !== undefined) this.#trends.memory.add(memoryBytes, at);
+    if (descriptors !== undefined) this.#trends.descriptors.add(descriptors, at);
+  }
+
+  #measure(pids: readonly number[], probe: AskedProbe | undefined): { readonly sample: HistorySample; readonly cpuMs: Millis } {
+    const at = Math.round(this.#stamp());
+    const usages = pids.flatMap((pid) => usageOfProcess(pid) ?? []);
+    const cpuMs = usages.reduce((sum, each) => sum + each.cpuMs, 0);
+    const descriptors = Math.max(0, ...pids.map(countDescriptors));
+    // A rate over a shorter time is mostly noise.
+    const last = this.#counters !== undefined && at - this.#counters.at >= 1000 ? this.#counters : undefined;
+    const isAlive = usages.length > 0;
+    const sample = {
+      at,
+      ...(isAlive && { memoryBytes: usages.reduce((sum, each) => sum + each.memoryBytes, 0) }),
+      ...(descriptors > 0 && { descriptors }),
+      ...(isAlive &&
+        last &&
+        last.at > this.run.startedAt && { cpuPercent: Math.max(0, Math.round((100 * (cpuMs - last.cpuMs)) / (at - last.at))) }),
+      ...(isAlive && probe && { probeMs: Math.round(probe.tookMs) }),
+      ...(last && { errorsPerMinute: Math.round((60_000 * (this.logs.errorCount - last.errors)) / (at - last.at)) }),
+    };
+    return { sample, cpuMs };
+  }
+
+  #noticesAt({ managed }: SubjectView, disks: NoticeFacts['disks'], isWell: boolean): readonly SubjectNotice[] {
+    const { subject, limits } = managed.instance;
+    const at = this.#stamp();
+    const isDatabase = managed.component.replication !== undefined;
+    return noticesOf({
+      subject,
+      at,
+      // The memory of a database is its data and its cache.
+      memory: { growths: isDatabase ? [] : this.#trends.memory.growths, limit: limits?.memoryBytes },
+      descriptors: { growths: this.#trends.descriptors.growths, limit: this.habits.descriptorLimit },
+      disks: disks.filter(({ mount }) => this.habits.mounts.some(({ path }) => path === mount)),
+      surges: isWell ? this.logs.errors.trackSurges(suspectSince(this.run), at) : [],
+      stalled: isWell && !isDatabase ? this.logs.rhythms.stalled(at) : undefined,
+    });
+  }
+}
+
+/** Without a probe, only a process that has lived for a while has shown that it can start. */
+export const hasServed = ({ well, component }: Run): boolean =>
+  well !== undefined && (component.detect.some(({ kind }) => kind === 'probe') || well.to - well.from >= 3000);
+
+/** Returns the moment after which errors may belong to a failure. Most of the time in which it was well remains for comparison. */
+export function suspectSince({ well, startedAt }: Run, onset: number = Number.POSITIVE_INFINITY): number {
+  if (well === undefined) return startedAt;
+  const end = Math.max(startedAt, Math.min(well.to, onset));
+  return end - Math.min(LEAD_MS_MAX, Math.max(0, end - well.from) / 2);
+}

@@ -1,0 +1,57 @@
+// Starts the process of an instance with its user, limits and log, and resets what was known of the previous one.
+import type { ExitStatus } from '@reknit/recovery';
+import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
+import { LAUNCH_VARIABLE } from '../node/find-launched.js';
+import { listenersOf } from './instance-sockets.js';
+import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
+import type { Logs } from './logs.js';
+import type { ManagedInstance } from './managed-instance.js';
+import type { ProcessPlatform } from './process-platform.js';
+import type { ProcessTrees } from './process-trees.js';
+import type { Secrets } from './secrets.js';
+
+export interface Spawner {
+  readonly runtime: Runtime;
+  readonly platform: ProcessPlatform;
+  readonly trees: ProcessTrees | undefined;
+  readonly logs: Logs;
+  readonly secrets: Secrets;
+}
+
+/** @param marks the variables by which its processes are found again @throws if it cannot be started */
+export function spawnInstance(
+  { runtime, platform, trees, logs, secrets }: Spawner,
+  managed: ManagedInstance,
+  marks: Readonly<Record<string, string>>,
+  onExit: (exit: ExitStatus) => void,
+): ProcessIdentity {
+  const { instance } = managed;
+  const { subject, cwd, limits } = instance;
+  if (managed.changes.component.observe !== undefined)
+    throw new Error(`${subject} is only observed: whoever started it starts it again`);
+  if (!runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
+  const { options, fromFiles } = prepareLaunch(instance);
+  secrets.add(subject, Object.values(fromFiles));
+  const [command = '', ...args] = withFileLimit([instance.command, ...instance.args], limits?.files);
+  const warning = fileLimitWarning(limits?.files);
+  if (warning !== undefined) runtime.log.log('warn', `${subject}: ${warning}`, { subject });
+  const from = platform.endOf(logs.choose(instance, options.ids));
+  managed.earlierListeners = listenersOf(platform, managed);
+  managed.hasDaemonised = false;
+  managed.notReady = undefined;
+  managed.isAnsweringBadly = false;
+  managed.variables = options.env;
+  const env = { ...options.env, ...marks };
+  const spawn = (logFile: string, marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
+    spawnAs(runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
+      onExit({ ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) });
+    });
+  const process = logs.withOpen(
+    instance,
+    options.ids,
+    (log) => trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn(log, marker), limits) ?? spawn(log, {}),
+  );
+  const created = platform.endOf(logs.fileOf(instance));
+  managed.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
+  return process;
+}

@@ -1,0 +1,246 @@
+// Causes in what was deployed: something is missing, is set wrongly, or does not fit this host.
+import {
+  anyOf,
+  blameProcess,
+  type CauseEntry,
+  captured,
+  confirmedIf,
+  describeProcess,
+  type Finding,
+  isFatal,
+  pathsOf,
+  says,
+  system,
+} from '../cause-entry.js';
+import type { CauseFacts, LoggedError } from '../facts.js';
+import { SERVER_ERROR } from '../log/lines.js';
+import { portsIn } from '../log/mentions.js';
+
+const missing = (kind: string, name: string | undefined): string =>
+  name === undefined ? `a ${kind} that it needs is missing` : `the ${kind} ${name} is missing`;
+
+const takenPort = ({ port, holder }: CauseFacts['takenPorts'][number], support: Finding['support']): Finding => ({
+  summary: `port ${port} is in use by ${holder === undefined ? 'another process' : describeProcess(holder)}`,
+  support,
+  blamed: blameProcess(holder),
+  evidence: [system(`a socket that is not its own listens on port ${port}`)],
+  nextStep: `stop that process, or declare another port; to see it, run  ss -ltnp sport = :${port}`,
+});
+
+export const portInUse: CauseEntry = {
+  name: 'port-in-use',
+  location: 'host',
+  meaning: "Another process listens on the program's port.",
+  confirmedBy: 'the listening socket belongs to another process',
+  nextStep: 'stop the other process, or declare another port',
+  clue: /\bEADDRINUSE\b|(?:address|port(?: \d+)?|connection) (?:is |was )?(?:already )?in use/i,
+  fromError(error, facts) {
+    const named = portsIn(error);
+    const taken = facts.takenPorts.find(({ port, isOwn }) => (named.length > 0 ? named.includes(port) : isOwn));
+    if (facts.state !== 'exited' && facts.state !== 'starting') return undefined;
+    if (taken !== undefined) return takenPort(taken, confirmedIf(taken.isOwn || isFatal(error, facts)));
+    return {
+      summary: `${named[0] === undefined ? 'its port' : `port ${named[0]}`} was in use when it started`,
+      support: 'guessed',
+    };
+  },
+  fromState({ takenPorts, state }) {
+    // The port of a container is always held by another process.
+    const taken = state === 'exited' ? takenPorts.find(({ isOwn }) => isOwn) : undefined;
+    return taken && takenPort(taken, 'guessed');
+  },
+};
+
+export const notListening: CauseEntry = {
+  name: 'not-listening',
+  location: 'process',
+  meaning: 'The program runs, but does not listen on the port that is probed.',
+  nextStep: 'make it listen on $PORT, or correct  ports:  and the probe',
+  fromState({ ports, probe, state }) {
+    if (ports === undefined || probe?.outcome !== 'refused' || ports.listening.includes(ports.probed)) return undefined;
+    if (state === 'failing')
+      return {
+        summary: `it has stopped listening on port ${ports.probed}`,
+        support: 'guessed',
+        nextStep: 'look in its log for why its server closed',
+      };
+    if (state !== 'starting' || ports.listening.length === 0) return undefined;
+    return {
+      summary: `it listens on port ${ports.listening.join(', ')}, but port ${ports.probed} is probed`,
+      support: 'guessed',
+      location: 'deployment',
+    };
+  },
+};
+
+export const missingLibrary: CauseEntry = {
+  name: 'missing-library',
+  location: 'deployment',
+  meaning: 'A shared library is missing, or has the wrong version.',
+  confirmedBy: 'the loader has ended it with exit code 127',
+  nextStep: 'install the library, or correct LD_LIBRARY_PATH;  ldd  lists what a program needs',
+  clue: /loading shared librar|cannot open shared object|UnsatisfiedLinkError|undefined symbol|version .[A-Z]{1,12}_[\d.]{1,12}. not found/i,
+  fromError: (error, { exit }) => ({
+    summary: `${missing('shared library', captured(error, /[ /"]([\w+.-]{1,80}\.so[.\d]{0,12})|no (\S+) in java/))} or does not fit`,
+    support: confirmedIf(exit?.code === 127),
+  }),
+};
+
+const MODULE = anyOf(
+  /cannot find (?:module|package) ['"]([^'"]+)|no module named '?([\w.]+)|cannot import name '\w+' from '([\w.]+)/,
+  /(?:ClassNotFoundException:|NoClassDefFoundError:|find or load main class) (?!could)([\w./$]+)|cannot load such file -- (\S+)|can't locate (\S+) in @INC/,
+);
+
+export const missingModule: CauseEntry = {
+  name: 'missing-module',
+  location: 'deployment',
+  meaning: 'A module, package or class cannot be loaded.',
+  nextStep: "install the program's dependencies, or deploy it again",
+  clue: anyOf(MODULE, /MODULE_NOT_FOUND/),
+  fromError: (error) => ({ summary: missing('module', captured(error, MODULE)), support: 'said' }),
+};
+
+const PROGRAM = anyOf(
+  /: ([^\s:]{1,200}): (?:command not found|bad interpreter|cannot execute: required)|\d: (?:exec: )?([^\s:]{1,200}): not found$|\benv: ['‘]?([^\s:'’]+)['’]?: no such/,
+  /spawn(?:Sync)? (\S+) ENOENT|exec: "([^"]+)": executable file not found|cannot run program "([^"]+)".{0,200}error=2|fork\/exec (\S+): no such/,
+  /there is no program "?([^\s";]+)|the interpreter "([^"]+)"|failed to execute (\S+): no such/,
+);
+
+export const missingProgram: CauseEntry = {
+  name: 'missing-program',
+  location: 'deployment',
+  meaning: 'The command, its interpreter, or a program that it runs is not installed.',
+  confirmedBy: 'Reknit does not find it either, or the exit code is 127',
+  nextStep: 'install it, or correct PATH, the command or the first line of the script',
+  clue: PROGRAM,
+  fromError: (error, { exit }) => ({
+    summary: missing(says(error, /interpreter|\benv: /) ? 'interpreter' : 'program', captured(error, PROGRAM)),
+    support: confirmedIf(error.source === 'system' || exit?.code === 127),
+  }),
+  fromState: ({ exit }) => (exit?.code === 127 ? { summary: missing('program', undefined), support: 'guessed' } : undefined),
+};
+
+export const wrongRuntime: CauseEntry = {
+  name: 'wrong-runtime',
+  location: 'deployment',
+  meaning: 'The program was built for another processor, runtime or version of a library.',
+  nextStep: 'build it for this host, or install the version that it needs',
+  clue: /exec format error|\bENOEXEC\b|UnsupportedClassVersion|NoSuchMethodError|NODE_MODULE_VERSION|wrong ELF class|invalid ELF header|ERR_REQUIRE_ESM/i,
+  fromError: () => ({ summary: 'it was built for another platform or version of its runtime', support: 'said' }),
+};
+
+/** Returns the words of an error that look like names of environment variables. */
+export const variablesIn = ({ lines }: Pick<LoggedError, 'lines'>): readonly string[] =>
+  lines
+    .flatMap((line) => line.match(/\b[A-Z][A-Z\d_]{2,60}\b/g) ?? [])
+    .filter((word) => !/^(?:ERR|ERR_\w+|ERROR|FATAL|CRITICAL|SEVERE|PANIC|WARN|WARNING|INFO|UTC|NOAUTH)$/.test(word));
+
+export const missingVariable: CauseEntry = {
+  name: 'missing-variable',
+  location: 'deployment',
+  meaning: 'An environment variable that the program needs is not set.',
+  confirmedBy: 'it exits over an environment variable that it is indeed not given',
+  nextStep: 'set it under  env:  or in an  envFile:',
+  clue: /KeyError|key not found|unbound variable|\b(?:not (?:set|defined|provided)|unset|undefined|missing|required|must be (?:set|defined|provided)|is empty)\b|resolve placeholder|getenv/i,
+  fromError(error, facts) {
+    const isExplicit = says(error, /\benv\b|environ|getenv|unbound variable|parameter (?:null or )?not set/i);
+    const named = variablesIn({ lines: error.lines.filter((line) => missingVariable.clue!.test(line)) });
+    const name = named.find(
+      (word) => (isExplicit || word.includes('_') || says(error, /KeyError|\bset\b/)) && !facts.setVariables.includes(word),
+    );
+    if (says(error, /ReferenceError|NameError/)) return undefined;
+    if (name === undefined)
+      return says(error, /getenv.{0,30}null/)
+        ? { summary: 'an environment variable that it needs is not set', support: 'said' }
+        : undefined;
+    return {
+      summary: `the environment variable ${name} is not set`,
+      support: confirmedIf(isExplicit && isFatal(error, facts)),
+      evidence: [system(`its environment has no value for ${name}`)],
+    };
+  },
+};
+
+export const missingFile: CauseEntry = {
+  name: 'missing-file',
+  location: 'deployment',
+  meaning: 'A file or directory that the program needs does not exist.',
+  confirmedBy: 'it exits, or fails its probe, over one of its own paths that does not exist',
+  nextStep: 'restore it, or correct the path',
+  clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
+  fromError(error, facts) {
+    const paths = pathsOf(error, facts);
+    const file = paths.find(({ exists }) => !exists);
+    // Any client can ask a web server for a file that does not exist.
+    const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
+    if (error.request !== undefined && !isProbed) return undefined;
+    if (file === undefined)
+      return paths.length > 0 ? undefined : { summary: missing('file or directory', undefined), support: 'said' };
+    return {
+      summary: missing('file or directory', file.path),
+      support: confirmedIf(file.isOwn && file.named.includes('/') && (error.source === 'probe' || isFatal(error, facts))),
+      evidence: [system(`${file.path} does not exist`)],
+    };
+  },
+};
+
+const SETTING = anyOf(
+  /(?:invalid|bad|malformed|unknown|unrecognized|unsupported|illegal|duplicate) (?:\w+ )?(?:config|setting|directive|option|keyword|flag|parameter|arguments)/,
+  /(?:error|fail\w{0,3}|cannot|can't|unable|could not)\b.{0,40}\b(?:config|configuration|settings)\b|config(?:uration|parser)?[ .]?(?:file )?\w{0,24}(?:error|exception|invalid)/,
+  /\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties)\b["']?(?::|,? line:? )\d|flag provided but not defined|ImproperlyConfigured|cannot assign requested address|EADDRNOTAVAIL/,
+);
+const PARSING = anyOf(
+  /JSON(?:Decode|Parse|Syntax)|(?:in|of|valid|after) JSON|\byaml[.:]|YAML(?:Exception|Parse)|\btoml(?:lib|Decode|:)|SAXParse|invalid character '|cannot unmarshal/,
+  /NumberFormatException|invalid literal for|strconv\.\w+: parsing|invalid (?:URL|port|value|duration)|ERR_SOCKET_BAD_PORT|validation ?error|\bpars(?:e|ing) ?error|^usage: /,
+);
+const CONFIG_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env)$/;
+
+export const badConfiguration: CauseEntry = {
+  name: 'bad-configuration',
+  location: 'deployment',
+  meaning: 'The program rejects a configuration file, a setting or an argument.',
+  confirmedBy: 'it exits over a configuration file that was just changed',
+  nextStep: 'correct the setting, or undo the last change',
+  clue: anyOf(SETTING, PARSING),
+  fromError(error, facts) {
+    const named = pathsOf(error, facts).find(({ path, exists }) => exists && CONFIG_FILE.test(path))?.path;
+    const changed = facts.changes.find(({ what }) => (named === undefined ? CONFIG_FILE.test(what) : what === named))?.what;
+    const file = named ?? changed;
+    // A running program also parses what its clients send.
+    if (!says(error, SETTING) && file === undefined && !facts.failedAtStart) return undefined;
+    // This entry knows least about why a file was rejected, so it must not outrank one that names the reason.
+    const hasReason = says(error, /not found|no such|denied|resolve|cannot open|certificate|in use|not set/i);
+    return {
+      summary: `it has an invalid configuration${file === undefined ? '' : ` in ${file}`}`,
+      support: confirmedIf(named !== undefined && changed !== undefined && !hasReason && isFatal(error, facts)),
+    };
+  },
+};
+
+const BUG =
+  /\b(?:Type|Reference|Range|Syntax|Name|Attribute|Key|Index|ZeroDivision|Assertion|Recursion|StackOverflow|Indentation|NoMethod)Error\b|NullPointer|OutOfBounds|ClassCast|Arithmetic|runtime error|stack overflow|nil map|concurrent map/;
+
+/** True if the innermost cause is a mistake in the program's own code. */
+export const isBug = ({ headline }: LoggedError): boolean => BUG.test(headline);
+
+/** Returns words such as "TypeError in orders.js:88", or the headline if the error has no type. */
+export function nameOfError({ headline, place }: LoggedError): string {
+  const type = /\b[A-Z]\w{1,60}(?:Error|Exception)\b/.exec(headline)?.[0];
+  return `${type ?? `"${headline.replace(/^[\d\s:.,/TZ+-]{8,}/, '')}"`}${place === undefined ? '' : ` in ${place}`}`;
+}
+
+export const newError: CauseEntry = {
+  name: 'new-error',
+  location: 'process',
+  meaning: 'No other cause fits, but the program logs an error that it did not log while it was well.',
+  nextStep: 'read the whole error with  reknit logs  and correct the code, or undo the last change',
+  clue: /./,
+  fromError(error, { changes: [change] }) {
+    if (error.severity === 'remark' || error.source === 'probe' || error.headline.startsWith(SERVER_ERROR)) return undefined;
+    return {
+      summary: `a new error${change === undefined ? '' : ` since ${change.what} was changed`}: ${nameOfError(error)}`,
+      support: isBug(error) ? 'said' : 'guessed',
+      ...(change !== undefined && { location: 'deployment' }),
+    };
+  },
+};

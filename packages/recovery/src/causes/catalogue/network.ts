@@ -1,0 +1,302 @@
+// Causes in the services that a program calls, and on the way to them.
+import type { Millis } from '@reknit/base';
+import {
+  anyOf,
+  type CauseEntry,
+  captured,
+  confirmedIf,
+  describeSpan,
+  type Finding,
+  isCurrent,
+  isSilent,
+  pathsOf,
+  says,
+  system,
+} from '../cause-entry.js';
+import type { CauseFacts, DependencyFacts, LoggedError, PeerFacts } from '../facts.js';
+import { addressesIn, hostNameIn, hostOf } from '../log/mentions.js';
+import { isBug } from './deployment.js';
+
+interface Callee {
+  /** Words such as "its dependency api". */
+  readonly words: string;
+  readonly blamed?: Finding['blamed'];
+  readonly peer?: PeerFacts | undefined;
+  readonly dependency?: DependencyFacts | undefined;
+}
+
+export const blameComponent = ({ name, relation }: DependencyFacts): Finding['blamed'] =>
+  relation === 'self' ? undefined : { kind: 'component', name };
+
+const componentCallee = (dependency: DependencyFacts): Callee => ({
+  words: `its ${dependency.relation === 'called' ? 'undeclared ' : ''}dependency ${dependency.name}`,
+  blamed: blameComponent(dependency),
+  dependency,
+});
+
+const othersOf = ({ dependencies }: CauseFacts): readonly DependencyFacts[] =>
+  dependencies.filter(({ relation }) => relation !== 'self');
+
+function calleeAt(address: string, facts: CauseFacts): Callee {
+  const dependency = othersOf(facts).find(({ addresses }) => addresses.includes(address));
+  const peer = facts.peers.find((each) => each.address === address);
+  if (dependency !== undefined) return { ...componentCallee(dependency), peer };
+  return { words: `its dependency at ${address}`, blamed: { kind: 'address', name: address }, peer };
+}
+
+/** Finds the service that an error is about: the one that it names, or else the only one that is suspect, or the only one at all. */
+export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (callee: Callee) => boolean = () => false): Callee {
+  const named = addressesIn(error).map((address) => calleeAt(address, facts));
+  if (named.length > 0) return named.find(isSuspect) ?? named[0]!;
+  const all = [...othersOf(facts).map(componentCallee), ...facts.peers.map(({ address }) => calleeAt(address, facts))];
+  const only = (callees: readonly Callee[]): Callee | undefined =>
+    new Set(callees.map(({ words }) => words)).size === 1 ? callees.at(-1) : undefined;
+  return only(all.filter(isSuspect)) ?? only(all) ?? { words: 'a dependency' };
+}
+
+export const nameNotResolved: CauseEntry = {
+  name: 'dns-failure',
+  location: 'dependency',
+  meaning: 'A host name cannot be resolved.',
+  confirmedBy: 'the name is declared for the program, and Reknit cannot resolve it either',
+  nextStep: 'check the spelling of the name, its DNS record and /etc/resolv.conf',
+  clue: anyOf(
+    /\bENOTFOUND\b|\bEAI_[A-Z]|name or service not known|failure in name resolution|no such host|UnknownHost|UnresolvedAddress|gaierror|NXDOMAIN/,
+    /no address associated|(?:not|failed to|unable to|can't) (?:resolve|translate) (?:host|address|')|could not be resolved|host not found|\blookup \S{1,100} on /,
+  ),
+  fromError(error, { peers }) {
+    const named = hostNameIn(error);
+    const peer = peers.find(({ address, reach }) => (named === undefined ? reach === 'unresolved' : hostOf(address) === named));
+    if (peer?.reach === 'accepted') return undefined;
+    const name = named ?? (peer && hostOf(peer.address));
+    return {
+      summary: `the DNS name ${name ?? 'of a dependency'} does not resolve`,
+      support: confirmedIf(peer?.reach === 'unresolved' && named !== undefined),
+      blamed: name === undefined ? undefined : { kind: 'address', name },
+      evidence: [peer?.reach === 'unresolved' ? system(`Reknit cannot resolve ${name} either`) : undefined],
+    };
+  },
+};
+
+export const certificateExpired: CauseEntry = {
+  name: 'certificate-expired',
+  location: 'dependency',
+  meaning: 'A TLS certificate has expired, or is not valid yet.',
+  confirmedBy: 'a known peer presents an expired certificate to Reknit too',
+  nextStep: "renew the certificate, and check this host's clock",
+  clue: /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID|certificate.{0,40}(?:expired|not ?yet ?valid)|expired certificate|validity check failed/i,
+  fromError(error, facts) {
+    if (error.headline === facts.probe?.detail || says(error, /alert certificate|remote error/))
+      return { summary: 'its own TLS certificate has expired', support: 'said', location: 'deployment' };
+    const { words, blamed, peer } = calleeOf(error, facts, (each) => each.peer?.certificate?.isExpired === true);
+    const isEarly = !says(error, /expired|NotAfter/i) || says(error, / is before /);
+    return {
+      summary: `the TLS certificate of ${words} ${isEarly ? 'is not valid yet' : 'has expired'}`,
+      support: confirmedIf(peer?.certificate?.isExpired),
+      blamed,
+      evidence: [
+        peer?.certificate && system(`${peer.address} presents a certificate that is valid until ${peer.certificate.validTo}`),
+      ],
+    };
+  },
+};
+
+const TLS_PROBLEMS: readonly (readonly [RegExp, string])[] = [
+  [
+    /ALTNAME_INVALID|(?:hostname|address) mismatch|certificate is (?:not )?valid for|no (?:subject alternative|name matching)|any IP SANs|certificate.{0,20}does not match/i,
+    'its certificate is for another host name',
+  ],
+  [
+    /self.signed.cert|unknown (?:authority|ca\b)|unable.to.(?:verify|get.(?:local.)?issuer)|PKIX path|certificate.verify.(?:failed|error)|x509: /i,
+    'its certificate is not trusted',
+  ],
+  [
+    /wrong.version.number|handshake.fail|SSLHandshake|SSL_do_handshake|SSL routines|SSLError|\bEPROTO\b|\btls: |HTTP response to HTTPS|unrecognized SSL/i,
+    'the handshake is rejected',
+  ],
+];
+const OWN_KEY =
+  /key.values.mismatch|private key does not match|no.start.line|PEM (?:lib|data|routines)|bad decrypt|ee key too small/i;
+
+export const tlsFailure: CauseEntry = {
+  name: 'tls-failure',
+  location: 'dependency',
+  meaning: 'A certificate is untrusted, is for another name or does not fit its key, or the two sides share no protocol.',
+  nextStep:
+    'compare the certificate, its chain and its key with what is expected;  openssl s_client  shows what a server presents',
+  clue: anyOf(OWN_KEY, ...TLS_PROBLEMS.map(([clue]) => clue)),
+  fromError(error, facts) {
+    // Any client can fail a handshake with a server.
+    if (says(error, /handshake error from|while SSL handshaking(?! to upstream)|no such file/i)) return undefined;
+    if (says(error, OWN_KEY))
+      return { summary: 'its TLS certificate and key are damaged or do not match', support: 'said', location: 'deployment' };
+    const problem = TLS_PROBLEMS.find(([clue]) => says(error, clue))?.[1];
+    if (error.headline === facts.probe?.detail)
+      return { summary: `TLS to it fails: ${problem}`, support: 'said', location: 'deployment' };
+    const { words, blamed } = calleeOf(error, facts);
+    return { summary: `TLS to ${words} fails: ${problem}`, support: 'said', blamed };
+  },
+};
+
+const REFUSED_LOGIN = anyOf(
+  /authentication (?:failed|required|error)|\b28P01\b|access denied for user|WRONGPASS|NOAUTH|NOPERM|no pg_hba\.conf entry|not permitted to log in/,
+  /(?:invalid|bad|wrong|incorrect|expired) ?(?:password|credentials|api.?key|access.?key|token)|token (?:has |is )?expired|permission denied for |role "[^"]{1,64}" does not exist/,
+  /\b401:? \(?unauthorized|\b403:? \(?forbidden|(?:status|code|HTTP|error|returned|answered|responded)\W{1,3}40[13]\b|\b40[13] client error/,
+);
+
+export const credentialsRejected: CauseEntry = {
+  name: 'credentials-rejected',
+  location: 'deployment',
+  meaning: "A service refuses the program's password, token or privileges.",
+  confirmedBy: 'a managed database logs that it refuses the same user',
+  nextStep: 'give the program the current password or token, or restore its access',
+  clue: REFUSED_LOGIN,
+  fromError(error, facts) {
+    if (error.source === 'probe' && /^40[13]/.test(facts.probe?.detail ?? ''))
+      return {
+        summary: 'it refuses the credentials of its probe',
+        support: 'guessed',
+        nextStep: 'check what the probed path requires',
+      };
+    const user = captured(error, /(?:user|role) ("[^"]{1,64}")/);
+    const refusalIn = ({ dependency }: Callee): string | undefined =>
+      dependency?.database &&
+      dependency.errors.find((line) => user !== undefined && REFUSED_LOGIN.test(line) && line.includes(user));
+    const callee = calleeOf(error, facts, (each) => refusalIn(each) !== undefined);
+    const refusal = refusalIn(callee);
+    return {
+      summary: `${callee.words} rejects its credentials${user === undefined ? '' : ` (user ${user})`}`,
+      support: confirmedIf(refusal !== undefined && isCurrent(error, facts)),
+      evidence: [refusal === undefined ? undefined : { source: 'database', text: refusal }],
+    };
+  },
+};
+
+const UNREACHABLE = anyOf(
+  /\bE(?:CONNREFUSED|HOSTUNREACH|NETUNREACH)\b|connection ?refused|no route to host|(?:network|host) is unreachable|\bConnectException/,
+  /(?:could not|couldn't|cannot|can't|unable to|failed to) connect|no live upstreams|no server (?:is )?available|(?:connect(?:\(\) to unix:| ENOENT)|dial unix)/,
+);
+const BROKEN =
+  /\bECONNRESET\b|connection (?:reset|terminated|closed)|socket hang up|other side closed|closed (?:the )?connection|": EOF/i;
+const ANSWERS_BADLY =
+  /(?:(?<!requests fail with )status|code|HTTP|error|returned|answered|responded)\W{1,3}(?:50[0234]|429)\b|bad gateway|service unavailable|too many requests|rate limit/i;
+
+const isDown = ({ state }: DependencyFacts): boolean => state === 'down' || state === 'failing';
+const isUnreachable = ({ peer, dependency }: Callee): boolean =>
+  dependency === undefined || dependency.state === 'unknown'
+    ? peer?.reach === 'refused' || peer?.reach === 'silent'
+    : isDown(dependency);
+
+function downCallee(callee: Callee, support: Finding['support']): Finding {
+  const { words, blamed, peer, dependency } = callee;
+  const seen =
+    dependency !== undefined && isDown(dependency)
+      ? `no instance of ${dependency.name} ${dependency.state === 'down' ? 'runs' : 'passes its probe'}`
+      : `${peer?.address} ${peer?.reach === 'refused' ? 'refuses' : 'does not answer'} Reknit's connection too`;
+  return {
+    summary:
+      dependency?.relation === 'declared' ? `it depends on ${dependency.name}, which is down` : `${words} is down or unreachable`,
+    support,
+    blamed,
+    evidence: [isUnreachable(callee) ? system(seen) : undefined],
+    ...(dependency && { nextStep: `repair ${dependency.name} first; see  reknit why ${dependency.name}` }),
+  };
+}
+
+/** A living program that fails beside its declared dependency, and shows no fault of its own, fails because of it. */
+const supportBeside = ({ relation }: DependencyFacts, { state, errors, probe }: CauseFacts): Finding['support'] =>
+  relation === 'declared' &&
+  state !== 'exited' &&
+  (probe?.outcome === 'bad' || probe?.outcome === 'silent') &&
+  !errors.some(isBug)
+    ? 'confirmed'
+    : 'guessed';
+
+export const dependencyDown: CauseEntry = {
+  name: 'dependency-down',
+  location: 'dependency',
+  meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
+  confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
+  nextStep: 'start that service, or correct its address and the firewall',
+  clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY),
+  fromError(error, facts) {
+    if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
+    const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
+    if (socket !== undefined) return says(error, /denied/i) ? undefined : downCallee(calleeAt(socket.path, facts), 'said');
+    const callee = calleeOf(error, facts, isUnreachable);
+    const isSpecific = addressesIn(error).length > 0 || says(error, UNREACHABLE);
+    if (isUnreachable(callee)) return downCallee(callee, confirmedIf(isSpecific && error.countBefore === 0));
+    if (says(error, UNREACHABLE))
+      return callee.peer?.reach === 'accepted' && addressesIn(error).length > 0 ? undefined : downCallee(callee, 'said');
+    const nextStep = 'look at the log and the limits of that service';
+    if (says(error, ANSWERS_BADLY)) {
+      const what = says(error, /\b429\b|too many requests|rate limit/i) ? 'applies a rate limit' : 'answers with errors';
+      return { summary: `${callee.words} ${what}`, support: 'said', blamed: callee.blamed, nextStep };
+    }
+    // Its own clients break connections too.
+    if (callee.blamed === undefined || isSilent(facts)) return undefined;
+    return { summary: `${callee.words} drops connections`, support: 'guessed', blamed: callee.blamed, nextStep };
+  },
+  fromState(facts) {
+    const dependency = othersOf(facts).find(isDown);
+    if (dependency !== undefined) return downCallee(componentCallee(dependency), supportBeside(dependency, facts));
+    const peer = facts.peers.find(
+      ({ reach, connecting, usualConnections }) =>
+        (reach === 'refused' || reach === 'silent') && connecting + usualConnections > 0,
+    );
+    return peer && downCallee(calleeAt(peer.address, facts), peer.connecting > 0 ? 'observed' : 'guessed');
+  },
+};
+
+/** A busy host delays a probe by less than this. */
+const SLOW_MS_MIN: Millis = 800;
+
+export const isSlowerThanUsual = (ms: Millis, usualMs: Millis): boolean => ms >= Math.max(SLOW_MS_MIN, 5 * usualMs);
+
+const isSlow = ({ probeMs = 0, usualProbeMs = 0, state }: DependencyFacts): boolean =>
+  state === 'up' && isSlowerThanUsual(probeMs, usualProbeMs);
+const isAwaited = ({ connections, usualConnections }: PeerFacts): boolean => connections > usualConnections;
+
+function slowCallee({ words, blamed, dependency, peer }: Callee, support: Finding['support']): Finding {
+  const { name, probeMs = 0, usualProbeMs } = dependency ?? {};
+  const usual = usualProbeMs === undefined ? '' : `, usually ${describeSpan(usualProbeMs)}`;
+  return {
+    summary: `${words} is slow or does not answer`,
+    support,
+    blamed,
+    evidence: [
+      dependency && isSlow(dependency)
+        ? { source: 'history', text: `the probe of ${name} takes ${describeSpan(probeMs)}${usual}` }
+        : undefined,
+      peer && isAwaited(peer)
+        ? system(`connections to ${peer.address}: ${peer.connections}, usually ${peer.usualConnections}`)
+        : undefined,
+    ],
+    ...(dependency && { nextStep: `find out what slows ${name}; see  reknit why ${name}` }),
+  };
+}
+
+export const TIMEOUT: RegExp = /\bE(?:SOCKET)?TIMEDOUT\b|timed out|timeout(?:error|exception|\b(?![=:] ?\d))|deadline.exceeded/i;
+
+export const dependencySlow: CauseEntry = {
+  name: 'dependency-slow',
+  location: 'dependency',
+  meaning: 'A service that the program calls answers too late, or never.',
+  confirmedBy: "that component's own probe takes five times as long as usual, and at least 0.8 s",
+  nextStep: 'find out what slows that service',
+  clue: TIMEOUT,
+  fromError(error, facts) {
+    const isMeasured = ({ dependency }: Callee): boolean => dependency !== undefined && isSlow(dependency);
+    const callee = calleeOf(error, facts, (each) => isMeasured(each) || (each.peer !== undefined && isAwaited(each.peer)));
+    if (callee.blamed !== undefined) return slowCallee(callee, confirmedIf(isMeasured(callee)));
+    return says(error, /socket|read|connect|http|upstream|url|fetch/i) ? slowCallee(callee, 'guessed') : undefined;
+  },
+  fromState(facts) {
+    const dependency = othersOf(facts).find(isSlow);
+    if (dependency !== undefined) return slowCallee(componentCallee(dependency), supportBeside(dependency, facts));
+    const { waits, usualWaits } = facts.process ?? {};
+    const isReading = (waits?.socket ?? 0) > (usualWaits?.socket ?? 0);
+    const peer = facts.peers.find(isAwaited) ?? facts.peers.find(({ connections }) => isReading && connections > 0);
+    return peer && isSilent(facts) ? slowCallee(calleeAt(peer.address, facts), 'guessed') : undefined;
+  },
+};

@@ -1,0 +1,149 @@
+// Finds the errors in a program's output. An error is a block of lines: its message, its chain of causes, and a stack trace
+// as Node.js, Python, Java, Go, Ruby or PHP print one. Frames and source code are dropped, because their words are no clues.
+import { isKeptProperty, requestIn, unpack, withoutClientText } from './lines.js';
+
+export interface ErrorBlock {
+  /** The line that says most: the innermost cause, or else the first line. */
+  readonly headline: string;
+  readonly lines: readonly string[];
+  /** A `remark` is a warning, or only has a word that errors have. A `trace` came with a stack. */
+  readonly severity: 'remark' | 'error' | 'trace';
+  /** The innermost frame in the program's own code, as `orders.js:88`. */
+  readonly place?: string | undefined;
+  /** The path of the HTTP request during which it happened. */
+  readonly request?: string | undefined;
+  /** The number of lines of output that follow it. */
+  readonly linesAfter: number;
+}
+
+const BLOCK_LINES_MAX = 16;
+
+const ERROR_WORDS =
+  /error\b|exception\b|\b(?:err|fatal|panic|panicked|crit|critical|emerg|alert|severe|traceback|fail|failed|failure|cannot|can't|could not|couldn't|unable to|denied|refused|aborted|aborting)\b/i;
+const REMARK_WORDS =
+  /\b(?:no (?:such|space|route|server|live)|not (?:found|set|known|permitted|defined|allowed)|too (?:many|large)|time(?:d )?out|out of|already|read-?only|invalid|unknown|unexpected|missing|required|must be|expired|exceeded|exhausted|reached|not enough|unreachable|unavailable|unbound|deadlock|locked|corrupt|malformed|bad |wrong|unauthori|forbidden|segmentation|is down|reset by|stale|file exists)/i;
+const ERROR_CODE = /\b(?:E(?:NO|CONN|ADDR|ACCES|PERM|[MN]FILE|ROFS|DQUOT|TIMED|AI_|HOST|NET|IO\b)|NOAUTH|MISCONF|OOM\b|CERT_)/;
+const LEVEL = /\b(?:(trace|debug|info|notice|warn|warning)|error|fatal|crit|critical|emerg|alert|severe)\b|[a-z](warning):/i;
+const NO_ERRORS =
+  /\b(?:0|no|without) (?:errors?|failed|failures?)\b|\b(?:err|errors?|failed)[=:] ?(?:0|null|<nil>|none|false)(?!\w)/gi;
+
+const FRAME = /^\s+(?:at |from \S+:\d|File "|\.\.\. \d+ |\/\S+:\d+|\d+: )|^#?\d+:? (?:0x|\/|\{main)/;
+const GO_FRAME = /^(?:goroutine \d|created by |runtime stack:|[\w./*()[\]-]{1,200}\(.*\)$|exit status \d)/;
+const CAUSE = /^\s*(?:Caused by:|\[cause\]:|cause:) */;
+const CHAINED = /^(?:During handling of the above|The above exception was)/;
+const CONTINUED = /^(?:\s|[}\]]+,?$|Caused by:|\[signal |Require stack:|- \/|Stack trace:|>>> |Node\.js v)/;
+const CARET = /^\s*[~^]+$/;
+const PLACE = /[/( \t"]([\w.-]{1,80}\.[a-z]{1,5})(?::|", line )(\d+)/;
+const LIBRARY =
+  /node:|node_modules|-packages\/|\/lib\/(?:python|ruby)|\/gems\/|at (?:javax?|jdk|sun)\.|\/src\/(?:runtime|net|sync)\//;
+
+/** A cheap test for a whole piece of output. */
+export const mayHoldErrors = (text: string): boolean => isSuspect(text) || /[ =]5\d\d\b|"level":[56]0/.test(text);
+
+const isSuspect = (text: string): boolean => ERROR_WORDS.test(text) || REMARK_WORDS.test(text) || ERROR_CODE.test(text);
+
+function severityOf(line: string): ErrorBlock['severity'] {
+  const [, mild, warning] = LEVEL.exec(line.slice(0, 80)) ?? [];
+  return (mild ?? warning) === undefined && (ERROR_WORDS.test(line) || ERROR_CODE.test(line)) ? 'error' : 'remark';
+}
+
+class OpenBlock {
+  headline: string;
+  severity: ErrorBlock['severity'];
+  place: string | undefined;
+  end: number;
+  readonly lines: string[];
+  readonly request: string | undefined;
+  /** Python prints its message after the frames, and Go does not indent all of its frames. */
+  #mode: 'plain' | 'python-frames' | 'python-chain' | 'go-frames';
+
+  constructor(line: string, at: number, request: string | undefined) {
+    this.#mode = line.includes('Traceback (most recent') ? 'python-frames' : 'plain';
+    this.headline = line.trim();
+    this.lines = this.#mode === 'plain' ? [this.headline] : [];
+    this.severity = severityOf(line);
+    this.end = at;
+    this.request = request;
+  }
+
+  /** Returns false if the line does not belong to this block. */
+  take(line: string): boolean {
+    if (this.#mode === 'python-chain') this.#mode = 'python-frames';
+    else if (FRAME.test(line)) this.#takeFrame(line);
+    else if (this.#mode === 'python-frames') this.#takePython(line);
+    else if (CHAINED.test(line)) this.#mode = 'python-chain';
+    else if (/^goroutine \d|^runtime stack:/.test(line)) this.#mode = 'go-frames';
+    else if (this.#mode === 'go-frames') return GO_FRAME.test(line) || /^\s/.test(line);
+    else if (CONTINUED.test(line)) this.#takeDetail(line);
+    else return false;
+    return true;
+  }
+
+  #takeFrame(line: string): void {
+    this.severity = 'trace';
+    if (this.place !== undefined && this.#mode !== 'python-frames') return;
+    const found = LIBRARY.test(line) ? null : PLACE.exec(line);
+    if (found !== null) this.place = `${found[1]}:${found[2]}`;
+  }
+
+  #takePython(line: string): void {
+    if (/^\s/.test(line)) return;
+    this.#mode = 'plain';
+    this.headline = line;
+    this.#add(line);
+  }
+
+  #takeDetail(line: string): void {
+    const text = line.replace(CAUSE, '').trim();
+    const key = /^['[]?([a-z_]\w*|[A-Z_]+_ERR)['\]]?: /.exec(text)?.[1];
+    if (CAUSE.test(line) && text !== 'undefined') this.headline = text;
+    else if ((key !== undefined && key !== 'error' && !isKeptProperty(key)) || /^(?:\W*$|- \/|Node\.js v)/.test(text)) return;
+    this.#add(text);
+  }
+
+  /** The last line gives way, because the innermost cause comes last. */
+  #add(line: string): void {
+    this.lines[Math.min(this.lines.length, BLOCK_LINES_MAX - 1)] = line;
+  }
+}
+
+/** Returns the errors in the order of the output. */
+export function errorBlocksIn(output: readonly string[]): readonly ErrorBlock[] {
+  const lines = output.flatMap(unpack);
+  const blocks: OpenBlock[] = [];
+  let open: OpenBlock | undefined;
+  for (const [at, line] of lines.entries()) {
+    if (CARET.test(line) || CARET.test(lines[at + 1] ?? '')) continue;
+    if (open?.take(line)) {
+      open.end = at;
+      continue;
+    }
+    const own = FRAME.test(line) ? '' : withoutClientText(line);
+    const isError = isSuspect(own.replace(NO_ERRORS, '')) || (own !== '' && /^\s+at /.test(lines[at + 1] ?? ''));
+    open = isError ? new OpenBlock(own, at, requestIn(line)) : undefined;
+    if (open !== undefined) blocks.push(open);
+  }
+  return blocks
+    .filter((block) => block.lines.length > 0)
+    .map(({ headline, lines: kept, severity, place, request, end }) => {
+      return { headline, lines: kept, severity, place, request, linesAfter: lines.length - 1 - end };
+    });
+}
+
+/** A program that fails prints a usage text or shuts down in about this many lines. */
+const FINAL_LINES = 20;
+const FINAL_BLOCKS = 5;
+
+/** Returns the errors that may explain an exit, the last one first. The last lines count even if they look harmless. */
+export function finalErrorsIn(output: readonly string[]): readonly ErrorBlock[] {
+  const blocks = errorBlocksIn(output).filter(({ linesAfter }) => linesAfter <= FINAL_LINES);
+  const plainLines = Math.min(2, blocks.at(-1)?.linesAfter ?? 2);
+  const plain = output
+    .slice(-FINAL_LINES)
+    .flatMap(unpack)
+    .reverse()
+    .slice(0, plainLines)
+    .map(withoutClientText)
+    .map((line, linesAfter): ErrorBlock => ({ headline: line, lines: [line], severity: 'remark', linesAfter }));
+  return [...blocks.slice(-FINAL_BLOCKS).reverse(), ...plain.filter(({ headline }) => headline !== '')];
+}

@@ -1,0 +1,109 @@
+// Counts a program's errors by template, to tell which are new. An error that was as frequent while the program was well is no evidence.
+import type { Millis } from '@reknit/base';
+import type { LoggedError } from '../facts.js';
+import type { ErrorBlock } from './error-blocks.js';
+import { templateOf } from './lines.js';
+
+/** The template that was seen longest ago gives way. */
+const TEMPLATES_MAX = 100;
+const REMEMBERED_MS: Millis = 30 * 60_000;
+/** An error is new if it has become this many times as frequent. */
+const RATE_FACTOR = 5;
+const REPEATS_MIN = 3;
+const SURGE_COUNT_MIN = 10;
+/** A surge ends after this long without its error, and counts as the usual state after a day. */
+const SURGE_QUIET_MS: Millis = 60_000;
+const SURGE_MS_MAX: Millis = 24 * 3_600_000;
+
+/** The output between two reads of the log. */
+interface Period {
+  readonly from: number;
+  readonly to: number;
+  wasWell: boolean;
+}
+
+interface Template {
+  block: ErrorBlock;
+  counts: { readonly period: Period; count: number }[];
+  surgeSince?: number | undefined;
+}
+
+const keyOf = ({ headline, place = '' }: ErrorBlock): string => `${templateOf(headline)} ${place}`;
+const total = (counts: Template['counts']): number => Math.round(counts.reduce((sum, { count }) => sum + count, 0));
+
+export class ErrorHistory {
+  readonly #templates: Map<string, Template> = new Map();
+  readonly #periods: Period[] = [];
+
+  /** Adds the errors that were written since the last call. @param weight is above 1 if only a part of the output was read */
+  add(blocks: readonly ErrorBlock[], at: number, weight = 1): void {
+    const period = { from: this.#periods.at(-1)?.to ?? at, to: at, wasWell: false };
+    this.#periods.push(period);
+    while (this.#periods[0]!.to < at - REMEMBERED_MS) this.#periods.shift();
+    for (const block of blocks) {
+      const key = keyOf(block);
+      const template = this.#templates.get(key) ?? { block, counts: [] };
+      const last = template.counts.at(-1);
+      template.block = block;
+      if (last?.period === period) last.count += weight;
+      else template.counts = [...template.counts.filter((each) => each.period.to >= at - REMEMBERED_MS), { period, count: 1 }];
+      this.#templates.delete(key);
+      this.#templates.set(key, template);
+      if (this.#templates.size > TEMPLATES_MAX) this.#templates.delete(this.#templates.keys().next().value!);
+    }
+  }
+
+  /** The program was well during all of this time. */
+  noteWell(from: number, to: number): void {
+    for (let at = this.#periods.length - 1; at >= 0; at--) {
+      const period = this.#periods[at]!;
+      if (period.wasWell || period.from < from) return;
+      period.wasWell = period.to <= to;
+    }
+  }
+
+  /** Returns the errors that are new or much more frequent since then, the latest first. */
+  newSince(since: number): readonly LoggedError[] {
+    return [...this.#templates.values()].flatMap((template) => this.#ifNew(template, since) ?? []).reverse();
+  }
+
+  headlinesSince(since: number): readonly string[] {
+    return [...this.#templates.values()].flatMap(({ block, counts }) =>
+      counts.at(-1)!.period.to > since ? [block.headline] : [],
+    );
+  }
+
+  /** True if the program wrote this error only before then, or as often while it was well. */
+  isUsual(block: ErrorBlock, since: number): boolean {
+    const template = this.#templates.get(keyOf(block));
+    return template !== undefined && this.#ifNew(template, since) === undefined;
+  }
+
+  /** Returns the new errors that keep coming. They stay new for as long as they do. */
+  trackSurges(since: number, now: number): readonly LoggedError[] {
+    return [...this.#templates.values()].flatMap((template) => {
+      const isOver = now - template.counts.at(-1)!.period.to > SURGE_QUIET_MS;
+      if (isOver || now - (template.surgeSince ?? now) > SURGE_MS_MAX) template.surgeSince = undefined;
+      const error = isOver || template.block.severity === 'remark' ? undefined : this.#ifNew(template, since);
+      if (error === undefined) return [];
+      if (error.count >= SURGE_COUNT_MIN && error.lastAt > error.firstAt) template.surgeSince ??= error.firstAt;
+      return template.surgeSince === undefined ? [] : [{ ...error, firstAt: template.surgeSince }];
+    });
+  }
+
+  #ifNew({ block, counts, surgeSince }: Template, since: number): LoggedError | undefined {
+    const lastAt = counts.at(-1)!.period.to;
+    if (lastAt <= since) return undefined;
+    const start = surgeSince === undefined ? since : Math.min(since, surgeSince - 1);
+    const isBefore = ({ to, wasWell }: Period): boolean => wasWell && to <= start;
+    const recent = counts.filter(({ period }) => period.to > start);
+    const [count, countBefore] = [total(recent), total(counts.filter(({ period }) => isBefore(period)))];
+    const first = recent[0]!.period;
+    if (countBefore > 0 && surgeSince === undefined) {
+      const wellMs = this.#periods.filter(isBefore).reduce((sum, { from, to }) => sum + to - from, 0);
+      const expected = (countBefore / Math.max(1, wellMs)) * (this.#periods.at(-1)!.to - first.from);
+      if (count < Math.max(REPEATS_MIN, RATE_FACTOR * expected)) return undefined;
+    }
+    return { ...block, source: 'log', count, countBefore, firstAt: first.to, lastAt };
+  }
+}

@@ -1,0 +1,39 @@
+// Tells steady growth from a step or a sawtooth, in constant space, over a minute as well as over a day.
+import type { Millis } from '@reknit/base';
+
+/** Each scale keeps the lowest value of each of its last periods, because garbage that is collected does not raise that. */
+const PERIODS_MS: readonly Millis[] = [5000, 60_000, 15 * 60_000, 4 * 3_600_000];
+const POINTS = 6;
+
+export interface Growth {
+  readonly since: number;
+  readonly spanMs: Millis;
+  readonly from: number;
+  readonly to: number;
+}
+
+export class Trend {
+  readonly #scales: readonly { readonly at: number; value: number }[][] = PERIODS_MS.map(() => []);
+
+  add(value: number, at: number): void {
+    for (const [scale, points] of this.#scales.entries()) {
+      const last = points.at(-1);
+      // A timer may come a little early.
+      if (last !== undefined && at - last.at < 0.9 * PERIODS_MS[scale]!) last.value = Math.min(last.value, value);
+      else if (points.push({ at, value }) > POINTS) points.shift();
+    }
+  }
+
+  /** Returns the growth on each scale on which every period has added its share, the longest first. */
+  get growths(): readonly Growth[] {
+    return this.#scales
+      .flatMap((points) => {
+        const [first, last] = [points[0], points[POINTS - 1]];
+        if (first === undefined || last === undefined || last.value <= first.value) return [];
+        const stepMin = (last.value - first.value) / POINTS / 4;
+        const isSteady = points.every(({ value }, at) => at === 0 || value - points[at - 1]!.value >= stepMin);
+        return isSteady ? [{ since: first.at, spanMs: last.at - first.at, from: first.value, to: last.value }] : [];
+      })
+      .reverse();
+  }
+}
