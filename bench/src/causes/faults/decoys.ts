@@ -1,0 +1,84 @@
+// Failures whose evidence points to a wrong cause.
+import type { Fault } from '../fault.js';
+import { nginx, node, python } from '../programs.js';
+
+const FAILS = 'if (on) response.statusCode = 500;';
+const logs = (line: string): string => `if (on) console.error(${JSON.stringify(line)});`;
+
+export const DECOYS: readonly Fault[] = [
+  {
+    name: 'error-in-url',
+    decoy: 'disk-full',
+    expected: ['unknown'],
+    program: node({ work: FAILS }),
+    inject:
+      "on; for _ in 1 2 3; do curl -s -A 'Error: out of memory' 127.0.0.1:$PORT/ENOSPC:%20no%20space%20left%20on%20device; done",
+  },
+  {
+    name: 'foreign-path',
+    decoy: 'permission-denied',
+    expected: ['new-error'],
+    program: node({
+      work: `${logs("Error: EACCES: permission denied, open '%DIR%/../private'")} if (on) null.total;`,
+      fields: { user: 'nobody' },
+    }),
+    inject: 'install -m 600 /dev/null ../private; on',
+  },
+  {
+    name: 'usual-error',
+    decoy: 'dependency-down',
+    expected: ['new-error'],
+    program: node({
+      top: "setInterval(() => require('node:net').connect(%PEER%, '127.0.0.1').on('error', console.error), 400);",
+      work: 'if (on) null.total;',
+      fields: { env: { METRICS: '127.0.0.1:%PEER%' } },
+    }),
+    inject: 'on',
+  },
+  {
+    name: 'unused-full-disk',
+    decoy: 'disk-full',
+    expected: ['busy-loop'],
+    program: node({ top: "require('node:os').setPriority(3);", work: 'while (on);' }),
+    prepare: 'disk archive size=1m',
+    inject: 'cat /dev/zero > archive/old || true; on',
+  },
+  {
+    name: 'relayed-error',
+    decoy: 'disk-full',
+    expected: ['new-error', 'unknown'],
+    program: node({ work: logs('upload failed, the remote side says: No space left on device') + FAILS }),
+    inject: 'on',
+  },
+  {
+    name: 'bug-beside-outage',
+    decoy: 'dependency-down',
+    expected: ['new-error'],
+    program: python({ work: '1 / (not on)' }),
+    dependency: node({ work: "if (fs.existsSync('off')) response.statusCode = 503;" }, 'peer'),
+    inject: 'touch off; on',
+  },
+  {
+    name: 'scanner-404',
+    decoy: 'missing-file',
+    expected: ['dependency-down'],
+    program: nginx('root www; location /health { proxy_pass http://127.0.0.1:%PEER%; }'),
+    outside: python({}),
+    prepare: 'mkdir www; touch www/work',
+    inject: 'crash $PEER; while sleep 0.5; do curl -s 127.0.0.1:$PORT/admin.php; done &',
+  },
+  {
+    name: 'words-in-source',
+    decoy: 'dependency-slow',
+    expected: ['new-error'],
+    program: python({ work: "if on: {}['connection timed out, permission denied'[:4]]" }),
+    inject: 'on',
+  },
+  {
+    name: 'warning-then-kill',
+    decoy: 'out-of-memory',
+    expected: ['signalled'],
+    program: node({ work: logs('cache is out of memory, evicting') }),
+    inject: 'on; sleep 2; kill -9 $(pids $PORT)',
+  },
+];

@@ -1,0 +1,6 @@
+import type { Fault } from './fault.js';
+import { DECOYS } from './faults/decoys.js';
+import { IN_PROGRAMS } from './faults/in-programs.js';
+import { IN_SERVERS } from './faults/in-servers.js';
+
+export const SETS: Readonly<Record<string, readonly Fault[]>> = { programs: IN_PROGRAMS, servers: IN_SERVERS, decoys: DECOYS };
