@@ -28,7 +28,7 @@ export function createExistingEtcdClient(
   const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members, over);
   return {
     ...splitByEndpoint(records, memberClient ?? records),
-    level: async (options) => levelIn((await records.get('_system', LEVEL_KEY, options))?.value),
+    level: levelKeeper(records),
     external: {
       endpoints: () => connection.etcd.endpoints,
       explain: (failure) => ({ refusal: explainRefusal(connection.etcd, failure), next: etcdctlCheck(connection.etcd) }),
@@ -38,6 +38,20 @@ export function createExistingEtcdClient(
       connection.close();
       memberClient?.close();
     },
+  };
+}
+
+/** Reads the level, and writes it again if the etcd was emptied or restored. Otherwise the next agent would take no role in a database. */
+function levelKeeper(records: Pick<StoreClient, 'get' | 'transact'>): (options: CallOptions) => Promise<number> {
+  let highest = 0;
+  return async (options) => {
+    const found = await records.get('_system', LEVEL_KEY, options);
+    const stored = levelIn(found?.value);
+    highest = Math.max(highest, stored);
+    if (stored === highest) return highest;
+    const when = [{ key: LEVEL_KEY, modRevision: found?.modRevision ?? 0 }];
+    await records.transact('_system', { when, writes: [{ kind: 'put', key: LEVEL_KEY, value: `${highest}` }] }, options);
+    return highest;
   };
 }
 
