@@ -38,6 +38,8 @@ export type Search =
   | { readonly kind: 'stalls' }
   /** The truth checker makes one round on a single host, and looks for harm. */
   | { readonly kind: 'truth'; readonly workload: Deployment['workload']; readonly round: Round }
+  /** The truth checker makes edits of reknit.yaml, and looks for harm. */
+  | { readonly kind: 'edits' }
   /** Three agents drain or stop a host through a random fault. */
   | { readonly kind: 'moves' }
   /** An agent, a host, a link or the store fails in the rollout of a fleet. */

@@ -1,4 +1,4 @@
-// Two bugs that Reknit 0.2.0 had. Each shows only in a full deployment, and the truth checker must call it harm.
+// Bugs that released versions had. Each shows only in a full deployment, and the truth checker must call it harm.
 import type { Mutant } from '../mutant.js';
 
 export const HARM_MUTANTS: readonly Mutant[] = [
@@ -43,6 +43,17 @@ export const HARM_MUTANTS: readonly Mutant[] = [
         find: 'free < needed + segmentBytes * KEPT_FROM_STATES || ',
         replace: '',
       },
+    ],
+  },
+  {
+    name: 'instances-named-by-position',
+    why: "A change of a database's hosts renames the instances that stay, so they are stopped and start on other directories.",
+    reference: { text: 'changing the hosts of a database', url: 'databases.md#changing-its-hosts' },
+    part: 'failover',
+    search: { kind: 'edits' },
+    edits: [
+      { file: 'packages/operations/src/cluster/instance-names.ts', find: 'assignNames(listed, known)', replace: 'listed' },
+      { file: 'packages/recovery/src/rollout/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
     ],
   },
 ];

@@ -146,7 +146,7 @@ function peersOf({ name, instances, ports, hosts }: Declared, given: Field, { fl
       .slice(0, instances)
       .map((port, at) => ({ name: subjectAt(at), subject: subjectAt(at), address: '127.0.0.1', port }));
   for (const key of ['instances', 'whenCutOff'].filter((each) => given.has(each)))
-    given.get(key).fail('does not apply to a database in a fleet, which has one instance on each of its  hosts:');
+    given.get(key).fail('does not apply to a database in a fleet, which has one instance on each of its hosts: remove it');
   if (ports.length !== 1 && ports.length !== hosts.length)
     given.get('ports').fail(`has ${ports.length} ports for ${hosts.length} hosts: expected one for all, or one for each`);
   const peers = hosts.map((host, at): Peer => {
