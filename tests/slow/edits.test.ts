@@ -86,7 +86,7 @@ test("a new host in the primary's position takes its name", async () => {
 test('the last copy of the data is not removed or restarted', async () => {
   const edits = [
     change({ hosts: ['c'] }),
-    change({ hosts: ['b'] }, { way: 'apply' }),
+    change({ hosts: ['b'] }, { way: 'apply', hosts: ['c'] }),
     change({ hosts: ['b'] }, { hosts: ['a', 'c', 'b'], lost: 'b' }),
     change({ hosts: ['b'] }),
     change({ env: { VERSION: 'v2' } }),

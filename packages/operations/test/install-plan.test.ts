@@ -35,8 +35,9 @@ function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial
   });
   const release = { ...BUILD, arches: ['x64'] };
   const situation = { folder, machines, release, members: membersNamed('a', 'b'), force: false, start: true, ...changes };
-  const planned = planHost(situation, machines[0]!);
-  return { ...planned, problems: [...problemsOf(situation, machines[0]!, planned), ...problemsOfFleet(situation)] };
+  const own = machines.find(({ name }) => name === 'a')!;
+  const planned = planHost(situation, own);
+  return { ...planned, problems: [...problemsOf(situation, own, planned), ...problemsOfFleet(situation)] };
 }
 
 test('a declaration that is not deployed reaches neither a running host nor a new one', () => {
@@ -84,4 +85,11 @@ test.each<[RegExp, ...Parameters<typeof plan>]>([
 test('a declaration moves between files although it refers to an anchor outside it', () => {
   const merged = withDeclarationOf('data: &place /srv\nbackup: *place', 'pages: &none []\nmetrics: *none');
   expect(valuesOf(merged)).toEqual({ metrics: [], backup: '/srv' });
+});
+
+test('the hosts of a fleet with a proxy keep their positions until the upgrade is finished', () => {
+  const yaml = `${SETTINGS}components: { db: { driver: redis, data: /db, ports: 6379, replication: { proxy: 6400 } } }\n`;
+  const reordered = yaml.replace(/( +a: .*\n)( +b: .*\n)/, '$2$1').replace('7401', '7500');
+  const problems = (keepsNames: boolean) => plan({ yaml, keepsNames }, reordered).problems;
+  expect([problems(false), problems(true)]).toEqual([[expect.stringMatching(/moves host a from position 1/)], []]);
 });

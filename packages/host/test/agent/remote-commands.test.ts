@@ -5,6 +5,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { PeerSessions } from '../../src/agent/gossip/peer-sessions.js';
+import { NAMES_MARK } from '../../src/agent/remote/channel.js';
 import { peerOver } from '../../src/agent/remote/run-on-host.js';
 import { commandServer } from '../../src/agent/remote/serve-commands.js';
 import { parseAgentConfig, runOnHost } from '../../src/index.js';
@@ -28,6 +29,8 @@ async function listen(takesCommands = true): Promise<{ readonly address: string;
     runtime,
     secret,
     dispatch: () => Promise.reject(new Error('every call is refused')),
+    takesNoCommands: !takesCommands,
+    names: async () => ({ host: 'b' }),
     dataDir: '/data',
     host: 'b',
     reknit: [process.execPath, script],
@@ -37,7 +40,7 @@ async function listen(takesCommands = true): Promise<{ readonly address: string;
     secret,
     address,
     onMessage: () => undefined,
-    ...(takesCommands && { onCommand }),
+    onCommand,
   });
   onTestFinished(() => {
     sessions.close();
@@ -82,6 +85,15 @@ test('the deprecated runOnHost runs a command with the secret of a configuration
 test.each([[['run', '--', 'true']], [['restore']], [[]], [['status', 'a\0b']]])('%j is refused', async (words) => {
   const { code, output } = call((await listen()).address, words);
   expect([await code, output]).toEqual([1, { stdout: '', stderr: expect.stringMatching(/^reknit: b (does not|cannot) run/) }]);
+});
+
+test('an agent that takes no commands tells the names of its instances, and runs nothing on that session', async () => {
+  const { address } = await listen(false);
+  const peer = peerOver({ ...runtime, secret, mark: NAMES_MARK }, address);
+  expect(await peer.call('stop-all', { by: 'me@a' })).toEqual({ host: 'b' });
+  await expect(peer.run({ words: ['status'], origin: { by: 'me@a' }, onOutput: () => undefined })).rejects.toMatchObject({
+    code: 'lost',
+  });
 });
 
 test('another secret, an agent that takes no commands, and none at all are told apart', async () => {
