@@ -1,8 +1,10 @@
 // Computes which fields of a component differ between two declarations, and what each change costs a running instance.
+
 import { ownValue } from '@reknit/base';
 import type { ChangedField, DatabaseUpdate } from '@reknit/recovery/rollout';
 import { KINDS } from '../kinds/built-in.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
+import { gainedPeers } from '../proxy/proxy-component.js';
 import type { ProcessComponent } from './component.js';
 
 type Cost = ChangedField['cost'];
@@ -81,7 +83,10 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   replication: whole('replication', 'refresh'),
   // It is among the settings of the kind too.
   backup: ignored,
-  command: whole('command', 'restart'),
+  command: (before, after) =>
+    gainedPeers(before, after) === undefined
+      ? differs('command', 'restart', before.command, after.command)
+      : differs('hosts', 'refresh', before.command, after.command),
   cwd: workingDirectory,
   release: ignored,
   env: (before, after) =>

@@ -2,9 +2,12 @@
 // until its next start, unless only the agent reads what has changed. A file for each instance carries that over the agent's end.
 //
 // A running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
+
 import { join } from 'node:path';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+import { RECORD_VARIABLE } from '../proxy/peers.js';
+import { gainedPeers, isFront } from '../proxy/proxy-component.js';
 import { ChangeHistory } from './change-history.js';
 import { changedFields, databaseUpdate } from './changed-fields.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
@@ -93,15 +96,23 @@ export class InstanceRegistry {
     return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
   }
 
-  /** Records that this process runs the instance's declaration and has read these files. */
-  noteStarted(
-    managed: ManagedInstance,
-    process: ProcessIdentity,
-    files: StartRecord['files'] = this.filesOf(managed.component),
-  ): void {
+  /** A proxy or a sentinel reads its peers from its start record. */
+  variablesFor({ component, instance }: ManagedInstance): Readonly<Record<string, string>> {
+    return isFront(component) ? { [RECORD_VARIABLE]: this.#recordPath(instance.subject) } : {};
+  }
+
+  /** Records that this process runs the instance's declaration. @param read its files, if this agent has just started it */
+  noteStarted(managed: ManagedInstance, process: ProcessIdentity, read?: StartRecord['files']): void {
     const { started, instance } = managed;
     const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
-    managed.started = { process, files, envFiles: isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] }) };
+    const envFiles = isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] });
+    const followsPeers = isSame ? started.followsPeers : read && isFront(managed.component);
+    managed.started = {
+      process,
+      files: read ?? this.filesOf(managed.component),
+      envFiles,
+      ...(followsPeers && { followsPeers }),
+    };
     this.#record(managed);
   }
 
@@ -166,7 +177,7 @@ export class InstanceRegistry {
     const managed: ManagedInstance = {
       ...shared,
       ...declarationAt(record?.component ?? shared.changes.component, record?.place ?? shared.assignments.of(subject)),
-      ...(record === undefined ? {} : { started: { process: record.process, files: record.files, envFiles: record.envFiles } }),
+      ...(record === undefined ? {} : { started: startIn(record) }),
       isSurplus: false,
       watched: undefined,
       outputFrom: undefined,
@@ -213,6 +224,8 @@ export class InstanceRegistry {
   }
 }
 
+const startIn = ({ component: _, place: __, ...started }: StartRecord): NonNullable<ManagedInstance['started']> => started;
+
 const NO_DRIFT = {
   outdatedFields: [],
   outdatedFiles: [],
@@ -228,6 +241,8 @@ function fieldDrift(
 ): Pick<InstanceDrift, 'outdatedFields' | 'update'> {
   const fields = changedFields(managed.component, next.component).filter(({ cost }) => cost !== 'refresh');
   if (managed.place.port !== next.place.port) fields.push({ name: 'ports', cost: 'restart' });
+  if (managed.started?.followsPeers !== true && (gainedPeers(managed.component, next.component) ?? []).length > 0)
+    fields.push({ name: 'hosts', cost: 'restart' });
   const outdatedFields = fields.map(({ name }) => name);
   const update = fields.length === 0 ? undefined : databaseUpdate(managed.component, next.component);
   if (update === undefined) return { outdatedFields };

@@ -24,6 +24,8 @@ export interface ManagedInstance {
     readonly files: Readonly<Record<string, string>>;
     /** The digests of its env files, which a reload does not read again. */
     readonly envFiles?: Readonly<Record<string, string>> | undefined;
+    /** It is a proxy or a sentinel that takes up changed peers. One that an older version has started does not. */
+    readonly followsPeers?: boolean | undefined;
   };
   /** The variables that this agent gave its latest process, beside its own. */
   variables?: Readonly<Record<string, string>>;

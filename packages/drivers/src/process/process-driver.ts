@@ -205,7 +205,7 @@ export class ProcessDriver implements Driver {
     const way = digestOf(managed.component);
     const files = this.#registry.filesOf(managed.component);
     const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#incarnations.ownerOf(subject), [SETTINGS_VARIABLE]: way };
-    const process = spawnInstance(this.#spawner, managed, marks, (exit) =>
+    const process = spawnInstance(this.#spawner, managed, { ...marks, ...this.#registry.variablesFor(managed) }, (exit) =>
       this.#ended(subject, { process, bootId: token, code: exit.code }, () => onEnd(this.#endOf(subject, process, exit))),
     );
     this.examiner?.noteProcess(subject);

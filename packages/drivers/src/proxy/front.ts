@@ -1,8 +1,10 @@
 // What a proxy and a sentinel share: they listen on every host, and learn the primary from the routes of the agents.
+
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { SOCKET_OPTIONS } from './forwarder.js';
-import { type Address, isSameAddress } from './route-protocol.js';
+import type { Peers } from './peers.js';
+import type { Address } from './route-protocol.js';
 import { type Route, type RouteAnswer, watchRoute } from './route-watch.js';
 import { nextTarget, type Target } from './target.js';
 
@@ -12,31 +14,39 @@ export interface FrontSettings {
   readonly address: string;
   readonly port: number;
   readonly routePort: number;
-  /** It leads to nothing else, whatever a route says. */
+  /** The instances at its start. */
   readonly peers: readonly Address[];
 }
 
 interface Follower {
+  /** It leads to nothing else, whatever a route says. */
+  readonly peers: Peers;
   readonly onTarget: (target: Target, before: Target | undefined) => void;
   readonly log: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-export const routesOf = ({ component, peers, routePort }: FrontSettings): readonly Route[] =>
-  [...new Set(peers.map((peer) => peer.address))].map((address) => ({ address, port: routePort, component }));
+export const routeAt = ({ component, routePort }: FrontSettings, address: string): Route => ({
+  address,
+  port: routePort,
+  component,
+});
 
-export function followPrimary(settings: FrontSettings, { onTarget, log, signal }: Follower): void {
+export function followPrimary(settings: FrontSettings, { peers, onTarget, log, signal }: Follower): void {
   let target: Target | undefined;
   const hear = (route: string, given: RouteAnswer, askedAt: number): void => {
-    const isAllowed = typeof given === 'string' || settings.peers.some((peer) => isSameAddress(peer, given));
+    const isAllowed = typeof given === 'string' || peers.has(given);
     const before = target;
     target = nextTarget(before, { route, answer: isAllowed ? given : 'none', askedAt, now: performance.now() });
     if (target === undefined) return;
     onTarget(target, before);
     if (target.primary !== before?.primary || target.standing !== before.standing) log(describe(target));
   };
-  for (const route of routesOf(settings))
-    void watchRoute(route, (answer, askedAt) => hear(route.address, answer, askedAt), signal);
+  peers.watchEach(signal, (address, until) => {
+    // The last word of a route that is no longer asked must not stand for ever.
+    until.addEventListener('abort', () => signal.aborted || hear(address, 'unknown', performance.now()));
+    void watchRoute(routeAt(settings, address), (answer, askedAt) => hear(address, answer, askedAt), until);
+  });
 }
 
 function describe({ primary: { address, port, epoch }, standing }: Target): string {

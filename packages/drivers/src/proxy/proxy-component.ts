@@ -1,15 +1,26 @@
 // The components NAME-proxy and NAME-sentinel, which every host runs for a database with `replication.proxy` or `.sentinel`.
+
 import { fileURLToPath } from 'node:url';
 import { type Front, frontsOf, LOG_DEFAULTS } from '@reknit/config';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ProcessComponent } from '../process/component.js';
 import type { FrontSettings } from './front.js';
+import { isSameAddress } from './route-protocol.js';
 
 /** They stand for the program in a declaration, which therefore stays the same when an upgrade moves Reknit or Node.js. */
 const PROGRAMS: Readonly<Record<Front['kind'], string>> = { proxy: 'reknit-proxy:', sentinel: 'reknit-sentinel:' };
 
 export const isFront = ({ command }: Pick<ProcessComponent, 'command'>): boolean =>
   Object.values(PROGRAMS).includes(command[0] ?? '');
+
+/** Returns undefined unless both are the same proxy or sentinel, and their commands differ in nothing but the peers. */
+export function gainedPeers(before: ProcessComponent, after: ProcessComponent): FrontSettings['peers'] | undefined {
+  if (!isFront(before) || before.command[0] !== after.command[0]) return undefined;
+  const { peers: known, ...old }: FrontSettings = JSON.parse(before.command[1]!);
+  const { peers, ...next }: FrontSettings = JSON.parse(after.command[1]!);
+  if (JSON.stringify(old) !== JSON.stringify(next)) return undefined;
+  return peers.filter((peer) => !known.some((each) => isSameAddress(each, peer)));
+}
 
 export function withProxyProgram(command: readonly string[]): readonly string[] {
   if (!isFront({ command })) return command;

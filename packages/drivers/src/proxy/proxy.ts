@@ -1,6 +1,8 @@
 // A TCP proxy that leads to the primary of one component. It is no fence: only the primary's agent decides who takes writes.
+
 import { Forwarder } from './forwarder.js';
 import { type FrontSettings, followPrimary, listen } from './front.js';
+import { Peers } from './peers.js';
 import type { Target } from './target.js';
 
 export interface ProxySettings extends FrontSettings {
@@ -12,7 +14,11 @@ export interface ProxySettings extends FrontSettings {
 const HOLD_MS = 5000;
 
 /** @returns a function that stops it @throws if it cannot listen */
-export async function startProxy(settings: ProxySettings, log: (line: string) => void): Promise<() => void> {
+export async function startProxy(
+  settings: ProxySettings,
+  log: (line: string) => void,
+  peers: Peers = new Peers(settings.peers),
+): Promise<() => void> {
   const forwarder = new Forwarder(settings.holdMs ?? HOLD_MS);
   const servers = await listen(settings, (client) => forwarder.accept(client), log);
   const stopping = new AbortController();
@@ -20,7 +26,7 @@ export async function startProxy(settings: ProxySettings, log: (line: string) =>
     if (target.primary !== before?.primary) forwarder.closeJoined();
     forwarder.sendTo(target.standing === 'denied' ? undefined : target.primary);
   };
-  followPrimary(settings, { onTarget, log, signal: stopping.signal });
+  followPrimary(settings, { peers, onTarget, log, signal: stopping.signal });
   return () => {
     stopping.abort();
     for (const server of servers) server.close();

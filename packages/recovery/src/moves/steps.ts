@@ -102,8 +102,14 @@ function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: Fle
     return { state: report.activity === 'starting' ? 'waiting' : 'stays', detail: 'it is an unfinished job' };
   const role = rolesOn(from, fleet).find((each) => each.subject === subject);
   if (role !== undefined) return ofDatabase(role, from, request, fleet);
+  if (isFront(report.component, fleet)) return { state: 'stays', detail: 'every host has one' };
   return { state: 'failed', detail: `it may run on no other host; add one to its  hosts: , or run  reknit stop ${subject}` };
 }
+
+/** Whether this is the proxy or the sentinel of a database. Only those have no digest, and so are not among the declared components. */
+const isFront = (name: string | undefined, { hosts }: FleetView): boolean =>
+  /-(proxy|sentinel)$/.test(name ?? '') &&
+  !hosts.some(({ report }) => report?.declaration?.components.some((each) => each.name === name));
 
 function ofDatabase({ subject, component, term }: RoleReport, from: string, { id }: MoveRequest, fleet: FleetView): Finding {
   const drain = fleet.drains.get(from);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
 import type { ReadableReplica } from '@reknit/recovery';
 import { isListening } from '../../is-listening.js';
-import { type Address, isSameAddress } from '../route-protocol.js';
+import type { Peers } from '../peers.js';
 import { connectionUntil, type Route, request } from '../route-watch.js';
 
 /** An agent observes its instances this often. */
@@ -12,7 +12,7 @@ const ASK_EVERY_MS: Millis = 500;
 /** A silent agent may only be restarting, so its replicas are offered for as long as they accept connections. */
 export async function watchReplicas(
   route: Route,
-  peers: readonly Address[],
+  peers: Peers,
   onReplicas: (replicas: readonly ReadableReplica[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
@@ -21,7 +21,7 @@ export async function watchReplicas(
   while (!signal.aborted) {
     try {
       const answer = await request<{ readonly replicas: typeof known }>(route, `/replica/${route.component}`, agent);
-      known = answer === 'none' ? [] : answer.replicas.filter((each) => peers.some((peer) => isSameAddress(peer, each)));
+      known = answer === 'none' ? [] : answer.replicas.filter((each) => peers.has(each));
       onReplicas(known);
     } catch {
       const accepts = await Promise.all(known.map(isListening));

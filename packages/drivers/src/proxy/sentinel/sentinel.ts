@@ -1,7 +1,9 @@
 // A port for the clients of Redis Sentinel. It follows the routes as a proxy does, and takes no part in a failover.
+
 import type { Socket } from 'node:net';
 import type { ReadableReplica } from '@reknit/recovery';
-import { type FrontSettings, followPrimary, listen, routesOf } from '../front.js';
+import { type FrontSettings, followPrimary, listen, routeAt } from '../front.js';
+import { Peers } from '../peers.js';
 import { isSameAddress } from '../route-protocol.js';
 import type { Target } from '../target.js';
 import type { Topology } from './discovery.js';
@@ -12,9 +14,12 @@ import { Session } from './session.js';
 const SESSIONS_MAX = 10_000;
 
 /** @returns a function that stops it @throws if it cannot listen */
-export async function startSentinel(settings: FrontSettings, log: (line: string) => void): Promise<() => void> {
-  const { component: name, address, port, peers } = settings;
-  const routes = routesOf(settings);
+export async function startSentinel(
+  settings: FrontSettings,
+  log: (line: string) => void,
+  peers: Peers = new Peers(settings.peers),
+): Promise<() => void> {
+  const { component: name, address, port } = settings;
   const sessions = new Set<Session>();
   const offered = new Map<string, readonly ReadableReplica[]>();
   let target: Target | undefined;
@@ -25,8 +30,10 @@ export async function startSentinel(settings: FrontSettings, log: (line: string)
       self: { address, port },
       primary: target?.primary,
       isServing: serving !== undefined,
-      replicas: [...offered.values()].flat().filter((each) => serving === undefined || !isSameAddress(each, serving)),
-      otherSentinels: routes.filter((each) => each.address !== address).map((each) => ({ address: each.address, port })),
+      replicas: peers.addresses
+        .flatMap((each) => offered.get(each) ?? [])
+        .filter((each) => serving === undefined || !isSameAddress(each, serving)),
+      otherSentinels: peers.addresses.filter((each) => each !== address).map((each) => ({ address: each, port })),
     };
   };
   const accept = (socket: Socket): void => {
@@ -44,9 +51,10 @@ export async function startSentinel(settings: FrontSettings, log: (line: string)
   };
   const servers = await listen(settings, accept, log);
   const stopping = new AbortController();
-  followPrimary(settings, { onTarget: announce, log, signal: stopping.signal });
-  for (const route of routes)
-    void watchReplicas(route, peers, (replicas) => offered.set(route.address, replicas), stopping.signal);
+  followPrimary(settings, { peers, onTarget: announce, log, signal: stopping.signal });
+  peers.watchEach(stopping.signal, (each, until) => {
+    void watchReplicas(routeAt(settings, each), peers, (replicas) => offered.set(each, replicas), until);
+  });
   return () => {
     stopping.abort();
     for (const server of servers) server.close();
