@@ -328,7 +328,8 @@ describe('rounds', () => {
     const changing = Object.entries(COMMANDS).filter(([, { changes, callers }]) => changes && callers.includes('socket'));
     const kinds = changing.map(([kind]) => kind);
     expect(kinds).toEqual(expect.arrayContaining(drawn));
-    expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual(SENT_FOR_DATABASE_BACKUPS);
+    // A world of the checker has a fixed set of machines. tests/e2e/host-change.test.ts adds and removes real ones.
+    expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([...SENT_FOR_DATABASE_BACKUPS, 'change-roster']);
   });
 
   test('a seed always gives the same rounds, and they mend what they break', () => {

@@ -19,6 +19,8 @@ import {
   requireLinux,
   storageFlagsOf,
   withJoining,
+  withRecordedHosts,
+  withRunningHomes,
 } from '@reknit/operations/cluster';
 import { invalidError, reasonOf } from '@reknit/operations/common';
 import { terminalFor } from '../output/terminal.js';
@@ -47,12 +49,13 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
 
 async function declaredStart(options: UpOptions): Promise<Start> {
   const { file, json = false, inBackground = false, ...rest } = options;
-  const read = file === undefined ? NO_FILE : await readSettingsFile(file);
+  const written = file === undefined ? NO_FILE : await readSettingsFile(file);
+  const data = directoryToStart(rest.data, written);
+  const read = withRecordedHosts(file, written, data);
   const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
-  const data = directoryToStart(rest.data, read);
   await finishInterruptedRestore(resolve(data));
-  const plan = planUp(read, { ...rest, data });
+  const plan = await withRunningHomes(planUp(read, { ...rest, data }), read);
   const declaration = file === undefined ? undefined : await namedStartDeclaration(file, read, plan);
   const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);

@@ -8,9 +8,9 @@ import type { ClientOptions } from '@reknit/client';
 import { type CallOptions, type Condition, type ExternalStore, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
 import { type ExistingEtcd, etcdctlCheck, explainRefusal } from './etcd-access.js';
 import { EtcdConnection } from './etcd-connection.js';
-import { createEtcdStoreClient, type EtcdStoreClient, storeClientOver } from './store-client.js';
+import { createEtcdStoreClient, type MembersClient, storeClientOver } from './store-client.js';
 
-export interface ExistingEtcdClient extends EtcdStoreClient {
+export interface ExistingEtcdClient extends MembersClient {
   readonly external: ExternalStore;
   /** Takes up other endpoints or credentials. The prefix stays. */
   change(etcd: ExistingEtcd): void;
@@ -34,6 +34,7 @@ export function createExistingEtcdClient(
       explain: (failure) => ({ refusal: explainRefusal(connection.etcd, failure), next: etcdctlCheck(connection.etcd) }),
     },
     change: (next) => connection.change(withTls(next)),
+    useEndpoints: (next) => memberClient?.useEndpoints(next),
     close: () => {
       connection.close();
       memberClient?.close();

@@ -33,6 +33,11 @@ export interface EtcdStoreClient extends StoreClient {
   close(): void;
 }
 
+export interface MembersClient extends EtcdStoreClient {
+  /** Later calls go to these members. Those under way are not disturbed. */
+  useEndpoints(endpoints: readonly string[]): void;
+}
+
 /**
  * Creates a client for both keyspaces of Reknit's own members.
  * @param over the transport, by default HTTP/2, its certificate, and who calls
@@ -40,11 +45,23 @@ export interface EtcdStoreClient extends StoreClient {
 export const createEtcdStoreClient = (
   endpoints: readonly string[],
   over: Pick<ClientOptions, 'transport' | 'tls' | 'secret' | 'auth'> = {},
-): EtcdStoreClient => {
-  const system = createClient({ endpoints, keyspace: '_system', ...over });
+): MembersClient => {
+  const connect = (to: readonly string[]): Record<Keyspace, Client> => ({
+    _system: createClient({ endpoints: to, keyspace: '_system', ...over }),
+    default: createClient({ endpoints: to, keyspace: 'default', ...over }),
+  });
+  const clients = connect(endpoints);
+  const replaced: Client[] = [];
   return {
-    ...storeClientOver({ _system: system, default: createClient({ endpoints, keyspace: 'default', ...over }) }),
-    level: (options) => mapped(levelOf(system, options)),
+    ...storeClientOver(clients),
+    level: (options) => mapped(levelOf(clients._system, options)),
+    useEndpoints: (next) => {
+      for (const older of replaced.splice(0, replaced.length, ...Object.values(clients))) older.close();
+      Object.assign(clients, connect(next));
+    },
+    close: () => {
+      for (const client of [...replaced, ...Object.values(clients)]) client.close();
+    },
   };
 };
 

@@ -31,17 +31,17 @@ const REPLICAS = v.array(v.object({ keyspace: v.string(), shardId: v.optional(v.
 export class ClusterFacts {
   readonly locks: GroupLocks;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #members: readonly { readonly name: string; readonly connection: PolledConnection }[];
+  readonly #members: readonly MemberAddress[];
+  readonly #line: NodePlatform['line'];
+  readonly #connections: Map<string, PolledConnection> = new Map();
   readonly #quorums: QuorumViews = new QuorumViews();
   readonly #replicas: ReplicaStates = new ReplicaStates();
   #pollAt: Millis = 0;
 
   constructor({ clock, members, line, withClient }: ClusterFactsOptions) {
     this.#clock = clock;
-    this.#members = members.map(({ name, clientUrl }) => ({
-      name,
-      connection: line(`${clientUrl}/reknit/replicas?shards=true`),
-    }));
+    this.#members = members;
+    this.#line = line;
     this.locks = new GroupLocks({ now: (): Millis => clock.now(), withClient });
   }
 
@@ -72,11 +72,14 @@ export class ClusterFacts {
     const now = this.#clock.now();
     if (now < this.#pollAt) return;
     this.#pollAt = now + POLL_EVERY_MS;
-    for (const { name, connection } of this.#members)
+    for (const { name, clientUrl } of this.#members) {
+      const connection = this.#connections.get(clientUrl) ?? this.#line(`${clientUrl}/reknit/replicas?shards=true`);
+      this.#connections.set(clientUrl, connection);
       void connection.get(ANSWER_WITHIN_MS).then((outcome) => {
         const replicas = outcome.kind === 'answered' ? parseAs(REPLICAS, outcome.body) : undefined;
         if (replicas !== undefined) this.#replicas.note(name, replicas, this.#clock.now());
       });
+    }
   }
 
   /** Problems with clients' keys are reported for the leader of their keyspace only, so that one agent handles them. */

@@ -81,6 +81,8 @@ type NodeDriver = Driver &
   Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look'> & {
     /** The sharded keyspaces that its members have named in their last answers. */
     keyspaces(): readonly string[];
+    /** Follows a change of the fleet's hosts. Its own nodes keep their names and URLs. */
+    changeMembers(nodes: readonly NodeSpec[], otherUrls: readonly string[]): void;
   };
 
 export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
@@ -109,7 +111,9 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     if (refusal !== undefined) signs.ended(subject, refusal);
   };
   const { disk } = runtime;
-  const members = [...nodes, ...otherUrls.map((clientUrl) => ({ name: clientUrl, clientUrl }))];
+  const namedByUrl = (clientUrl: string): MemberAddress => ({ name: clientUrl, clientUrl });
+  // All parts of the driver share this list, and read it at each use.
+  const members = [...nodes, ...otherUrls.map(namedByUrl)];
   const unsafeRecovery =
     lastResort === undefined ? undefined : new UnsafeRecovery({ disk, ask: platform.ask, resort: lastResort, members });
   const isGone = (process: ProcessIdentity | undefined): boolean =>
@@ -140,6 +144,10 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     withClient('default', (client) => readShardLayout(client, { timeoutMs: SHARDS_ASK_MS }));
   return {
     keyspaces,
+    changeMembers: (own, others) => {
+      for (const node of own) specs.set(node.name, node);
+      members.splice(0, members.length, ...own, ...others.map(namedByUrl));
+    },
     subjects: [...specs.keys()],
     endpoint: (subject) => specOf(subject).clientUrl,
     state: (process) => runtime.processes.state(process),
@@ -195,7 +203,9 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     settle: (subject, order) => replaceLostMember(disk, withClient, specOf(subject), order),
     lackWithout: async (subject) => {
       const lack =
-        otherUrls.length === 0 ? undefined : await withClient('default', (client) => lackWithout(client, specOf(subject)));
+        members.length === nodes.length
+          ? undefined
+          : await withClient('default', (client) => lackWithout(client, specOf(subject)));
       return lack ?? (members.length === 1 || keyspaces().length === 0 ? undefined : shardRiskWithout(await layout(), subject));
     },
     lossWithout: async (subject) =>

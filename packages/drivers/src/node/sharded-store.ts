@@ -1,12 +1,16 @@
 // Implements the engine's `ShardedStore` over the members' service reknit.v1.Keyspaces.
 import { type Client, type ClientOptions, Code, createClient, EtcdError } from '@reknit/client';
 import type { CallOptions, ShardedStore, ShardHolder, ShardLayout } from '@reknit/recovery';
-import { storeClientOver } from '../etcd/store-client.js';
+import { type MembersClient, storeClientOver } from '../etcd/store-client.js';
 
 const NO_KEYSPACES: ShardLayout = { keyspaces: [], members: [], held: false };
 
 /** It connects at its first call, so it costs a cluster without keyspaces nothing. */
-export function createShardedStore(options: Omit<ClientOptions, 'keyspace'>): ShardedStore & Disposable {
+export function createShardedStore(
+  given: Omit<ClientOptions, 'keyspace'>,
+): ShardedStore & Disposable & Pick<MembersClient, 'useEndpoints'> {
+  let options = given;
+  let replaced: Client | undefined;
   let opened: Client | undefined;
   const client = (): Client => (opened ??= createClient(options));
   return {
@@ -17,7 +21,14 @@ export function createShardedStore(options: Omit<ClientOptions, 'keyspace'>): Sh
       await using shard = createClient({ ...options, keyspace });
       return await use(storeClientOver({ default: shard, _system: shard }));
     },
-    [Symbol.dispose]: () => opened?.close(),
+    useEndpoints(endpoints) {
+      replaced?.close();
+      [replaced, opened, options] = [opened, undefined, { ...options, endpoints }];
+    },
+    [Symbol.dispose]() {
+      replaced?.close();
+      opened?.close();
+    },
   };
 }
 

@@ -2,6 +2,7 @@
 // field and what was expected.
 //
 // The sections that come from reknit.yaml have their schema in @reknit/config, so a new field there needs no change in this file.
+
 import { messageOf } from '@reknit/base';
 import { isLoopback, isWildcard } from '@reknit/config';
 import { SECTIONS, stored } from '@reknit/config/stored';
@@ -10,6 +11,7 @@ import type { FleetRecord } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
+import { ROSTER } from './roster/roster.js';
 
 const { changing, expected, flag, list, object, record, string, text } = stored;
 const { pages, backup, tls } = SECTIONS;
@@ -126,6 +128,8 @@ const configuration = object({
   rollout: maybe(rollout as stored.Form<Rollout>),
   /** The latest revision of the whole fleet, with the declarations of all hosts. */
   fleetRecord: maybe(FLEET_RECORD as stored.Form<FleetRecord>),
+  /** Its hosts are those of `gossip`. `outlived` is the digest that the file of `source` had when they replaced its list. */
+  roster: maybe(v.object({ ...v.omit(ROSTER, ['hosts']).entries, outlived: v.optional(text) })),
   /** The file of the last `reknit up` in a fleet. `outlived` is the digest that it had when a revision of the fleet replaced it. */
   source: maybe(object({ path: text, outlived: v.optional(text) })),
 });

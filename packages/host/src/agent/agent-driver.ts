@@ -16,6 +16,7 @@ import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import type { AgentPlatform } from './platform.js';
 import { type CommandServer, type CommandServerOptions, commandServer } from './remote/serve-commands.js';
+import { RosterKeeper } from './roster/roster-keeper.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -25,6 +26,10 @@ export interface AgentDriver {
   readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
+  /** This is undefined without `fleet.remoteCommands`. */
+  readonly roster: RosterKeeper | undefined;
+  /** Takes up the hosts and the members that the configuration names now. */
+  changeHosts(): void;
   /** Ends the singletons if this agent is unable to. */
   readonly fencingWatchdog: FencingWatchdog;
   /** Calls `exit` once no other host waits for the outcome of its `down`. */
@@ -44,6 +49,7 @@ export async function createAgentDriver(
   {
     runtime,
     hostName,
+    configFile,
     secret,
     tls,
     instruments,
@@ -81,7 +87,12 @@ export async function createAgentDriver(
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
   const commands = serveCommands(config, { runtime, secret, host, dispatch, names: () => names(host) });
+  const roster =
+    config.gossip?.remoteCommands === true && configFile !== undefined
+      ? new RosterKeeper(config, configFile, runtime)
+      : undefined;
   const gossip = createGossip(config, {
+    roster,
     onCommand: commands?.accept,
     runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
     instruments: { ...instruments, ask: askAsWitness ?? instruments.ask },
@@ -97,6 +108,11 @@ export async function createAgentDriver(
     processDriver,
     keyspaces: () => nodeDrivers[0]?.keyspaces() ?? [],
     gossip,
+    roster,
+    changeHosts: () => {
+      gossip?.changeHosts(config.gossip!);
+      nodeDrivers[0]?.changeMembers(config.nodes, otherUrlsOf(config));
+    },
     afterDown: commands?.afterDown ?? ((exit) => exit()),
     fencingWatchdog: createFencingWatchdog({
       runtime,
@@ -116,7 +132,10 @@ export async function createAgentDriver(
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
-type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'host' | 'owns' | 'report' | 'onCommand'>;
+type GossipContext = Pick<
+  GossipOptions,
+  'runtime' | 'instruments' | 'secret' | 'host' | 'owns' | 'report' | 'onCommand' | 'roster'
+>;
 
 function createGossip({ gossip, observer }: AgentConfig, context: GossipContext): Gossip | undefined {
   if (gossip === undefined) return undefined;

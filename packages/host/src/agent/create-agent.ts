@@ -1,5 +1,6 @@
 // The agent of one machine: drivers, gossip, engine, rollouts, backup, pages and the control socket. Its subjects outlive it: when it
 // exits, by a signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
+
 import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/drivers';
 import { createAgentCore, type DeclarationReport, ENGINE_DEFAULTS, type Engine, Journal, NO_STORE } from '@reknit/recovery';
 import { componentsInEffect } from '@reknit/recovery/rollout';
@@ -29,8 +30,9 @@ import { fieldsOf, levelOf } from './observe/event-line.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
 import type { AgentPlatform } from './platform.js';
 import { openReplication } from './replication.js';
+import { ownRemoval } from './roster/roster-keeper.js';
 import { stopHost } from './stop-host.js';
-import { pendingStop } from './stop-mark.js';
+import { markStopping, pendingStop } from './stop-mark.js';
 import { upstreamsOptionsOf } from './upstreams.js';
 
 export interface RunningAgent {
@@ -113,7 +115,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
-  await core.start({ afterGroupStop, stoppingFor: stopRequest?.by });
+  await core.start({ afterGroupStop, stoppingFor: stopRequest?.by ?? ownRemoval(config)?.by });
   routes?.declare(components);
 
   const backup = new BackupDuty(
@@ -153,6 +155,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     rollouts,
     specification,
     fleetRollouts,
+    roster: drivers.roster,
     useStore,
     dashboard,
     pages: { findProblems: (specs) => findPageProblems(specs, process.env), test: testPages },
@@ -204,6 +207,18 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     runtime.processes.watch(stopRequest.process, () => {
       if (!stopped) void stopHost(engine, stopRequest).finally(agent.stop);
     });
+  drivers.roster?.follow(() => {
+    const removal = ownRemoval(config);
+    if (removal !== undefined) {
+      log.log('warn', `this host was removed from the fleet by ${removal.by}: stopping everything`);
+      markStopping(config.dataDir);
+      rollouts.interrupt();
+      return void engine.stopAll(`${removal.by}, who has removed this host from the fleet`).finally(agent.stop);
+    }
+    drivers.changeHosts();
+    clients.useEndpoints(config.clientEndpoints);
+    engine.changeMembers(otherUrlsOf(config));
+  });
   return agent;
 }
 
@@ -222,7 +237,11 @@ function openStores({ store, clientEndpoints: endpoints, tls }: AgentConfig, { s
     opened?.close();
     shards[Symbol.dispose]();
   };
-  return { store: given ?? opened ?? NO_STORE, existing, shards, close };
+  const useEndpoints = (next: readonly string[]): void => {
+    opened?.useEndpoints(next);
+    shards.useEndpoints(next);
+  };
+  return { store: given ?? opened ?? NO_STORE, existing, shards, useEndpoints, close };
 }
 
 function settingsOf({ soakMs, verifyTimeoutMs, probeEveryMs }: AgentConfig): Partial<typeof ENGINE_DEFAULTS> {

@@ -41,6 +41,20 @@ export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
 export { type Origin, originIn } from './remote/channel.js';
 export { askForNames, type Peer, peerAt, type RemoteCommand } from './remote/run-on-host.js';
+export {
+  addressIn,
+  clientUrl,
+  type HostAddress,
+  initialCluster,
+  type LayoutNode,
+  layoutPath,
+  peerUrl,
+  placesOf,
+  possibleClientUrls,
+  sparesAmong,
+} from './roster/member-places.js';
+export { type Roster, type RosterHost, removalOf } from './roster/roster.js';
+export { ownRemoval, rosterIn } from './roster/roster-keeper.js';
 export { runAgent } from './run-agent.js';
 export { isStopping, markStopping, type StopRequest, unmarkStopping } from './stop-mark.js';
 export { watchdogEnvironment, watchdogSuccessor } from './watchdog.js';

@@ -8,13 +8,17 @@ import type { Specification } from './desired/specification.js';
 
 const machineOf = (address: string): string => (isLoopback(address) ? 'loopback' : address.slice(0, address.lastIndexOf(':')));
 
-export function moveOptionsOf({ gossip }: AgentConfig, specification: Specification, driver: () => ProcessDriver): MoveOptions {
+function neighboursIn({ gossip }: AgentConfig): readonly string[] {
   const hosts = Object.entries(gossip?.names ?? {}).map(([address, name]) => ({ name, machine: machineOf(address) }));
   const own = hosts.find(({ name }) => name === gossip?.host);
+  return hosts.filter(({ machine }) => machine === own?.machine).map(({ name }) => name);
+}
+
+export function moveOptionsOf(config: AgentConfig, specification: Specification, driver: () => ProcessDriver): MoveOptions {
   const componentOf = (subject: string) =>
     specification.declaration.components.find((each) => subjectsOf(each).includes(subject));
   return {
-    neighbours: hosts.filter(({ machine }) => machine === own?.machine).map(({ name }) => name),
+    neighbours: () => neighboursIn(config),
     isChanging: () => isUnderWay(specification.record.rollout),
     pauseMsOf: (subject) => {
       const component = componentOf(subject);

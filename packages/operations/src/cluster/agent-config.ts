@@ -9,6 +9,8 @@ import {
   type AgentConfig,
   agentConfigPath,
   inheritedFrom,
+  initialCluster,
+  placesOf,
   type RememberedNames,
   rememberNames,
   writeConfigFile,
@@ -20,7 +22,6 @@ import { configuredKeyspacePorts, type KeyspacePorts, keyspaceFlags } from './ke
 import {
   cannotWrite,
   clientUrl,
-  type HostAddress,
   LAYOUT_DEFAULTS,
   type Layout,
   type LayoutNode,
@@ -77,7 +78,13 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
     keyspacePorts,
   });
   const fleetRecord = config.gossip?.remoteCommands === true ? last?.fleetRecord : undefined;
-  const next = { ...config, ...revisionAfter(last, config), ...(fleetRecord && { fleetRecord }), ...(source && { source }) };
+  const next = {
+    ...config,
+    ...revisionAfter(last, config),
+    ...(fleetRecord && { fleetRecord }),
+    ...(config.gossip && last?.roster && { roster: last.roster }),
+    ...(source && { source }),
+  };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
   const directory = join(config.dataDir, 'agent');
@@ -174,7 +181,7 @@ export function specOf(
     'advertise-client-urls': clientUrl(node),
     'listen-peer-urls': peerUrl(node),
     'initial-advertise-peer-urls': peerUrl(node),
-    'initial-cluster': peersOf(layout, node, isAway ? (host?.spares ?? []) : []),
+    'initial-cluster': initialCluster(layout.nodes, node, isAway ? (host?.spares ?? []) : []),
     'initial-cluster-token': layout.token,
     protocol: layout.protocol,
     'secret-file': host?.secretFile ?? secretPath(root),
@@ -199,23 +206,8 @@ export function specOf(
     clientUrl: clientUrl(node),
     dataDir: nodeDirectory(root, node.name),
     logFile: nodeLog(root, node.name),
-    ...placesOf(planned, host),
+    ...placesOf(planned, host?.spares ?? [], host?.replaceAfterMs),
   };
-}
-
-/** @param spares the hosts to which the others may have moved; a joining node asks all of them */
-const peersOf = ({ nodes }: Layout, own: LayoutNode, spares: readonly HostAddress[]): string =>
-  nodes
-    .flatMap((peer) => (peer.name === own.name ? [own] : [peer, ...spares.map((home) => ({ ...peer, home }))]))
-    .map((peer) => `${peer.name}=${peerUrl(peer)}`)
-    .join(',');
-
-function placesOf(
-  { home }: LayoutNode,
-  host: FleetHost | undefined,
-): Pick<AgentConfig['nodes'][number], 'hosts' | 'moveAfterMs'> {
-  if (home === undefined || host === undefined || host.spares.length === 0) return {};
-  return { hosts: [home.host, ...host.spares.map((spare) => spare.host)], moveAfterMs: host.replaceAfterMs };
 }
 
 /** Clients and peers must show a certificate. Peers also prove the secret, so a host with several addresses may dial from any. */

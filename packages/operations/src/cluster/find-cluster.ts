@@ -32,7 +32,7 @@ export function findCluster(given: ClusterChoice): FoundCluster {
     const isLast = last?.endpoints.some((endpoint) => endpoints.includes(endpoint)) ?? false;
     return withAccess({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
   }
-  if (last !== undefined) return withAccess(last);
+  if (last !== undefined) return withAccess(withPresentHosts(last));
   throw new NoDeployment(
     'no cluster is known here',
     adviceToStart('start one with  reknit up , or name one with --endpoints 127.0.0.1:2379'),
@@ -44,8 +44,14 @@ export function findCluster(given: ClusterChoice): FoundCluster {
 export function clusterIn(data: string): FoundCluster {
   const dataDir = resolve(data);
   const layout = readLayout(dataDir);
-  if (layout !== undefined) return withAccess({ dataDir, endpoints: clientUrls(layout) });
+  if (layout !== undefined) return withAccess(withPresentHosts({ dataDir, endpoints: clientUrls(layout) }));
   throw invalidError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA');
+}
+
+/** The hosts of a fleet may have changed since the start. */
+function withPresentHosts(cluster: FoundCluster & { readonly dataDir: string }): FoundCluster {
+  const config = readAgentConfig(cluster.dataDir);
+  return config?.roster === undefined ? cluster : { ...cluster, endpoints: config.clientEndpoints };
 }
 
 export interface ClusterFlags {

@@ -1,10 +1,10 @@
 // The parts of reknit.yaml that a running agent cannot take up: `cluster`, `fleet` and `tls`.
 import { isDeepStrictEqual } from 'node:util';
-import type { AgentConfig } from '@reknit/host/agent';
-import type { ClusterSettings, ReknitFile } from '@reknit/host/components';
+import { type AgentConfig, addressIn, removalOf, rosterIn } from '@reknit/host/agent';
+import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../common/operation-error.js';
 import { agentConfigOf, etcdIn } from './agent-config.js';
-import { type FleetHost, hostIn } from './fleet-host.js';
+import { type FleetHost, hostIn, withRecordedHomes } from './fleet-host.js';
 import { changesKeyspacePorts, keyspacePortsOf } from './keyspace-ports.js';
 import { isPerHost, type Layout, withStore } from './layout.js';
 import { changesPlacementFlags, placementFlagsOf } from './placement-flags.js';
@@ -49,6 +49,7 @@ export function requireSameFleet(
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)
     throw refusal(`the file ${fleet === undefined ? 'removes' : 'adds'} the fleet`, DOWN_AND_UP);
+  if (running.gossip?.remoteCommands === true) refuseOtherHosts(fleet, running);
   if (!Object.hasOwn(fleet.hosts, name))
     throw refusal(`the file takes this host, ${name}, out of the fleet`, 'stop it with  reknit down');
   if (fleet.name !== layout.token) throw refusal('the file changes fleet.name', NEW_DIRECTORY);
@@ -58,11 +59,28 @@ export function requireSameFleet(
       'the file changes fleet.store.prefix',
       'stop every host with  reknit down , and then start each with  reknit up -f FILE',
     );
-  const host = hostIn(fleet, cluster, name);
+  const host = withRecordedHomes(hostIn(fleet, cluster, name), fleet, layout);
   if (!isDeepStrictEqual(fleetPartOf(agentConfigOf(running.dataDir, layout, { host })), fleetPartOf(running)))
     throw refusal('the file changes the fleet or cluster.replaceAfter', DOWN_AND_UP);
   return host;
 }
+
+function refuseOtherHosts({ hosts }: Fleet, running: AgentConfig): void {
+  const roster = rosterIn(running);
+  const lost = roster.hosts.find(({ name }) => !Object.hasOwn(hosts, name))?.name;
+  const [name, address = ''] = Object.entries(hosts).find(([each]) => roster.hosts.every((host) => host.name !== each)) ?? [];
+  const gained = name && `${name}=${addressIn(address)}`;
+  if (name !== undefined && removalOf(roster, { name, address }) !== undefined)
+    throw invalidError(
+      `the file names host ${name}, which was removed from the fleet`,
+      `use the file that  reknit host  has changed, which has ${roster.hosts.map((each) => each.name).join(', ')}`,
+    );
+  if (lost !== undefined || gained !== undefined)
+    throw refusal('the file changes the hosts of the fleet', `use  ${hostCommand(lost, gained)}`);
+}
+
+export const hostCommand = (old: string | undefined, added: string | undefined): string =>
+  `reknit host ${old === undefined ? `add ${added}` : added === undefined ? `remove ${old}` : `replace ${old} ${added}`}`;
 
 function refuseOtherMemberFlags(cluster: ClusterSettings, layout: Layout, running: AgentConfig): void {
   if (changesStorageFlags(running, storageFlagsOf(cluster)))
@@ -72,9 +90,9 @@ function refuseOtherMemberFlags(cluster: ClusterSettings, layout: Layout, runnin
     throw refusal('the file changes the clientPort of a keyspace', DOWN_AND_UP);
 }
 
-/** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. */
+/** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. So is the order of the hosts. */
 const fleetPartOf = ({ gossip, secretFile, nodes }: AgentConfig): unknown => ({
-  gossip,
+  gossip: { ...gossip, seeds: gossip?.seeds.toSorted() },
   secretFile,
-  nodes: nodes.map(({ name, hosts, moveAfterMs }) => ({ name, hosts, moveAfterMs })),
+  nodes: nodes.map(({ name, hosts, moveAfterMs }) => ({ name, hosts: hosts?.toSorted(), moveAfterMs })),
 });

@@ -1,12 +1,13 @@
 // Finds out which host of a fleet this machine is. All hosts have the same file.
+
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
 import { frontComponentsOf, type ProcessComponent, upstreamsComponentOf } from '@reknit/drivers';
-import type { GossipConfig, RememberedNames } from '@reknit/host/agent';
+import { addressIn, type GossipConfig, possibleClientUrls, type RememberedNames, sparesAmong } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { numberOf } from '@reknit/recovery/rollout';
 import { invalidError } from '../common/operation-error.js';
-import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
+import { type HostAddress, isPerHost, isSpread, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
 export interface FleetHost {
   readonly secretFile: string;
@@ -55,9 +56,11 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
   };
 }
 
-const addressIn = (listen: string): string => listen.slice(0, listen.lastIndexOf(':'));
+/** Only a new cluster takes its spares from their positions. One that exists has recorded the homes of its members. */
+export const withRecordedHomes = (host: FleetHost, fleet: Fleet, layout: Layout): FleetHost =>
+  isSpread(layout) && !isPerHost(layout) ? { ...host, spares: sparesAmong(hostAddressesOf(fleet), layout.nodes) } : host;
 
-/** Lists the hosts in the order of the file. Node i starts on the i-th host. */
+/** Lists the hosts in the order of the file. In a new cluster, node i starts on the i-th host. */
 export const hostAddressesOf = ({ hosts }: Fleet): readonly HostAddress[] =>
   Object.entries(hosts).map(([host, listen]) => ({ host, address: addressIn(listen) }));
 
@@ -68,10 +71,8 @@ export const nodesOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'no
 };
 
 /** Returns every URL at which a node may serve, including those on spare hosts. */
-export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly string[] => [
-  ...nodes.map(clientUrl),
-  ...(host?.spares ?? []).flatMap((home) => nodes.map((node) => clientUrl({ ...node, home }))),
-];
+export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly string[] =>
+  possibleClientUrls(nodes, host?.spares ?? []);
 
 /** Returns the components that may run on the host, and the proxies and sentinels of all databases. @param host undefined without a fleet */
 export function componentsOn(

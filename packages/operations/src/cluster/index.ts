@@ -46,6 +46,7 @@ export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettingsFile } from './settings.js';
 export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
+export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { announceStopping } from './stop-time.js';
 export { storageFlagsOf } from './storage-flags.js';

@@ -1,5 +1,6 @@
 // The layout of a local cluster. It is kept in DIR/cluster.json, so that every later `up` runs the same cluster. DIR also
 // holds the secret, one data directory and one log per node, and the agent's directory.
+
 import { randomBytes } from 'node:crypto';
 import {
   accessSync,
@@ -18,6 +19,7 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { clientUrl, type HostAddress, type LayoutNode, layoutPath, peerUrl } from '@reknit/host/agent';
 import type { StoreSettings } from '@reknit/host/components';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { replaceNodeFile } from '@reknit/runtime/node';
@@ -29,21 +31,7 @@ import { hasCode, invalidError, OperationError, systemReason } from '../common/o
 export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
 export type Protocol = ProtocolName;
 
-export interface LayoutNode {
-  readonly name: string;
-  /** Whether it serves clients and peers over TLS. */
-  readonly secure?: true;
-  readonly clientPort: number;
-  readonly peerPort: number;
-  /** The host of a fleet on which the node starts. If it is absent, the node runs on this machine. */
-  readonly home?: HostAddress;
-}
-
-/** A host's name, and the address at which the other hosts reach it. */
-export interface HostAddress {
-  readonly host: string;
-  readonly address: string;
-}
+export { clientUrl, type HostAddress, type LayoutNode, peerUrl };
 
 export interface Layout {
   readonly format: 1;
@@ -88,14 +76,9 @@ const SECRET_BYTES = 32;
 /** Two log segments of 64 MiB each are allocated before the first write. The rest is room to grow. */
 const NODE_BYTES_MIN = 160 * 1024 * 1024;
 
-const layoutPath = (dataDir: string): string => join(dataDir, 'cluster.json');
 export const secretPath = (dataDir: string): string => join(dataDir, 'secret');
 export const nodeDirectory = (dataDir: string, name: string): string => join(dataDir, name);
 export const nodeLog = (dataDir: string, name: string): string => join(dataDir, `${name}.log`);
-const urlOf = ({ secure, home }: LayoutNode, port: number): string =>
-  `${secure ? 'https' : 'http'}://${home?.address ?? '127.0.0.1'}:${port}`;
-export const clientUrl = (node: LayoutNode): string => urlOf(node, node.clientPort);
-export const peerUrl = (node: LayoutNode): string => urlOf(node, node.peerPort);
 export const portIn = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ secure }) => secure);
 /** Whether the nodes run on several hosts. */

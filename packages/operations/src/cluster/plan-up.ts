@@ -4,7 +4,7 @@ import type { ProcessComponent } from '@reknit/drivers';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError } from '../common/operation-error.js';
 import { DATA_DEFAULT } from './deployment.js';
-import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from './fleet-host.js';
+import { componentsOn, type FleetHost, hostAddressesOf, hostIn, withRecordedHomes } from './fleet-host.js';
 import { keyspacePortsOf, refuseUnfitKeyspacePorts } from './keyspace-ports.js';
 import {
   type HostAddress,
@@ -51,7 +51,8 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Pla
   const planned = records.store === undefined ? found : withStore(found, { ...access, endpoints: records.store.split(',') });
   const layout = cluster?.perHost ? withNodePerHost(planned, records.seats ?? []) : planned;
   refuseUnfitKeyspacePorts(layout, keyspacePortsOf(cluster));
-  return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host, components };
+  const placed = host && fleet && withRecordedHomes(host, fleet, layout);
+  return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host: placed, components };
 }
 
 /** The nodes of the two kinds of cluster have different names, so neither finds the other's data. */

@@ -70,7 +70,15 @@ const SHARDS = { timeoutMs: 3000, lastMs: 1000 };
 export function createApi(sources: DashboardSources, redaction: Redaction, version: string): Api {
   const { config, history, runtime } = sources;
   const { dataDir, clientEndpoints: endpoints, secretFile, tls } = config;
-  const cluster: FoundCluster = { dataDir, endpoints, secretFile, tls };
+  const cluster: FoundCluster = {
+    dataDir,
+    secretFile,
+    tls,
+    // The hosts of a fleet may change.
+    get endpoints() {
+      return config.clientEndpoints;
+    },
+  };
   const incidents = new Incidents(sources, cluster);
   const overviews = new Overviews(sources, incidents);
   const logs = new FleetLogs(sources, redaction);
@@ -80,8 +88,12 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
     closed.addEventListener('abort', () => client.close());
     return sharedFor(SHARDS.lastMs, () => readShards(client));
   });
-  const access = { endpoints, tls };
-  const viewerOf = async ({ storeToken }: Call): Promise<Viewer> => ({ access, storeToken, redact: await redaction.current() });
+  const access = () => ({ endpoints: cluster.endpoints, tls });
+  const viewerOf = async ({ storeToken }: Call): Promise<Viewer> => ({
+    access: access(),
+    storeToken,
+    redact: await redaction.current(),
+  });
   const detach = attachAgent(dataDir, () => connectInProcess({ ...sources, pid: runtime.processes.self.pid }, 'action'));
   const send = (command: Command & { kind: 'act' | 'operation' }, { canAct }: Grant): Promise<Operation> =>
     sources.dispatch(command, canAct ? 'page' : 'viewer') as Promise<Operation>;
@@ -138,7 +150,7 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
       'GET /api/store/shards': () => (endpoints.length === 0 ? NO_SHARDS : shards.use()()),
       'POST /api/store/login': async ({ input }) => {
         const { user, password } = checked(INPUTS.login, input);
-        return { storeToken: await logInToStore(access, user, password) };
+        return { storeToken: await logInToStore(access(), user, password) };
       },
       'GET /api/keys': async (call) => listKeys(await viewerOf(call), checked(INPUTS.keys, call.input)),
       'GET /api/key': async (call) => readKeyHistory(await viewerOf(call), checked(INPUTS.key, call.input)),

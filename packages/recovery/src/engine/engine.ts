@@ -388,6 +388,12 @@ export class Engine {
     await this.#begin(added);
   }
 
+  /** Follows a change of the fleet's hosts, on which the members of other agents run. */
+  changeMembers(otherEndpoints: readonly string[]): void {
+    this.#host.useOtherMembers(otherEndpoints);
+    this.#placement?.refresh();
+  }
+
   /** Stops these subjects, dependants first, and leaves them down until they are forgotten or an agent starts again. */
   remove(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     return this.#shutdown.stop(subjects, by);

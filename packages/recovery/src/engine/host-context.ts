@@ -101,7 +101,7 @@ export class HostContext {
   examinations: Examinations | undefined;
   hasEnded = false;
   /** The members that other agents supervise. */
-  readonly otherMembers: readonly MemberEndpoint[];
+  otherMembers: readonly MemberEndpoint[] = [];
 
   constructor(options: EngineOptions) {
     const { runtime, driver, journal, observer, agentId = observer } = options;
@@ -122,22 +122,23 @@ export class HostContext {
     this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());
     this.peerViews = new PeerViews(clock);
     this.divergence = new Divergence(this.stamp);
-    this.otherMembers = (options.otherEndpoints ?? []).map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
-    const endpoints = [
-      ...this.#ownMembers().map((subject) => driver.endpoint(subject)),
-      ...this.otherMembers.map(({ endpoint }) => endpoint),
-    ];
-    this.service = new ServiceWatch(clock, this.store, endpoints, () =>
+    this.service = new ServiceWatch(clock, this.store, [], () =>
       this.#ownMembers().some((member) => this.signals(member).some((signal) => signal.kind === 'store' && signal.refusesWrites)),
     );
+    this.useOtherMembers(options.otherEndpoints ?? []);
     this.repairLock = new RepairLock({
       clock,
       store: this.store,
       observer,
       callTimeoutMs: this.settings.probeTimeoutMs,
-      isShared: this.otherMembers.length > 0 && this.store !== NO_STORE,
+      isShared: () => this.otherMembers.length > 0 && this.store !== NO_STORE,
       isAtRest: (subject) => this.incidents().every((incident) => incident.subject !== subject || isClosed(incident)),
     });
+  }
+
+  useOtherMembers(endpoints: readonly string[]): void {
+    this.otherMembers = endpoints.map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
+    this.service.useEndpoints([...this.#ownMembers().map((subject) => this.driver.endpoint(subject)), ...endpoints]);
   }
 
   /** How far the wall clock was set forward since this agent began. */

@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 /** What planned moves need from outside the engine. */
 export interface MoveOptions {
   /** The hosts on this machine, whose instances may hold the same ports. */
-  readonly neighbours: readonly string[];
+  readonly neighbours: () => readonly string[];
   /** Whether a rollout is under way. */
   readonly isChanging: () => boolean;
   /** The time for which a new process must serve until its proxy uses it. */

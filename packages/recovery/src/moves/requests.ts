@@ -1,11 +1,22 @@
 // An operator's drain, undrain and rebalance. Each only writes its wish into the store, where the hosts find it, so it can be given on any
 // host and outlives its command. Every answer rests on a new read through a quorum.
+
 import { messageOf, speaks, toHex } from '@reknit/base';
 import { RequestRefused } from '../engine/requests.js';
 import { isReporting } from '../health/evidence.js';
-import { drainKey, drainsAmong } from '../placement/closed-hosts.js';
+import { availabilityKey, drainKey, drainsAmong } from '../placement/closed-hosts.js';
+import { RESTRAINTS_PREFIX } from '../placement/host-restraint.js';
 import type { MoveRequest } from '../placement/move-record.js';
-import { activeMove, decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from '../placement/place.js';
+import {
+  activeMove,
+  decodePlace,
+  encodePlace,
+  hostKey,
+  leaseKey,
+  PLACEMENT_PREFIX,
+  type Place,
+  placeKey,
+} from '../placement/place.js';
 import { type Records, readRecords } from '../placement/read-records.js';
 import type { Condition, Write } from '../store-client.js';
 import { lastingDecisions } from './decisions.js';
@@ -80,6 +91,16 @@ export class MoveRequests {
       this.#mover.parts.reporter.tell(undefined, `host ${host} is undrained by ${by}`);
     }
     return { host, wasDrained };
+  }
+
+  /** Deletes the hold, the drain and the restraints of a host that was removed, so that others take what it has left. */
+  async forget(host: string): Promise<void> {
+    await this.#read();
+    if (this.#records.has(leaseKey(host))) throw new RequestRefused(`host ${host} still holds its lease in the store`);
+    const isOwn = (key: string): boolean =>
+      [hostKey(host), drainKey(host), availabilityKey(host)].includes(key) || key.startsWith(`${RESTRAINTS_PREFIX}${host}/`);
+    for (const key of [...this.#records.keys()].filter(isOwn))
+      await this.#commit([{ key: leaseKey(host), createRevision: 0 }], { kind: 'delete', key });
   }
 
   /** The moves that are under way already are listed too, so that a repeated command follows them. */

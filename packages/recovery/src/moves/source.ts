@@ -21,7 +21,7 @@ export async function offer(turn: Turn, request: MoveRequest, target?: string): 
   const { id, cause, by } = request;
   const to = target ?? chooseTarget(place, request, fleet, layoutOf(fleet));
   if (typeof to !== 'string') return to;
-  const mayStopFirst = context.policy(subject).whenCutOff !== 'run' || parts.neighbours.includes(to);
+  const mayStopFirst = context.policy(subject).whenCutOff !== 'run' || parts.neighbours().includes(to);
   const takesTurns = mayStopFirst && turn.supervisor.state.kind === 'living';
   const obstacle =
     (cause === 'stop' ? undefined : whyNotSource(subject, host, fleet)) ??

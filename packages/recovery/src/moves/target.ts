@@ -34,7 +34,7 @@ async function answerOffer(turn: Turn, move: Move): Promise<void> {
   const checked = turn.once('check', () => whyNotStartable(turn));
   if (room === undefined || checked === undefined) return;
   // On the same machine it is the instance itself that holds the port.
-  const failure = checked.failure ?? (neighbours.includes(move.from) ? undefined : room.failure);
+  const failure = checked.failure ?? (neighbours().includes(move.from) ? undefined : room.failure);
   if (failure !== undefined) return turn.fail(move, failure);
   const mayOverlap = context.policy(subject).whenCutOff === 'run' && room.failure === undefined;
   const order = mayOverlap && place.decisions?.stop === undefined ? 'start-first' : 'stop-first';

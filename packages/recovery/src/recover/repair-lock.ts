@@ -23,7 +23,7 @@ export interface RepairLockOptions {
   readonly observer: string;
   readonly callTimeoutMs: Millis;
   /** True if other agents supervise members too, so that a local lock is not enough. */
-  readonly isShared: boolean;
+  readonly isShared: () => boolean;
   /** Tells whether no work on the subject is under way. */
   readonly isAtRest: (subject: string) => boolean;
 }
@@ -70,7 +70,7 @@ export class RepairLock {
   /** True if other agents supervise members too and this subject does not hold the lock. */
   lacks(group: string, subject: string): boolean {
     const own = this.#locks.get(group);
-    return this.#options.isShared && (own?.subject !== subject || own.givenAt === undefined);
+    return this.#options.isShared() && (own?.subject !== subject || own.givenAt === undefined);
   }
 
   /** Releases the lock if the work on the subject is over or was never begun. */
@@ -103,7 +103,7 @@ export class RepairLock {
 
   async #ask(group: string, lock: Lock): Promise<string | undefined> {
     const { store, observer, isShared } = this.#options;
-    if (!isShared) return undefined;
+    if (!isShared()) return undefined;
     const key = turnKey(group);
     try {
       lock.lease = await Lease.grant(this.#options, LOCK_TTL_MS, this.#call);

@@ -31,7 +31,7 @@ interface Endpoint {
 export class ServiceWatch {
   readonly #clock: Clock;
   readonly #store: StoreClient;
-  readonly #endpoints: readonly Endpoint[];
+  #endpoints: readonly Endpoint[] = [];
   readonly #refusesWrites: () => boolean;
   readonly #waiters: Set<Waiter> = new Set();
   #timer: Timer | undefined;
@@ -41,6 +41,10 @@ export class ServiceWatch {
     this.#refusesWrites = refusesWrites;
     this.#clock = clock;
     this.#store = store;
+    this.useEndpoints(endpoints);
+  }
+
+  useEndpoints(endpoints: readonly string[]): void {
     this.#endpoints = endpoints.map((address) => ({ address, inFlight: 0 }));
   }
 

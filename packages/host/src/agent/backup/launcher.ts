@@ -19,12 +19,12 @@ const KILL_AFTER_MS: Millis = 6000;
 const OUTPUT_MAX = 4000;
 
 export function backupLauncher(config: AgentConfig, clock: Clock): Launch {
-  const { clientEndpoints: endpoints, secretFile } = config;
   const tls = config.tls && clientFiles(config.tls);
   const scratch = join(agentDirectory(config.dataDir), 'backup-scratch');
   const cleared = remove(scratch);
   let launches = 0;
   return (task, settings, events) => {
+    const { clientEndpoints: endpoints, secretFile } = config;
     const scratchDirectory = join(scratch, `${task.kind}-${process.pid}-${++launches}`);
     return startWorker({ task, settings, endpoints, tls, secretFile, scratchDirectory }, events, { clock, cleared });
   };

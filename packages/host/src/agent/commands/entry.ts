@@ -1,4 +1,5 @@
 // What an entry of the command table consists of, and what its handler is given.
+
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { Engine, Why } from '@reknit/recovery';
@@ -9,6 +10,7 @@ import type { ChannelResult } from '../channels/test-pages.js';
 import type { FleetReply } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import type { Specification } from '../desired/specification.js';
+import type { RosterKeeper } from '../roster/roster-keeper.js';
 import type { ReadLogs } from './log-lines.js';
 import type { LongOperations, Work } from './long-operations.js';
 import type { AgentStatus, DashboardLogin } from './results.js';
@@ -59,6 +61,8 @@ export interface AgentParts {
   readonly specification: Specification;
   /** This is absent outside a fleet. */
   readonly fleetRollouts?: FleetCommands | undefined;
+  /** This is absent without `fleet.remoteCommands`. */
+  readonly roster?: RosterKeeper | undefined;
   readonly dashboard?: Dashboard | undefined;
   readonly pages: {
     findProblems(specs: readonly PageSpec[]): Promise<readonly string[]>;

@@ -1,4 +1,5 @@
 // Every command of an agent. The names, the inputs and the results are on the wire, so they may only gain optional fields.
+
 import { isDeepStrictEqual } from 'node:util';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
@@ -20,6 +21,7 @@ import { OPERATION } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
 import { APPLY_ANSWER, DASHBOARD_LOGIN, MODE, PAGES_TEST, PAUSE, ROLLOUT_REPORT, STATUS, SWITCHOVER, WHY } from './results.js';
+import { ROSTER_COMMANDS } from './roster-commands.js';
 
 /** The handler's refusal can say what is wrong with such a field, while that of `dispatch` is fixed. */
 const parsedByHandler = <Value>(): v.GenericSchema<Value> => v.any();
@@ -331,6 +333,7 @@ export const COMMANDS = {
     handle: ({ id, after }, { operations }) => operations.read(id, after),
   }),
   ...MOVE_COMMANDS,
+  ...ROSTER_COMMANDS,
   /** Hands instances over to other hosts, unless `handsOver` is false, and stops the rest in order. Then the agent exits. */
   'stop-all': command({
     input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),

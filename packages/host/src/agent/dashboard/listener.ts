@@ -65,7 +65,9 @@ export class DashboardListener implements Dashboard {
     this.#tokens = new Tokens(sources.runtime.clock);
     this.#history = new StoreHistory({
       clock: sources.runtime.clock,
-      endpoints: sources.config.clientEndpoints,
+      get endpoints() {
+        return sources.config.clientEndpoints;
+      },
       store,
       platform,
     });

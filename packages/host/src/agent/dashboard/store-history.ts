@@ -38,6 +38,7 @@ export interface StoreSample {
 
 export interface StoreHistoryOptions {
   readonly clock: Clock;
+  /** It is read for each sample, because the hosts of a fleet may change. */
   readonly endpoints: readonly string[];
   readonly platform: Pick<NodePlatform, 'line'>;
   readonly store: Pick<StoreClient, 'get'>;
@@ -48,15 +49,14 @@ export class StoreHistory {
   /** The oldest comes first. */
   readonly samples: StoreSample[] = [];
   readonly #options: StoreHistoryOptions;
-  readonly #lines: readonly ReturnType<NodePlatform['line']>[];
+  readonly #lines: Map<string, ReturnType<NodePlatform['line']>> = new Map();
   #last: { readonly at: Millis; readonly loads: readonly (Load | undefined)[] } = { at: 0, loads: [] };
   #timer: Timer | undefined;
 
   constructor(options: StoreHistoryOptions) {
     this.#options = options;
     this.stepMs = stepFor(options.endpoints.length);
-    this.#lines = options.endpoints.map((endpoint) => options.platform.line(`${endpoint}/reknit/load`));
-    if (this.#lines.length > 0) this.#schedule();
+    if (options.endpoints.length > 0) this.#schedule();
   }
 
   /** Asks the members now. A leader that is cut off may not know of its successor, so the highest term counts. */
@@ -99,7 +99,9 @@ export class StoreHistory {
 
   #askAll(timeoutMs: Millis): Promise<readonly (Load | undefined)[]> {
     return Promise.all(
-      this.#lines.map(async (line) => {
+      this.#options.endpoints.map(async (endpoint) => {
+        const line = this.#lines.get(endpoint) ?? this.#options.platform.line(`${endpoint}/reknit/load`);
+        this.#lines.set(endpoint, line);
         const outcome = await line.get(timeoutMs).catch(() => undefined);
         const { success, output } = v.safeParse(LOAD, outcome?.kind === 'answered' ? parseJson(outcome.body) : undefined);
         return success ? output : undefined;

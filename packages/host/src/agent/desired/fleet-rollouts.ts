@@ -49,21 +49,21 @@ export class FleetRollouts {
   readonly #platform: AgentPlatform;
   readonly #parts: Parts;
   readonly #host: string;
-  /** The addresses of all agents by host, in the order of the file. */
-  readonly #addresses: ReadonlyMap<string, string>;
+  readonly #config: AgentConfig;
   readonly #network: Network;
   readonly #isOn: boolean;
   readonly #follower: FleetFollower;
   readonly #controller: FleetController;
 
-  constructor({ gossip, dataDir }: AgentConfig, platform: AgentPlatform, parts: Parts) {
+  constructor(config: AgentConfig, platform: AgentPlatform, parts: Parts) {
+    const { gossip, dataDir } = config;
     const { runtime, secret, tls, instruments } = platform;
     const { engine, rollouts, specification, store, processDriver, giveWayTo } = parts;
     const host = gossip?.host ?? platform.hostName;
     this.#platform = platform;
     this.#parts = parts;
     this.#host = host;
-    this.#addresses = new Map(Object.entries(gossip?.names ?? {}).map(([address, name]) => [name, address]));
+    this.#config = config;
     this.#network = tls === undefined ? runtime.network : secureNetwork(tls, runtime.log);
     this.#isOn = gossip?.remoteCommands === true && specification.path !== undefined;
     this.#follower = new FleetFollower({
@@ -175,16 +175,23 @@ export class FleetRollouts {
   #call<Answer>(host: string, ask: (peer: Peer) => Promise<Answer>): Promise<Answer> {
     const { runtime, secret } = this.#platform;
     const { clock, random } = runtime;
+    const address = this.#addresses.get(host);
+    if (address === undefined) return Promise.reject(new AgentError('not-running', 'it was removed from the fleet'));
     return new Promise((resolve, reject) => {
       const check = (): void => {
         if (this.#hosts().some(({ name, isHeard }) => name === host && isHeard)) timer = clock.after(CHECK_CALL_EVERY_MS, check);
         else reject(new AgentError('not-running', 'its agent does not answer'));
       };
       let timer = clock.after(CHECK_CALL_EVERY_MS, check);
-      ask(peerOver({ clock, random, secret, network: this.#network }, this.#addresses.get(host)!))
+      ask(peerOver({ clock, random, secret, network: this.#network }, address))
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
+  }
+
+  /** The addresses of all agents by host, in the order of the file. */
+  get #addresses(): ReadonlyMap<string, string> {
+    return new Map(Object.entries(this.#config.gossip?.names ?? {}).map(([address, name]) => [name, address]));
   }
 
   #hosts(): readonly KnownHost[] {

@@ -4,6 +4,7 @@
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Ballot, Peer, Rumor, SwimBody, SwimMessage } from '@reknit/failure-detector';
 import * as v from 'valibot';
+import { ROSTER, ROSTER_STAMP, type Roster, type RosterStamp } from '../roster/roster.js';
 import { type Fields, list, text, time } from './checks.js';
 
 /** How other agents can probe a subject. They never run a command on its behalf. */
@@ -29,10 +30,13 @@ export interface Views {
   readonly reports: readonly { readonly subject: string; readonly vote: Ballot; readonly ageMs: number }[];
   /** Older versions neither write nor read it. `healthIn` checks it, so that a report of a later version does not end the session. */
   readonly health?: unknown;
+  /** It is absent if the sender takes no roster, as an older version does. */
+  readonly roster?: RosterStamp | undefined;
 }
 
 export type GossipMessage =
   | { readonly kind: 'swim'; readonly message: SwimMessage }
+  | { readonly kind: 'roster'; readonly roster: Roster }
   | { readonly kind: 'views'; readonly views: Views };
 
 /** A message as it travels. `sender` is the address of an agent that takes receipts; older versions neither write nor read it. */
@@ -69,6 +73,7 @@ const SWIM: Fields<SwimMessage> = { from: v.object(PEER), body: byKind(BODIES), 
 
 const VIEWS: Fields<Views> = {
   health: v.optional(v.unknown()),
+  roster: v.optional(ROSTER_STAMP),
   from: text,
   host: text,
   sentMs: time,
@@ -81,7 +86,7 @@ const VIEWS: Fields<Views> = {
   ),
 };
 
-const MESSAGE = byKind({ swim: { message: v.object(SWIM) }, views: { views: v.object(VIEWS) } });
+const MESSAGE = byKind({ swim: { message: v.object(SWIM) }, views: { views: v.object(VIEWS) }, roster: { roster: ROSTER } });
 
 function byKind(kinds: Readonly<Record<string, v.ObjectEntries>>): v.GenericSchema {
   const options = Object.entries(kinds).map(([kind, fields]) => v.object({ kind: v.literal(kind), ...fields }));

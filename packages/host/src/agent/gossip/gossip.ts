@@ -4,6 +4,7 @@
 //
 // An agent that finds all others dead suspects itself. It reports on nobody until it hears another agent again, and until
 // then it treats its own votes as stale too.
+
 import { type ClusterSecret, type Millis, ownValue, unreachable } from '@reknit/base';
 import {
   type CountedVote,
@@ -25,6 +26,7 @@ import {
   type VoteSignal,
 } from '@reknit/recovery';
 import type { Runtime, Timer } from '@reknit/runtime';
+import { isNewer, type Roster, removalOf } from '../roster/roster.js';
 import { FleetReports } from './fleet-reports.js';
 import type { GossipMessage, Owned, Views } from './gossip-message.js';
 import { SUBJECTS_MAX } from './gossip-message.js';
@@ -47,6 +49,8 @@ export interface GossipOptions extends Pick<PeerSessionsOptions, 'onCommand'> {
   readonly seeds: readonly string[];
   /** The names of the hosts, by the addresses of their agents. Without one, a host that was never met goes by its address. */
   readonly names?: Readonly<Record<string, string>> | undefined;
+  /** Without it the hosts change only with a restart. */
+  readonly roster?: { readonly current: Roster; hear(roster: Roster): void } | undefined;
   /** What this host tells the others about its health. */
   readonly report?: (() => HostReport | undefined) | undefined;
   /** The subjects that it supervises, and how others can probe them. */
@@ -61,7 +65,7 @@ const VOTE_FRESH_MS = 4000;
 const SEEDS_EVERY_MS = 5000;
 
 export class Gossip implements FleetLink {
-  readonly #options: GossipOptions;
+  #options: GossipOptions;
   readonly #swim: Swim;
   readonly #sessions: PeerSessions;
   readonly #view: OutsideView;
@@ -116,14 +120,22 @@ export class Gossip implements FleetLink {
     this.#sessions.close();
   }
 
-  /** All other agents that it has ever met. */
+  /** Expects these agents from now on. */
+  changeHosts({ seeds, names }: Pick<GossipOptions, 'seeds' | 'names'>): void {
+    this.#options = { ...this.#options, seeds, names };
+    for (const name of this.#owned.keys()) if (this.members.every((member) => member.name !== name)) this.#owned.delete(name);
+    this.#meetSeeds();
+  }
+
+  /** All other agents that it has ever met, except those of removed hosts. */
   get members(): readonly MemberView[] {
-    return this.#swim.members;
+    const roster = this.#options.roster?.current;
+    return this.#swim.members.filter(({ host, address }) => removalOf(roster, { name: host, address }) === undefined);
   }
 
   /** True if there are other agents but none is heard. The fault is then more likely here. */
   get isAlone(): boolean {
-    return this.#swim.isAlone;
+    return this.#swim.isAlone && this.members.length > 0;
   }
 
   /** Clocks of the other machines. */
@@ -228,15 +240,27 @@ export class Gossip implements FleetLink {
   #receive(message: GossipMessage): void {
     switch (message.kind) {
       case 'swim':
+        if (this.#turnAway(message.message.from)) return;
         this.#checkName(message.message.from);
         this.#sessions.heard(message.message.from.address);
         this.#swim.receive(message.message, this.#options.runtime.clock.now());
         return this.#flush();
       case 'views':
         return this.#hearViews(message.views);
+      case 'roster':
+        return this.#options.roster?.hear(message.roster);
       default:
         return unreachable(message);
     }
+  }
+
+  /** Tells the agent of a removed host so. Returns false for any other. */
+  #turnAway({ host, address }: Peer): boolean {
+    const roster = this.#options.roster?.current;
+    if (roster === undefined || removalOf(roster, { name: host, address }) === undefined) return false;
+    this.#sessions.heard(address);
+    this.#sessions.send(address, { kind: 'roster', roster });
+    return true;
   }
 
   /** Two agents with one name would each take rumours about the other as their own. */
@@ -250,7 +274,10 @@ export class Gossip implements FleetLink {
   #hearViews(views: Views): void {
     const { from, host, owns, reports } = views;
     // Reports of unknown agents are dropped. An agent must join through SWIM first, which also bounds their number.
-    if (!this.members.some((member) => member.name === from && member.host === host)) return;
+    const sender = this.#swim.members.find((member) => member.name === from && member.host === host);
+    if (sender === undefined || this.#turnAway(sender)) return;
+    const roster = this.#options.roster?.current;
+    if (roster && views.roster && isNewer(roster, views.roster)) this.#sessions.send(sender.address, { kind: 'roster', roster });
     const travelMs = this.#clocks.note(views);
     this.#owned.set(from, owns);
     // The first message of an agent has no echo, so its time on the way is not known.
@@ -272,6 +299,7 @@ export class Gossip implements FleetLink {
     const present = this.members.filter(isPresent);
     const names = present.map((member) => member.name);
     const report = present.length === 0 ? undefined : this.#options.report?.();
+    const roster = this.#options.roster?.current;
     const owned = owns().slice(0, SUBJECTS_MAX);
     for (const { name: to, address } of present) {
       const views: Views = {
@@ -280,6 +308,7 @@ export class Gossip implements FleetLink {
         sentMs: clock.now(),
         wall: clock.wall(),
         echo: this.#clocks.echoTo(to),
+        roster: roster && { version: roster.version, id: roster.id },
         owns: owned,
         reports,
         health: report && this.#reports.viewsFor(to, report, names),
