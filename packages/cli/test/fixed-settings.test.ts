@@ -28,6 +28,17 @@ test('the same cluster and fleet are accepted', () => {
   expect(applying(file, file)()).toMatchObject({ gossip: { host: 'a' } });
 });
 
+test('a member stays on its host when the hosts are reordered', () => {
+  const reordered = { ...fleet, hosts: Object.fromEntries(Object.entries(hosts).reverse()) };
+  expect(applying({ cluster: {}, fleet }, { cluster: {}, fleet: reordered })()).toMatchObject({ spares: [{ host: 'd' }] });
+});
+
+test('a file with other hosts is refused with the command that changes them', () => {
+  const open = { ...fleet, remoteCommands: true };
+  const next = { ...open, hosts: { ...hosts, b: undefined, e: '127.0.0.5:7405' } };
+  expect(applying({ cluster: {}, fleet: open }, { cluster: {}, fleet: next })).toThrow('reknit host replace b e=127.0.0.5');
+});
+
 test.each([
   [{ cluster: { nodes: 3 } }, { cluster: { nodes: 5 } }, /cluster.nodes from 3 to 5.*reknit member add/],
   [{ cluster: { nodes: 3 } }, { cluster: { protocol: 'zab' } }, /reknit protocol switch zab/],

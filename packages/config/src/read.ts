@@ -5,7 +5,7 @@ import { componentOf, type Kinds } from './schema/kinds.js';
 import type { Schema } from './schema/schema.js';
 import { type Problem, YamlReader } from './yaml/reader.js';
 
-export { withChangedHosts } from './yaml/edit-hosts.js';
+export { withChangedHosts, withHost, withoutHost } from './yaml/edit-hosts.js';
 export { valuesOf, withSectionsOf } from './yaml/edit-sections.js';
 export type { FileOf, Kinds, Schema };
 

@@ -1,5 +1,7 @@
 // Declares `reknit host` and `rebalance`. Their code is loaded when they run.
+
 import type { ReknitCommand } from '../command.js';
+import { duration } from '../flag-values.js';
 
 const HOST = 'a host of the fleet (default: this one)';
 const DRY_RUN = 'only show what would happen';
@@ -8,9 +10,12 @@ const GOES_ON = 'The moves go on if the command is interrupted.';
 export function addHosts(program: ReknitCommand): void {
   const host = program
     .command('host')
-    .summary('Drain or undrain a host of the fleet')
-    .description('Moves programs off a host, or lets it take them again. To move shards, use "reknit member drain".')
-    .examples('host drain b', 'host undrain b');
+    .summary('Add, replace, remove or drain a host of the fleet')
+    .description(
+      'Changes the hosts of a running fleet, or moves programs off one. To move only shards, use "reknit member drain".',
+    )
+    .examples('host replace c d=10.0.0.4', 'host drain b', 'host undrain b');
+  addChanges(host);
   host
     .command('drain')
     .summary('Move all programs off a host')
@@ -46,4 +51,60 @@ export function addHosts(program: ReknitCommand): void {
     .json('hosts')
     .examples('rebalance --dry-run', 'rebalance')
     .runs(async (options) => (await import('./hosts.js')).rebalance(options));
+}
+
+const NEW = 'NAME=ADDRESS of the new host, or a name that the file has already';
+const HOW =
+  'Type it where you ran "reknit init", or else on a host that stays. It edits reknit.yaml, and needs fleet.remoteCommands. Run it again to continue after an interruption. Exit code 0: done, or a dry run; 1: refused or stopped; 2: wrong usage; 3: no host answers.';
+const DAY_MS = 86_400_000;
+
+function addChanges(host: ReknitCommand): void {
+  const add = host
+    .command('add')
+    .summary('Add a host to the running fleet')
+    .description(`Gives a new host its member, its proxies, and the components that name no hosts. Nothing restarts. ${HOW}`)
+    .argument('<new>', NEW)
+    .examples('host add d=10.0.0.4')
+    .runs(async (added, options) => (await import('./host-change.js')).hostChange({ added }, options));
+  const replace = host
+    .command('replace')
+    .summary('Replace a living or dead host by a new one')
+    .description(
+      `Gives a new host the member, shards, databases, proxies and programs of an old one, and removes that. A living host stays until its data are copied. ${HOW}`,
+    )
+    .argument('<old>', 'the host that goes')
+    .argument('<new>', NEW)
+    .examples('host replace c d=10.0.0.4 --dry-run', 'host replace c d=10.0.0.4 --confirm-off')
+    .runs(async (old, added, options) => (await import('./host-change.js')).hostChange({ old, added }, options));
+  const remove = host
+    .command('remove')
+    .summary('Remove a living or dead host for good')
+    .description(
+      `Moves the shards, primaries and programs of a host to the others, and removes its member and its replicas. The host stops everything, and keeps its files. ${HOW}`,
+    )
+    .argument('<old>', 'the host that goes')
+    .examples('host remove c --dry-run', 'host remove c')
+    .runs(async (old, options) => (await import('./host-change.js')).hostChange({ old }, options));
+  for (const command of [replace, remove])
+    command
+      .option('--confirm-off', 'confirm that the old host, which does not answer, is turned off')
+      .option('--accept-loss', 'give up the last copies that the plan names as lost');
+  for (const command of [add, replace])
+    command
+      .option('--tarball <file>', 'install this instead of the running version', (file) => [file])
+      .option('--no-wait', 'on a host: return when the new host has to be started');
+  for (const command of [add, replace, remove])
+    command
+      .option(
+        '-f, --file <file>',
+        'the reknit.yaml to edit (default: fleet/reknit.yaml, else the one that this host was started with)',
+      )
+      .option(
+        '--timeout <duration>',
+        'how long a step may wait (default: 1h for a start or a copy, else 2m)',
+        duration('--timeout', DAY_MS),
+      )
+      .option('--dry-run', 'check everything, show the plan, and change nothing')
+      .locates()
+      .json('host-change');
 }

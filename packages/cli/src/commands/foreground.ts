@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
 import { restoreLimits } from '@reknit/drivers';
-import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
+import { componentsDirectory, exposedSecretWarning, ownRemoval } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import {
@@ -239,7 +239,10 @@ async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, j
   const hasNodes = cluster.layout.nodes.length > 0;
   if (end.kind === 'elsewhere') {
     cluster.close();
-    terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
+    const config = readAgentConfig(cluster.dataDir);
+    const removal = config && ownRemoval(config);
+    if (removal === undefined) terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
+    else terminal.line(`  This host was removed from the fleet by ${removal.by}, so everything here has stopped.`);
   } else {
     terminal.line();
     if (!cluster.onlyWatches) terminal.line(hasNodes ? '  Stopping the nodes gracefully…' : '  Stopping gracefully…');

@@ -69,7 +69,7 @@ export async function runFromFolder(
 }
 
 /** An exit closes the connections and removes the temporary files, which the signal's default action would leave. */
-function exitOnSignal(advice: string): Disposable {
+export function exitOnSignal(advice: string): Disposable {
   const exit = (): void => {
     console.error(`\nreknit: interrupted; ${advice}`);
     process.exit(EXIT.failed);

@@ -79,6 +79,21 @@ export const MACHINE_OUTPUTS = {
     problems: rows({ host: v.nullable(text()), text: text() }),
     next: texts('What the operator may do next.'),
   }),
+  'host-change': document('reknit host add|replace|remove --json', 'Progress and refusals go to standard error.', {
+    outcome: oneOf(
+      ['done', 'dry-run', 'awaits-host'],
+      'With --no-wait, `awaits-host` means that the new host has to be started.',
+    ),
+    old: v.optional(object({ name: text(), address: text() })),
+    added: v.optional(object({ name: text(), address: text() })),
+    isUnreachable: flag('The old host does not answer, so the plan needs --confirm-off.'),
+    steps: rows({ kind: text(), text: text() }, 'What was left to do when the command began.'),
+    lastCopies: rows({ name: text(), text: text(), isLost: flag('It cannot be copied, so the plan needs --accept-loss.') }),
+    unfenced: texts('The components that may still run on the old host if it is only cut off.'),
+    warnings: texts(),
+    problems: texts('The conditions that are not ok afterwards.'),
+    next: texts('What the operator must still do.'),
+  }),
   ports: document('reknit ports --json', '', {
     ports: rows({
       port: integer('A TCP port.'),

@@ -1,4 +1,5 @@
 // Changes what an agent runs: checks a declaration, hands it to the agent and follows the rollout.
+
 import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf, withReleases } from '@reknit/drivers';
 import {
@@ -30,6 +31,7 @@ import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
 import { addressOf, inUse, isListenedOn } from './ports.js';
+import { onPresentHosts } from './present-hosts.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
 import { rolloutWarnings } from './rollout-warnings.js';
@@ -193,7 +195,10 @@ export function listRevisions(data: string | undefined): History {
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
   const { components = [], pages = [], backup, revision = 1 } = config;
-  const target = readHistory(agentConfigPath(dataDir)).findLast((each) =>
+  const placed = (old: ProcessComponent): ProcessComponent =>
+    config.roster === undefined ? old : onPresentHosts(old, components.find(({ name }) => name === old.name) ?? old);
+  const history = readHistory(agentConfigPath(dataDir)).map((each) => ({ ...each, components: each.components.map(placed) }));
+  const target = history.findLast((each) =>
     wanted === undefined
       ? each.outcome === 'applied' && !areSameComponents(componentsToRestore(each.components, components), components)
       : each.revision === wanted,

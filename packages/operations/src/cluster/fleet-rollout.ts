@@ -1,4 +1,5 @@
 // Changes all hosts of a fleet in one revision: computes each host's share, hands them to the controller and follows the rollout.
+
 import type { ProcessComponent } from '@reknit/drivers';
 import { AgentError, agentConfigPath, type Declaration, type FleetReply, type Revision, readHistory } from '@reknit/host/agent';
 import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/rollout';
@@ -15,11 +16,12 @@ import {
   warningOfUnfinished,
 } from './apply.js';
 import { restartedInPlace, warningsOfDatabases } from './database-warnings.js';
-import { deploymentIn, nearestDirectory } from './deployment.js';
+import { type Deployment, deploymentIn, nearestDirectory } from './deployment.js';
 import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
-import { componentsOn, hostIn } from './fleet-host.js';
+import { componentsOn, hostIn, type NamedFile } from './fleet-host.js';
 import { withStore } from './layout.js';
+import { onPresentHosts } from './present-hosts.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, requestRollout } from './rollout-client.js';
 import { warningsOfRestarts } from './rollout-warnings.js';
@@ -43,6 +45,19 @@ interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>,
 
 export async function applyToFleet(file: string, options: ChangeOptions): Promise<FleetOutcome> {
   const { read, deployment } = await readDeployedFile(file, options.data);
+  return await applyReadFile(read, deployment, options);
+}
+
+/** Returns each component of the fleet once. @throws OperationError */
+export async function runningComponents(dataDir: string): Promise<readonly ProcessComponent[]> {
+  const present = await ask(dataDir, { kind: 'read' });
+  if ('loop' in present) throw new OperationError('the hosts cannot be changed together', present.loop);
+  // A host that is away, or has only just started, may be behind.
+  const revisionOf = (share: Share): number => present.hosts.find(({ host }) => host === share.host)?.revision ?? 0;
+  return componentsIn(present.shares.toSorted((a, b) => revisionOf(a) - revisionOf(b)));
+}
+
+export async function applyReadFile(read: NamedFile, deployment: Deployment, options: ChangeOptions): Promise<FleetOutcome> {
   const { dataDir, layout } = deployment;
   const { fleet, cluster, pages = [], backup } = read;
   if (fleet === undefined) throw invalidError('this host is in no fleet', 'leave --fleet out');
@@ -87,6 +102,8 @@ export async function rollBackFleet(wanted: number | undefined, options: ChangeO
   if ('loop' in present) return present;
   const restored = ({ shares }: Earlier): readonly Share[] =>
     present.shares.map((share) => {
+      if (hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)))
+        return { ...share, components: componentsToRestore(acrossHostChange(shares, share, present.shares), share.components) };
       const then = shares.find(({ host, isPartial }) => host === share.host && !isPartial)?.components;
       const alike = share.components.map((now) => sharedIn(shares, share.host).find(({ name }) => name === now.name) ?? now);
       return { ...share, components: componentsToRestore(then ?? alike, share.components) };
@@ -132,6 +149,22 @@ export async function restartInFleet(name: string, options: ChangeOptions & { re
   // Nobody makes up for a restart on a host that has come back meanwhile.
   const behind = new Map([...begun.behind, ...result.behind].map((each) => [each.host, each]));
   return { ...result, behind: [...behind.values()] };
+}
+
+const hostsIn = (shares: readonly Share[]): string =>
+  shares
+    .map(({ host }) => host)
+    .sort()
+    .join();
+
+/** Returns what a host is to run of a revision from before the hosts of the fleet changed. */
+function acrossHostChange(earlier: readonly Share[], own: Share, present: readonly Share[]): readonly ProcessComponent[] {
+  const then = earlier.find(({ host }) => host === own.host)?.components;
+  const kept = own.components.flatMap((now) => {
+    const old = [...(then ?? []), ...componentsIn(earlier)].find(({ name }) => name === now.name);
+    return old === undefined ? [] : [onPresentHosts(old, now)];
+  });
+  return [...kept, ...(then ?? []).filter(({ name }) => componentsIn(present).every((each) => each.name !== name))];
 }
 
 type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: readonly Share[] };

@@ -45,8 +45,17 @@ export const IDENTITY_FILES: readonly string[] = ['secret', 'certs/key.pem'];
 const DECLARATION = [['components'], ['pages'], ['backup']];
 const LOGIN = v.strictObject({ user: v.optional(v.string()), sshConfig: v.optional(v.string()) });
 
-/** @param checked a mistake in the declaration must not keep anybody from a rollback @throws OperationError */
-export function readFleetFolder(dir: string, named?: string, checked: 'all' | 'settings' = 'all'): FleetFolder {
+/**
+ * @param checked a mistake in the declaration must not keep anybody from a rollback
+ * @param leftOut machines that need no folder, because they come or go
+ * @throws OperationError
+ */
+export function readFleetFolder(
+  dir: string,
+  named?: string,
+  checked: 'all' | 'settings' = 'all',
+  leftOut: readonly (string | undefined)[] = [],
+): FleetFolder {
   const record = readRecord(dir);
   if (record === undefined)
     throw invalidError(`${dir} is not a folder of  reknit init`, 'name that folder, or make one with  reknit init --hosts …');
@@ -57,9 +66,9 @@ export function readFleetFolder(dir: string, named?: string, checked: 'all' | 's
   const settings = parseForHosts(file, withDeclarationOf('', text), configDir);
   if (settings?.fleet === undefined || !settings.cluster?.perHost || settings.data === undefined)
     throw invalidError(`${file} lacks  data: ,  fleet:  or  nodes: per-host`, 'keep what  reknit init  wrote, and add to it');
-  const machines = hostAddressesOf(settings.fleet).map(({ host, address }) =>
-    readMachine(dir, { name: host, address: address.replace(/^\[|\]$/g, '') }),
-  );
+  const machines = hostAddressesOf(settings.fleet)
+    .filter(({ host }) => !leftOut.includes(host))
+    .map(({ host, address }) => readMachine(dir, { name: host, address: address.replace(/^\[|\]$/g, '') }));
   for (const { name, copy = text } of named === undefined ? machines : [])
     if (copy !== text && statSync(yamlPath(dir, name)).mtimeMs > statSync(file).mtimeMs)
       warnings.publish(`warning: ${yamlPath(dir, name)} is not used; make your change in ${file}`);
@@ -83,10 +92,14 @@ function sharedFileIn(dir: string): string {
   throw invalidError(`the machines in ${dir} differ in their ${YAML}`, `copy the one that all should have to ${shared}`);
 }
 
-function readMachine(dir: string, machine: Machine): FleetMachine {
+export function readMachine(dir: string, machine: Machine): FleetMachine {
   const folder = machineFolder(dir, machine.name);
   const missing = ['reknit.service', 'secret'].map((path) => join(folder, path)).find((path) => !existsSync(path));
-  if (missing !== undefined) throw invalidError(`${missing} is missing`, 'run  reknit init  with all machines in --hosts');
+  if (missing !== undefined)
+    throw invalidError(
+      `${missing} is missing`,
+      `run  reknit init  with all machines in --hosts, or  reknit host replace OLD ${machine.name}`,
+    );
   const files = reading(folder, () =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((path) => {
       const stats = statSync(join(folder, path));

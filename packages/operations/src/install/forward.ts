@@ -1,4 +1,5 @@
 // Runs a command with --fleet from the operator's machine: over ssh, on the first host that runs. For `apply` the file goes along.
+
 import { withSectionsOf } from '@reknit/config/read';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
@@ -14,6 +15,7 @@ import {
   YAML,
 } from './fleet-folder.js';
 import { isEdited, isOfThisCluster } from './inspect.js';
+import { cureForOtherHosts, unknownHostIn } from './plan.js';
 import { RemoteHost, stagedName } from './remote-host.js';
 import { type AskPassword, type OnLine, Ssh } from './ssh.js';
 
@@ -79,7 +81,7 @@ async function firstActive(ssh: Ssh, folder: FleetFolder, dir: string): Promise<
   return [];
 }
 
-const allInstalled = async (ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> =>
+export const allInstalled = async (ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> =>
   (await Promise.all(folder.machines.map((machine) => openHost(ssh, folder, dir, machine)))).flat();
 
 /** Every host gets the file, for its next start and because older agents read their own copy. It counts only once it is deployed. */
@@ -92,6 +94,11 @@ async function applyThrough(
   if (use === 'deploy' && hosts.some(({ machine }) => machine.facts.isLocked))
     throw new OperationError('reknit install  is at work on this fleet', 'wait until it has finished');
   const yamls = new Map(hosts.map((host) => [host, yamlFor(host, folder)]));
+  if (unknownHostIn(yamls.get(runner)!, folder) !== undefined)
+    throw invalidError(
+      `${folder.file} declares components on a host that the fleet does not have`,
+      cureForOtherHosts(folder, runner.machine.facts.yaml!),
+    );
   if (hosts.some((host) => yamls.get(host) !== folder.text))
     warn(`the other settings in ${folder.file} differ from those of the hosts; roll them out with  reknit install`);
   const staged = stagedName();
@@ -134,6 +141,11 @@ async function commit(
 ): Promise<boolean> {
   const wasEdited = isEdited(host.machine, YAML);
   if (yaml === host.machine.facts.yaml && !wasEdited) return false;
+  // It was away when the hosts changed, and could not start from this mixture.
+  if (unknownHostIn(yaml, folder) !== undefined) {
+    warn(`${host.name}: its ${YAML} has other hosts; ${cureForOtherHosts(folder, yaml)}`);
+    return false;
+  }
   if (wasEdited && yaml !== host.machine.facts.yaml)
     warn(`${host.name}: ${YAML} was edited on the host, and that version is kept as ${await host.keepCopy(YAML)}`);
   await host.commit(staged, wasEdited && yaml !== folder.text ? 'edited' : 'installed');

@@ -37,6 +37,8 @@ export interface HostFacts {
   readonly isOutlived: boolean;
   /** Whether it knows that no agent of the fleet names instances by position any more. */
   readonly keepsNames: boolean;
+  /** The hosts that its agent knows to be removed, each as `NAME ADDRESS`. */
+  readonly removedHosts?: readonly string[];
   /** Whether a `reknit install` is at work there. */
   readonly isLocked: boolean;
   readonly digests: ReadonlyMap<string, string>;
@@ -81,6 +83,7 @@ ls -A "$data/${name}" | grep -q . && echo member
 [ -e "$pending" ] && echo pending
 [ -e "$etc/${YAML}" ] && grep -qs "outlived.: *.$(digest < "$etc/${YAML}")" "$data/agent/config.json" && echo outlived
 grep -qs 'isUpgraded.:true' "$data/agent/instance-names.json" && echo keeps-names
+sed -n '/^    "removed": \[$/,/^    \]/{/"name"/{N;s/.*: "\(.*\)",.*: "\(.*\)".*/removed \1 \2/p}}' "$data/agent/config.json"
 [ ! -e ${LOCKS.run} ] || flock -n ${LOCKS.run} true || echo locked
 for file in ${[YAML, ...IDENTITY_FILES, ...files.map(({ path }) => path)].map(shellWord).join(' ')}; do
   [ -e "$etc/$file" ] && printf 'file %s %s\n' "$(digest < "$etc/$file")" "$file"
@@ -118,6 +121,7 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     isPending: lines.includes('pending'),
     isOutlived: lines.includes('outlived'),
     keepsNames: lines.includes('keeps-names'),
+    removedHosts: all('removed'),
     isLocked: lines.includes('locked'),
     digests: new Map(
       all('file')

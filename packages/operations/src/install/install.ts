@@ -164,7 +164,7 @@ async function carryOut(
 }
 
 /** The last checks need the new program on the hosts. It lies apart from what runs, and is removed again if one fails. */
-async function uploadAndTry(
+export async function uploadAndTry(
   folder: FleetFolder,
   hosts: readonly PlannedHost[],
   release: Release,

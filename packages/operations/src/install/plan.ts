@@ -1,10 +1,13 @@
 // Decides from the folder and the hosts' facts what `reknit install` changes on each host, and what forbids it. It does no I/O.
+
 import { isIP } from 'node:net';
 import { isLoopback } from '@reknit/config';
-import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
+import { type Problem, parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { findShift } from '../cluster/assign-names.js';
+import { hostCommand } from '../cluster/fixed-settings.js';
 import { listedNames } from '../cluster/instance-names.js';
 import { formatElapsed } from '../common/format.js';
+import { hostsInText } from '../hosts/request.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';
 import { hostPort, type Machine } from '../machines/settings.js';
 import { compareVersions } from '../upgrade/order.js';
@@ -125,8 +128,8 @@ export function problemsOf(situation: Situation, machine: InspectedMachine, plan
       `it has data, but is not a member of the cluster; take it out of ${folder.file}, or stop it and move ${folder.data} away to add it anew`,
     plan.restarts && whyNoRestart(situation, machine),
     whyNotThisVersion(situation, machine),
-    plan.yaml !== undefined && whyNotThisYaml(folder, machine, plan.yaml),
     plan.yaml !== undefined && whyShifted(situation, machine, plan.yaml),
+    plan.yaml !== undefined && whyNotThisYaml(situation, machine, plan.yaml),
   ].filter((problem) => typeof problem === 'string');
 }
 
@@ -170,11 +173,29 @@ function whyNotThisVersion({ release }: Situation, { facts: { builds, hasMemberD
     : undefined;
 }
 
-function whyNotThisYaml(folder: FleetFolder, { name, facts }: InspectedMachine, yaml: string): string | undefined {
+/** Returns the mistake of a declaration that names a host which its settings lack. */
+export function unknownHostIn(yaml: string, { configDir }: FleetFolder): Problem | undefined {
+  const read = parseReknitFile(yaml, configDir);
+  return read.ok ? undefined : read.problems.find(({ path }) => /\.hosts\b/.test(path));
+}
+
+/** Names the command that leads from the hosts of a deployed file to those of the folder. */
+export function cureForOtherHosts({ text, settings }: FleetFolder, deployed: string): string {
+  const [before, after] = [Object.keys(hostsInText(deployed)), Object.keys(hostsInText(text))];
+  const [old, added] = [before.find((name) => !after.includes(name)), after.find((name) => !before.includes(name))];
+  return settings.fleet?.remoteCommands === true && (old ?? added) !== undefined
+    ? `run  ${hostCommand(old, added)}`
+    : 'change the hosts by hand, as docs/hosts.md says';
+}
+
+const deployedYaml = ({ machines }: Situation): string => machines.find(({ facts }) => facts.isActive)?.facts.yaml ?? '';
+
+function whyNotThisYaml(situation: Situation, { name, facts }: InspectedMachine, yaml: string): string | undefined {
+  const { folder } = situation;
   const { configDir, file, settings } = folder;
-  const merged = parseReknitFile(yaml, configDir);
-  const clash = merged.ok ? undefined : merged.problems.find(({ path }) => /\.hosts\b/.test(path));
-  if (clash !== undefined) return `the deployed ${clash.path} ${clash.text}; change that first with  reknit apply --fleet`;
+  const clash = unknownHostIn(yaml, folder);
+  if (clash !== undefined)
+    return `the deployed ${clash.path} ${clash.text}; ${cureForOtherHosts(folder, facts.yaml ?? deployedYaml(situation))}`;
   const before = facts.yaml === undefined ? undefined : parseReknitFile(withDeclarationOf('', facts.yaml), configDir);
   if (!before?.ok || !(facts.hasMemberData || before.file.data !== settings.data)) return undefined;
   const fixedIn = ({ data, fleet, cluster, tls }: ReknitFile): Readonly<Record<string, unknown>> => ({
@@ -197,7 +218,19 @@ function whyShifted({ folder, machines }: Situation, { facts }: InspectedMachine
 }
 
 /** The problems that concern no single host. */
-export function problemsOfFleet({ folder, machines, members, start }: Situation): readonly string[] {
+export function problemsOfFleet(situation: Situation): readonly string[] {
+  const { folder, machines, members, start } = situation;
+  const removed = Object.entries(folder.settings.fleet!.hosts).find((host) =>
+    machines.some(({ facts }) => facts.isActive && facts.removedHosts?.includes(host.join(' '))),
+  )?.[0];
+  if (removed !== undefined)
+    return [
+      `host ${removed} was removed from the fleet; finish that with  reknit host remove ${removed} , or run  reknit host add ${removed}`,
+    ];
+  const cureFor = (name: string): string =>
+    folder.settings.fleet?.remoteCommands === true && Object.hasOwn(hostsInText(deployedYaml(situation)), name)
+      ? cureForOtherHosts(folder, deployedYaml(situation))
+      : `run  reknit member remove ${name}  on a host`;
   const isEmpty = machines.length === folder.machines.length && machines.every(({ facts }) => !facts.hasMemberData);
   if (start && isEmpty && folder.settings.cluster?.state === 'existing')
     return [
@@ -206,5 +239,5 @@ export function problemsOfFleet({ folder, machines, members, start }: Situation)
   return (members ?? [])
     .filter((member) => !folder.machines.some((machine) => isMemberOn(folder, machine, member)))
     .map(({ name, id }) => name || id)
-    .map((name) => `the member ${name} is not in ${folder.file}; add it there, or run  reknit member remove ${name}  on a host`);
+    .map((name) => `the member ${name} is not in ${folder.file}; add it there, or ${cureFor(name)}`);
 }

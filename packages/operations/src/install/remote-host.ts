@@ -164,6 +164,10 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
     await this.#run('enable the unit', `[ -e "$program" ] || ${LINK}\n${enable}; systemctl daemon-reload`);
   }
 
+  async disable(): Promise<void> {
+    await this.#run('disable the unit', '! systemctl is-enabled --quiet reknit || systemctl disable --now reknit');
+  }
+
   async start(): Promise<void> {
     await this.#run('start the unit', START);
   }

@@ -51,8 +51,9 @@ export function parseMachines(text: string): readonly Machine[] {
   return machines;
 }
 
-function parseMachine(item: string): Machine {
-  const refusal = (cure: string): OperationError => invalidError(`--hosts holds ${JSON.stringify(item)}`, cure);
+/** @param lead begins an error @throws OperationError */
+export function parseMachine(item: string, lead: string = '--hosts holds'): Machine {
+  const refusal = (cure: string): OperationError => invalidError(`${lead} ${JSON.stringify(item)}`, cure);
   const [, name, given] = /^([^=]+)=([^=]+)$/.exec(item) ?? [];
   if (name === undefined || given === undefined) throw refusal(HOSTS_FORM);
   if (!NAME.test(name)) throw refusal('use lower-case letters, digits, dots and dashes for the name');

@@ -1,0 +1,105 @@
+// `reknit host add`, `replace` and `remove` on real processes: interrupted, repeated, undone, and with last copies.
+import { rmSync } from 'node:fs';
+import { createClient } from '@reknit/client';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { ChangingFleet, PATIENCE, SLEEPER } from '../support/changing-fleet.js';
+import { expectFailure } from '../support/reknit-command.js';
+
+const LONG = { timeout: 900_000 };
+const KEYS = Array.from({ length: 20 }, (_, at) => `key${at}`);
+const keyspaces = { single: { shards: 3, replicas: 1 }, triple: { shards: 2 } };
+
+test('a living host keeps its last copies until they are copied, and can come back empty', LONG, async () => {
+  const others = { cron: { ...SLEEPER, hosts: 'c' }, web: { ...SLEEPER, instances: 3, env: { VERSION: 'v1' } } };
+  const fleet = await ChangingFleet.open({ cluster: { keyspaces }, db: { hosts: ['c'] }, others });
+  await using store = createClient({ endpoints: [`http://127.0.0.1:${fleet.port}`] });
+  for (const key of KEYS) await store.keyspace('single').put(key, key);
+  await fleet.connect('a').set('key', 'value');
+  const expectData = async (): Promise<void> => {
+    await fleet.untilHealthy('b');
+    expect(await fleet.connect('b').get('key')).toBe('value');
+    expect(await Promise.all(KEYS.map((key) => store.keyspace('single').get(key)))).toEqual(KEYS);
+  };
+  const replace = 'host replace c d=127.0.0.4';
+  fleet.write('a.yaml', fleet.read('a.yaml').replace('"v1"', '"v2"'));
+  expectFailure(await fleet.on('a', replace), 2, /web would be restarted/);
+  await fleet.succeed('a', 'apply -f a.yaml --fleet');
+  expectFailure(await fleet.on('a', 'host remove c'), 1, /db, cron may run on no other host/);
+  expect(await fleet.succeed('a', `${replace} --dry-run`)).toMatch(
+    /copied first: shard single.*copied first: no other host has/s,
+  );
+
+  await fleet.succeed('a', `${replace} --no-wait`);
+  fleet.boot('d', 'a');
+  for (const step of [/… move \d+ shards/, /… remove the member/, /… take c out/]) {
+    const command = fleet.start(...replace.split(' '), '--data', 'a');
+    await command.said(step);
+    await command.kill();
+  }
+  await fleet.succeed('d', replace);
+  await fleet.succeed('a', replace);
+  expect(fleet.pidsOn('c')).toEqual([]);
+  await expectData();
+
+  // The file of b still has c and lacks d.
+  await fleet.succeed('b', 'down');
+  await fleet.boot('b').said(/Ctrl-C stops/);
+  await expectData();
+  expect(await fleet.succeed('a', 'rollback --fleet')).toMatch(/env.VERSION/);
+  await expectData();
+
+  fleet.write('a.yaml', fleet.read('a.yaml').replace('"v2"', '"v1"'));
+  for (const name of ['c', 'db-1']) rmSync(fleet.path(name), { recursive: true });
+  await fleet.change('a', 'host replace d c=127.0.0.3', 'c');
+  await expectData();
+  expect(await fleet.members('c')).toEqual(['a@127.0.0.1 voter', 'b@127.0.0.2 voter', 'c@127.0.0.3 voter']);
+});
+
+test('a host that never starts can be removed again, and so can the first one with its primary', LONG, async () => {
+  const fleet = await ChangingFleet.open({
+    others: { web: { ...SLEEPER, instances: 3 }, job: { driver: 'process', oneShot: true, command: ['true'] } },
+  });
+  await fleet.connect('a').set('key', 'value');
+  await fleet.succeed('b', 'host replace a d=127.0.0.4 --no-wait');
+  await fleet.succeed('b', 'host remove d --confirm-off');
+  await fleet.untilHealthy('b');
+  await fleet.change('b', 'host add e=127.0.0.5', 'e');
+  await fleet.succeed('b', 'host remove a');
+  await fleet.untilHealthy('e');
+  expect(await fleet.connect('e').get('key')).toBe('value');
+  expect(await fleet.members('e')).toEqual(['b@127.0.0.2 voter', 'c@127.0.0.3 voter', 'e@127.0.0.5 voter']);
+});
+
+test('the last copies on a dead host are given up only on request', LONG, async () => {
+  const fleet = await ChangingFleet.open({ cluster: { keyspaces }, db: { hosts: ['c'] } });
+  await fleet.lose('c');
+  await fleet.untilSilent('c');
+  const replace = 'host replace c d=127.0.0.4 --confirm-off';
+  expect((await fleet.on('a', replace)).errors).toMatch(/the last copy of single\/\d, db would be lost.*--accept-loss/);
+  expect(await fleet.members('a')).toHaveLength(3);
+  const output = await fleet.change('a', `${replace} --accept-loss`, 'd');
+  expect(output).toMatch(/keyspace\/single is down/);
+  expect(output).not.toMatch(/keyspace\/triple/);
+});
+
+test('numbered members keep their names when hosts are reordered and replaced', LONG, async () => {
+  const fleet = await ChangingFleet.open({ cluster: { nodes: 3, replaceAfter: '5s' } });
+  const file = parse(fleet.read('a.yaml'));
+  file.fleet.hosts = Object.fromEntries(Object.entries(file.fleet.hosts).reverse());
+  fleet.write('a.yaml', file);
+  const pids = fleet.pidsOn('a');
+  await fleet.succeed('a', 'apply -f a.yaml --fleet');
+  await fleet.change('a', 'host replace b d=127.0.0.4', 'd');
+  await fleet.untilHealthy('a');
+  await fleet.lose('c');
+  await fleet.untilSilent('c');
+  await fleet.change('a', 'host replace c e=127.0.0.5 --confirm-off', 'e');
+  expect(fleet.pidsOn('a')).toEqual(pids);
+  await fleet.succeed('d', 'down');
+  await fleet.boot('d', 'a').said(/Ctrl-C stops/);
+  await fleet.untilHealthy('d');
+  await expect
+    .poll(() => fleet.members('e'), PATIENCE)
+    .toEqual(['n1@127.0.0.1 voter', 'n2@127.0.0.4 voter', 'n3@127.0.0.5 voter']);
+});
