@@ -5,13 +5,15 @@ export const BROKEN = ['crashes', 'hangs', 'answers-503', 'lacks-env-file', 'fai
 const REQUEST_EVERY_MS = 20;
 const REQUEST_TIMEOUT_MS = 5000;
 
+/** WORK names a module whose function each request waits for. */
 export const SERVER = `
-const { VERSION, PORT, ADDRESS = '127.0.0.1' } = process.env;
+const { VERSION, PORT, WORK, ADDRESS = '127.0.0.1' } = process.env;
 if (VERSION === 'crashes') process.exit(1);
-const server = require('node:http').createServer((_, response) => {
+const work = WORK === undefined ? () => require('node:timers/promises').setTimeout(10) : require(WORK);
+const server = require('node:http').createServer((request, response) => {
   if (VERSION === 'hangs') return;
   response.statusCode = VERSION === 'answers-503' ? 503 : 200;
-  setTimeout(() => response.end(VERSION), 10);
+  work(request).then(() => response.end(VERSION), () => response.writeHead(500).end());
 });
 server.listen(PORT, ADDRESS);
 for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => server.close(() => process.exit(0)));`;

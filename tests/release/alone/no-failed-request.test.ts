@@ -1,5 +1,7 @@
 // A fleet that `reknit install` has set up serves 50 requests a second through everything that an operator does to it. Each machine
 // has an nginx with default settings. The requests go to all of them in turn, except to one that is about to be turned off.
+// Each writes to a PostgreSQL through its proxy, and each deploy migrates that.
+import { parse } from 'yaml';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +14,7 @@ import { LAUNCHER, type Running, type Status } from '../../support/reknit-comman
 import { atEnd } from '../../support/scratch.js';
 
 const REQUESTS = fileURLToPath(new URL('../../support/machines/requests.mjs', import.meta.url));
+const WRITE_ROW = fileURLToPath(new URL('../../support/machines/write-row.cjs', import.meta.url));
 const FIRST: readonly MachineName[] = ['a', 'b', 'c'];
 const ALL: readonly MachineName[] = [...FIRST, 'd'];
 const STALL_MS = 60_000;
@@ -23,6 +26,19 @@ const UPSTREAMS = {
   reload: ['env', '-C', '/srv', ...NGINX, '-s', 'reload'],
   pidFile: '/srv/nginx.pid',
 };
+
+const DATABASE = {
+  driver: 'postgres',
+  hosts: FIRST,
+  data: '/srv/db',
+  user: 'postgres',
+  env: { POSTGRES_PASSWORD: 'one-password', REPLICATION_PASSWORD: 'another-password' },
+  settings: { shared_buffers: '16MB' },
+  replication: { proxy: 6432 },
+};
+const LOGIN = { PGHOST: '127.0.0.1', PGPORT: '6432', PGUSER: 'postgres', PGPASSWORD: DATABASE.env.POSTGRES_PASSWORD };
+/** Only these phases may change the primary. In the others no query may fail, and no connection may end. */
+const SWITCHES_OVER = /^(a drain|shutdown of .|a fourth host)$/;
 
 const site = new Site();
 atEnd(() => site.close());
@@ -44,7 +60,7 @@ async function untilHealthy(host: MachineName): Promise<void> {
 
 const startNginx = (host: MachineName) => site.type(`ssh ${host} 'cd /srv && setsid -f ${NGINX.join(' ')} >>nginx.log 2>&1'`);
 
-async function install(hosts: readonly MachineName[], fresh: readonly MachineName[]): Promise<void> {
+async function prepare(fresh: readonly MachineName[]): Promise<void> {
   const files = {
     'server.cjs': SERVER,
     'web.env': 'ADDRESS=0.0.0.0\n',
@@ -55,6 +71,10 @@ async function install(hosts: readonly MachineName[], fresh: readonly MachineNam
     for (const [name, text] of Object.entries(files)) writeFileSync(site.fileOn(host, `/srv/${name}`), text);
     await startNginx(host);
   }
+}
+
+async function install(hosts: readonly MachineName[], fresh: readonly MachineName[]): Promise<void> {
+  await prepare(fresh);
   await site.type(`reknit init --remote-commands --hosts ${hosts.map((host) => `${host}=${ADDRESSES[host]}`)}
     reknit install --tarball light.tar.gz`);
 }
@@ -62,7 +82,11 @@ async function install(hosts: readonly MachineName[], fresh: readonly MachineNam
 async function deploy(version: string, whenCutOff = 'run'): Promise<void> {
   const file = site.atDesk('fleet/reknit.yaml');
   const web = { cwd: '/srv', envFile: `/srv/${envFileOf(version)}`, ports: 8001, upstreams: UPSTREAMS, whenCutOff };
-  const components = componentsOf(version, { ...web, rollout: { failAfter: '10s' } });
+  const programs = componentsOf(version, { ...web, env: { ...LOGIN, VERSION: version, WORK: WRITE_ROW }, rollout: { failAfter: '10s' } });
+  const type = version === 'fails-migration' ? 'no_such_type' : 'int';
+  const command = ['psql', '-c', `create table if not exists visits (); alter table visits add if not exists "${version}" ${type}`];
+  const migrate = { ...programs.migrate, command, env: LOGIN, recover: { dependsOn: ['db', 'db-proxy'] } };
+  const components = { db: parse(readFileSync(file, 'utf8')).components?.db ?? DATABASE, ...programs, migrate };
   writeFileSync(file, `${readFileSync(file, 'utf8').split(/^components:/m)[0]}components: ${JSON.stringify(components)}\n`);
   const { code, output, errors } = await site.start('reknit', 'apply', '--fleet').ended();
   expect(code, output + errors).toBe(BROKEN.includes(version) ? 1 : 0);
@@ -84,13 +108,15 @@ async function sendTo(hosts: readonly MachineName[]): Promise<void> {
 
 /** No request may fail, and this version must serve afterwards. */
 async function phase(title: string, version: string, work: () => Promise<unknown>): Promise<void> {
-  const begun = performance.now();
+  const [begun, errors] = [performance.now(), site.fileOn('desk', '/mnt/database-errors')];
+  writeFileSync(errors, '');
   await work();
   const seconds = (performance.now() - begun) / 1000;
   await sleep(AFTERMATH_MS);
   const { sent, failures, serves } = await takeOutcome();
   console.log(`${title}: ${seconds.toFixed(1)} s, ${failures.length} of ${sent} requests failed`);
   expect.soft({ failures: failures.slice(0, 5), serves }, title).toEqual({ failures: [], serves: [version] });
+  if (!SWITCHES_OVER.test(title)) expect.soft(readFileSync(errors, 'utf8').slice(0, 500), title).toBe('');
 }
 
 async function reboot(host: MachineName, version: string): Promise<void> {
@@ -120,8 +146,29 @@ async function stallStore(): Promise<void> {
   await untilHealthy('a');
 }
 
+/** Requests that are on a machine when it loses its power must fail, so its programs move first. Its replica and its member stay. */
+async function replaceDeadReplica(version: string): Promise<void> {
+  const others = ALL.filter((host) => host !== 'c');
+  const processes = () => site.type(others.map((host) => `ssh ${host} "pgrep -f '[p]roxy-main|[a]gent --config|[d]ata-dir='"`).join('\n'));
+  await phase('a drain', version, () => site.type('ssh a reknit host drain c'));
+  await sendTo(others);
+  await site.boot('e');
+  await prepare(['e']);
+  const before = await processes();
+  await phase("the loss of a replica's host", version, async () => {
+    await site.powerOff('c');
+    await expect.poll(async () => (await statusOn('a')).conditions.find(({ id }) => id === 'host/c')?.state).toBe('down');
+  });
+  const replace = `reknit host replace c e=${ADDRESSES.e} --confirm-off --tarball light.tar.gz`;
+  await phase('its replacement', version, async () => console.log(await site.type(replace)));
+  expect(await processes()).toBe(before);
+  await untilHealthy('e');
+  expect(await site.type('reknit install --tarball light.tar.gz --json')).toMatch(/"outcome": ?"unchanged"/);
+  await sendTo([...others, 'e']);
+}
+
 test.skipIf(!canHaveMachines())(
-  'deploys, broken versions, a drain, shutdowns, a new host and a stalled store fail no request',
+  'deploys, broken versions, a drain, shutdowns, a new host, a stalled store and a replaced host fail no request',
   {
     timeout: 1_500_000,
   },
@@ -160,5 +207,7 @@ test.skipIf(!canHaveMachines())(
     await phase('a rebalance', 'v4', () => site.type('ssh d reknit rebalance'));
     await phase('a good deploy', 'v5', () => deploy('v5', 'stop'));
     await phase('a stall of the store', 'v5', stallStore);
+    await replaceDeadReplica('v5');
+    await phase('a good deploy', 'v6', () => deploy('v6', 'stop'));
   },
 );
