@@ -11,7 +11,7 @@ import { COMMAND_PACE, type Ended, killQuietly, type Running, type Status, Workb
 
 const PASSWORD = 'a-password';
 export const PATIENCE = { ...COMMAND_PACE, timeout: 120_000 };
-export const SLEEPER = { driver: 'process', command: ['sleep', '3600'], verify: { soak: '100ms' } };
+export const SLEEPER = { driver: 'process', command: ['sleep', '3600'], verify: [{ soak: '100ms' }] };
 
 export const addressOf = (host: string): string => `127.0.0.${'abcdef'.indexOf(host) + 1}`;
 
@@ -24,7 +24,11 @@ export class ChangingFleet extends Workbench {
     const fleet = new ChangingFleet();
     const [port, hosts] = [await freePortBlock(60), ['a', 'b', 'c']];
     fleet.port = port;
-    onTestFailed(() => console.error([...fleet.ups].map(([host, up]) => `${host}:\n${up.output.slice(-3000)}`).join('\n')));
+    onTestFailed(() =>
+      console.error(
+        [...fleet.ups].map(([host, up]) => `${host}:\n${up.output.split('Ctrl-C stops').at(-1)!.slice(-2000)}`).join('\n'),
+      ),
+    );
     onTestFinished(async () => {
       for (const host of fleet.ups.keys()) await fleet.lose(host);
       await fleet.close();

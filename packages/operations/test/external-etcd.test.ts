@@ -23,7 +23,7 @@ test('the repair of a full disk compacts the members, and never the external etc
   const runtime = createNodeRuntime({ log: { log: () => undefined } });
   const machine = { instruments: createInstruments(runtime.log), nodes: createNodePlatform(), createFencingWatchdog };
   const platform = { ...machine, runtime, hostName: 'a', secret: Buffer.alloc(32) };
-  const { driver, end } = await createAgentDriver(config, platform, () => undefined);
+  const { driver, end } = await createAgentDriver({ config, components: config.components ?? [] }, platform, () => undefined);
   onTestFinished(async () => {
     end();
     await Promise.all([member.stop(), etcd.stop()]);

@@ -247,6 +247,7 @@ export { generationOf, originOf, withGeneration } from './replication/generation
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export {
   lacksMajority,
+  type PlacedShard,
   type ShardedStore,
   type ShardHolder,
   type ShardLayout,

@@ -1,11 +1,12 @@
 // A fleet that `reknit install` has set up serves 50 requests a second through everything that an operator does to it. Each machine
 // has an nginx with default settings. The requests go to all of them in turn, except to one that is about to be turned off.
 // Each writes to a PostgreSQL through its proxy, and each deploy migrates that.
-import { parse } from 'yaml';
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFailed, test } from 'vitest';
+import { parse } from 'yaml';
 import { BROKEN, componentsOf, envFileOf, NGINX, nginxConfig, SERVER } from '../../../scripts/deploy-site.mjs';
 import { canHaveMachines, type MachineName, Site } from '../../support/machines/site.js';
 import { ADDRESSES } from '../../support/machines/system-files.js';
@@ -82,9 +83,17 @@ async function install(hosts: readonly MachineName[], fresh: readonly MachineNam
 async function deploy(version: string, whenCutOff = 'run'): Promise<void> {
   const file = site.atDesk('fleet/reknit.yaml');
   const web = { cwd: '/srv', envFile: `/srv/${envFileOf(version)}`, ports: 8001, upstreams: UPSTREAMS, whenCutOff };
-  const programs = componentsOf(version, { ...web, env: { ...LOGIN, VERSION: version, WORK: WRITE_ROW }, rollout: { failAfter: '10s' } });
+  const programs = componentsOf(version, {
+    ...web,
+    env: { ...LOGIN, VERSION: version, WORK: WRITE_ROW },
+    rollout: { failAfter: '10s' },
+  });
   const type = version === 'fails-migration' ? 'no_such_type' : 'int';
-  const command = ['psql', '-c', `create table if not exists visits (); alter table visits add if not exists "${version}" ${type}`];
+  const command = [
+    'psql',
+    '-c',
+    `create table if not exists visits (); alter table visits add if not exists "${version}" ${type}`,
+  ];
   const migrate = { ...programs.migrate, command, env: LOGIN, recover: { dependsOn: ['db', 'db-proxy'] } };
   const components = { db: parse(readFileSync(file, 'utf8')).components?.db ?? DATABASE, ...programs, migrate };
   writeFileSync(file, `${readFileSync(file, 'utf8').split(/^components:/m)[0]}components: ${JSON.stringify(components)}\n`);
@@ -149,7 +158,8 @@ async function stallStore(): Promise<void> {
 /** Requests that are on a machine when it loses its power must fail, so its programs move first. Its replica and its member stay. */
 async function replaceDeadReplica(version: string): Promise<void> {
   const others = ALL.filter((host) => host !== 'c');
-  const processes = () => site.type(others.map((host) => `ssh ${host} "pgrep -f '[p]roxy-main|[a]gent --config|[d]ata-dir='"`).join('\n'));
+  const processes = () =>
+    site.type(others.map((host) => `ssh ${host} "pgrep -f '[p]roxy-main|[a]gent --config|[d]ata-dir='"`).join('\n'));
   await phase('a drain', version, () => site.type('ssh a reknit host drain c'));
   await sendTo(others);
   await site.boot('e');

@@ -2,7 +2,7 @@
 // them.
 
 import { messageOf } from '@reknit/base';
-import { combineDrivers, createNodeDriver, ownerMark, ProcessDriver } from '@reknit/drivers';
+import { combineDrivers, createNodeDriver, ownerMark, type ProcessComponent, ProcessDriver } from '@reknit/drivers';
 import { Detectors, type Driver, type Engine, type FencingWatchdog } from '@reknit/recovery';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
@@ -45,7 +45,7 @@ type DriverPlatform = Omit<AgentPlatform, 'openDatabases' | 'launchBackup' | 'ch
  * @throws AgentError if the gossip address cannot be bound
  */
 export async function createAgentDriver(
-  config: AgentConfig,
+  { config, components }: { readonly config: AgentConfig; readonly components: readonly ProcessComponent[] },
   {
     runtime,
     hostName,
@@ -62,7 +62,7 @@ export async function createAgentDriver(
   dispatch: Dispatch,
   names: (host: string) => Promise<KnownNames>,
 ): Promise<AgentDriver> {
-  const { nodes, components = [], dataDir } = config;
+  const { nodes, dataDir } = config;
   const host = config.gossip?.host ?? hostName;
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
   const lastResort = lastResortOf(secret);

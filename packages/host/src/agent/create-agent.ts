@@ -57,7 +57,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const specification = new Specification(config, platform.configFile, clock);
   let components = componentsInEffect(COMPONENT_RULES, specification.record);
   const { driver, processDriver, gossip, fencingWatchdog, ...drivers } = await createAgentDriver(
-    { ...config, components },
+    { config, components },
     platform,
     () => running.engine,
     dispatch,

@@ -197,7 +197,10 @@ export class Executor {
       this.#work.situation.components.some((each) => each.name === name && hostsOf(each).includes(old?.name ?? ''));
     const touched = this.#expected().filter((each) => wasOnOld(each.name) || hostsOf(each).includes(added?.name ?? ''));
     await this.#waitFor('long', whyNotRebuilt);
-    await this.#waitFor('short', (seen) => whyNotServing(seen, [...touched, ...this.#expected().flatMap(frontsOf)]));
+    await this.#waitFor(
+      'short',
+      (seen) => whyChanging(seen) ?? whyNotServing(seen, [...touched, ...this.#expected().flatMap(frontsOf)]),
+    );
   }
 
   /** Repeats `look` until it names no obstacle. An error is one too, because agents and leaders may change meanwhile. */

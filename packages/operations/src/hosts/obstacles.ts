@@ -52,7 +52,13 @@ export function whyNotServing(seen: Survey, components: readonly Pick<ProcessCom
   return first && `${first.subject}: ${first.problem?.text ?? first.activity}`;
 }
 
+/** A host that has just started takes the fleet's revision a moment later. */
 export function whyChanging({ hosts }: Survey): string | undefined {
-  const busy = hosts.filter(isReporting).find(({ report }) => report.declaration?.isChanging === true);
+  const all = hosts.filter(isReporting).map(({ name, report }) => ({ name, ...report.declaration }));
+  const latest = Math.max(...all.map(({ stamp }) => stamp?.revision ?? 0));
+  const behind = all.find(({ stamp }) => stamp?.revision !== latest);
+  if (behind !== undefined)
+    return `host ${behind.name} has not taken revision ${latest}${behind.problem ? `: ${behind.problem}` : ''}`;
+  const busy = all.find(({ isChanging }) => isChanging);
   return busy && `a rollout is under way on ${busy.name}`;
 }
