@@ -13,7 +13,7 @@ const PASSWORD = 'a-password';
 export const PATIENCE = { ...COMMAND_PACE, timeout: 120_000 };
 export const SLEEPER = { driver: 'process', command: ['sleep', '3600'], verify: [{ soak: '100ms' }] };
 
-export const addressOf = (host: string): string => `127.0.0.${'abcdef'.indexOf(host) + 1}`;
+const addressOf = (host: string): string => `127.0.0.${'abcdef'.indexOf(host) + 1}`;
 
 export class ChangingFleet extends Workbench {
   port = 0;

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
-import { utimesSync, writeFileSync } from 'node:fs';
+import { readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { createInstruments, ProcessDriver } from '../src/index.js';
+import { createInstruments, frontComponentsOf, ProcessDriver } from '../src/index.js';
 import { ready } from './support/driver-bench.js';
 import {
   componentOf,
@@ -34,6 +34,19 @@ describe('the process driver, given a new declaration,', () => {
     await startUntilReady(first);
     expect(first.endpoint('web-1')).toBe(`http://127.0.0.1:${ports[2]}`);
     expect(first.drift([changed])[0]?.outdatedFields).toEqual([]);
+  });
+
+  it('restarts a proxy for a new peer only if an older version has started it', () => {
+    const proxyFor = (...hosts: readonly number[]) => {
+      const peers = hosts.map((host) => ({ address: `127.0.0.${host}`, port: ports[2] }));
+      return frontComponentsOf({ name: 'db', replication: { proxyPort: ports[0], routePort: ports[1], peers } }, undefined)[0]!;
+    };
+    start(driverOf(proxyFor(1, 2)), 'db-proxy-1');
+    const outdatedFor = (...hosts: readonly number[]) => driverOf(proxyFor(1, 2)).drift([proxyFor(...hosts)])[0]?.outdatedFields;
+    expect(outdatedFor(1, 3)).toEqual([]);
+    const record = `${scratch}/agent/db-proxy-1.started.json`;
+    writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), followsPeers: undefined }));
+    expect([outdatedFor(2), outdatedFor(1, 3)]).toEqual([[], ['hosts']]);
   });
 
   it('asks a running instance with new probes at once, where nothing else has changed', async () => {

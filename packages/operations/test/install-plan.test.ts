@@ -75,6 +75,13 @@ test.each<[RegExp, ...Parameters<typeof plan>]>([
   [/changes cluster.clientPort/, {}, DEPLOYED.replace('2379', '3379')],
   [/changes data/, { hasMemberData: false }, DEPLOYED.replace('/var/lib', '/srv')],
   [/the deployed components.web.hosts/, {}, SETTINGS.replace(/ +b: .*\n/, ''), { members: membersNamed('a') }],
+  [
+    /components.web.hosts.*run {2}reknit host remove b$/,
+    {},
+    SETTINGS.replace(/ +b: .*\n/, '  remoteCommands: true\n'),
+    { members: membersNamed('a') },
+  ],
+  [/host b was removed from the fleet/, { removedHosts: ['b 10.0.0.2:7400'] }],
   [/has data, but is not a member/, {}, DEPLOYED, { members: membersNamed('b') }],
   [/reknit member remove c/, {}, DEPLOYED, { members: membersNamed('a', 'b', 'c') }],
   [/leave --no-start out/, { isPending: true }, DEPLOYED, { start: false }],

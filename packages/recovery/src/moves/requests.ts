@@ -13,6 +13,7 @@ import {
   encodePlace,
   hostKey,
   leaseKey,
+  ownerOf,
   PLACEMENT_PREFIX,
   type Place,
   placeKey,
@@ -93,10 +94,15 @@ export class MoveRequests {
     return { host, wasDrained };
   }
 
-  /** Deletes the hold, the drain and the restraints of a host that was removed, so that others take what it has left. */
+  /** Releases the instances of a host that was removed, and deletes its hold, its drain and its restraints. */
   async forget(host: string): Promise<void> {
-    await this.#read();
+    const fleet = await this.#read();
     if (this.#records.has(leaseKey(host))) throw new RequestRefused(`host ${host} still holds its lease in the store`);
+    const where = { kind: 'given-up', from: host, since: this.#mover.parts.context.stamp() } as const;
+    for (const place of fleet.places().filter((each) => ownerOf(each) === host)) {
+      const decisions = lastingDecisions(place.subject, host, fleet.restraints);
+      await this.#put({ ...place, where, refused: [host], order: undefined, decisions }, fleet, [fleet.unchanged(hostKey(host))]);
+    }
     const isOwn = (key: string): boolean =>
       [hostKey(host), drainKey(host), availabilityKey(host)].includes(key) || key.startsWith(`${RESTRAINTS_PREFIX}${host}/`);
     for (const key of [...this.#records.keys()].filter(isOwn))

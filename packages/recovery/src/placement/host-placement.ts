@@ -400,6 +400,9 @@ export class HostPlacement implements PlacementControl {
       this.#leave(subject);
       const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
       if (isOutdated) return void (await this.#book.write(withDigest(place, movable.digest), modRevision));
+      // A lost host cannot record that this one was added since.
+      if (this.#runsNowhere(place) && !place.hosts.includes(host))
+        return void (await this.#book.write({ ...place, hosts: withHost(place.hosts, host) }, modRevision));
       return where.kind === 'at' && !movable.hosts.includes(where.host) ? this.#takeBack(known, movable, where.host) : undefined;
     }
     // The host that runs it states its current declaration.
