@@ -90,6 +90,24 @@ it('a local cluster runs from a snapshot, and the same snapshot later gives high
   expect(await run()).toBeGreaterThan(first + 1000);
 });
 
+it('a trial that wrote to the backup while the original was stopped does not pass for it', async () => {
+  const runAndBackUp = async (name: string): Promise<void> => {
+    const member = await planMember();
+    await start(member, inDirectory(name));
+    await clientAt(member.endpoint).put('owner', name);
+    expect(bench.run('backup', 'now', '--storage', 'vault', '--endpoints', member.endpoint)).toMatchObject({ code: 0 });
+    await member.kill('SIGTERM');
+  };
+  const restore = (name: string, ...more: string[]) =>
+    bench.run('restore', '--from', 'vault', '--data-dir', name, '--force', ...more);
+  await runAndBackUp('original');
+  expect(restore('trial').code).toBe(0);
+  await runAndBackUp('trial');
+  const [, own = 'none'] = /--branch (\S+) .*\(this cluster\)/.exec(restore('original').errors) ?? [];
+  expect(restore('original', '--branch', own).code).toBe(0);
+  expect(restore('empty', '--json').output).toContain(`restore again with --branch ${own}`);
+});
+
 /** It is loaded into the command, and ends it before its rename with the number KILL_AT. */
 const KILLER = `import fs from 'node:fs';
 const { renameSync } = fs;

@@ -31,6 +31,7 @@ export { type Pruned, type PruneOptions, prune, removeBranch } from './prune.js'
 export { mapInBatches } from './read-files.js';
 export { readEarlierFiles } from './restore/earlier-files.js';
 export {
+  doubtAboutHistory,
   findNewest,
   isMarkCompared,
   type Materialized,

@@ -1,5 +1,6 @@
 export { KEYSPACE_METADATA } from './api/context.js';
 export { httpHandler } from './api/http.js';
+export { historyIdIn } from './api/identity.js';
 export type {
   KeyspaceDescription,
   KeyspaceList,

@@ -34,6 +34,8 @@ export interface MaterializeOptions extends Repository {
   /** Other keys are left out. Users and leases stay. */
   readonly prefix?: Uint8Array | undefined;
   readonly branch?: string | undefined;
+  /** The store ids of the data that the result replaces. If they have a branch, that of another history is taken only by name. */
+  readonly replaces?: readonly string[] | undefined;
   /** What to do if a newer branch has logged changes but lacks a snapshot. The default is `warn`. */
   readonly ifNewerIsUnusable?: 'warn' | 'refuse' | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -178,6 +180,24 @@ export async function findNewest(
   return { branch: branch.name, revision: branch.lastRevision };
 }
 
+/** Without the replaced data, nothing tells a trial that ran while its original was stopped from a real successor. */
+export async function doubtAboutHistory(
+  { storage, signal, replaces, branch }: Choice,
+  taken: string,
+): Promise<string | undefined> {
+  if (branch !== undefined) return undefined;
+  const { branches } = await readCatalogue(storage, signal);
+  const chosen = branches.find(({ name }) => name === taken);
+  if (chosen === undefined || replaces?.includes(chosen.origin?.store ?? '')) return undefined;
+  const earlier = branches
+    .slice(branches.indexOf(chosen))
+    .find((each) => each.snapshots.length > 0 && !isSameHistory(each, chosen));
+  return (
+    earlier &&
+    `These are the data of a cluster that succeeded another in ${storage.place}. If that was only a trial, restore again with --branch ${earlier.name}, which ends at ${formatTime(earlier.lastTime)}.`
+  );
+}
+
 function combined(errors: readonly BackupError[], restorableRevision: number): BackupError {
   const causes = errors.map(({ message }) => message).join(' ');
   const cure = `The backup can still be restored up to revision ${restorableRevision}, with --revision ${restorableRevision}.`;
@@ -217,15 +237,19 @@ function chooseBases(catalogue: Catalogue, options: Choice): { branch: Branch; s
     );
   }
   const fitting = candidates.map(({ branch }) => branch);
-  const rivals = rivalsOf(catalogue.branches, chosen.branch).filter((rival) => fitting.includes(rival));
+  const own = fitting.find(({ origin }) => options.replaces?.includes(origin?.store ?? ''));
+  const passed = own === undefined || isSameHistory(own, chosen.branch) ? [] : [own];
+  const rivals = [...new Set([...rivalsOf(catalogue.branches, chosen.branch), ...passed])].filter((rival) =>
+    fitting.includes(rival),
+  );
   if (rivals.length === 0) return chosen;
   const choices = [chosen.branch, ...rivals].map(
     ({ name, lastRevision, firstTime, lastTime }) =>
-      `\n  --branch ${name}   from ${formatTime(firstTime)} to ${formatTime(lastTime)}, up to revision ${lastRevision}`,
+      `\n  --branch ${name}   from ${formatTime(firstTime)} to ${formatTime(lastTime)}, up to revision ${lastRevision}${name === own?.name ? ' (this cluster)' : ''}`,
   );
   throw new BackupError(
     'other-cluster',
-    `Several clusters wrote to ${storage.place}: one went on after another had begun, as after a trial restore. Choose one with --branch:${choices.join('')}`,
+    `Several clusters wrote to ${storage.place}, as after a trial restore. Choose one with --branch:${choices.join('')}`,
   );
 }
 

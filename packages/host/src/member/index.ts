@@ -1,3 +1,4 @@
+export { historyIdIn } from '@reknit/store';
 export { finishRestore, replaceDirectory } from '../restore/replace-directory.js';
 export {
   copyLoadedMember,

@@ -1,9 +1,18 @@
 // Restores from a backup: makes a plain snapshot of the moment asked for, and restores that file.
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findKeyspaces, findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
-import { shellWord } from '@reknit/base';
+import {
+  doubtAboutHistory,
+  findKeyspaces,
+  findNewest,
+  type Materialized,
+  type MaterializeOptions,
+  materialize,
+} from '@reknit/backup';
+import { attempt, shellWord } from '@reknit/base';
+import { historyIdIn } from '@reknit/host/member';
+import { createNodeDisk } from '@reknit/runtime/node';
 import {
   type AccessFlags,
   choosePlace,
@@ -13,6 +22,7 @@ import {
   targetOf,
   withBackupErrors,
 } from '../backup/backup-place.js';
+import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { readSettingsFile } from '../cluster/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
@@ -47,20 +57,36 @@ export async function restoreFromBackup(
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
     const file = join(folder, 'snapshot.db');
-    const { branch, revision, time, highestRevision, shards, ...made } = await withBackupErrors(async () => {
+    const { branch, revision, time, highestRevision, shards, doubt, ...made } = await withBackupErrors(async () => {
       const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress };
-      const own = await materialize(isShared ? await pinned(asked, options) : asked);
-      return { ...own, shards: await materializeKeyspaces({ ...options, asked, branch: own.branch, folder, isShared }) };
+      const ofDefault = { ...asked, replaces: await replacedStores(options) };
+      const own = await materialize(isShared ? await pinned(ofDefault, options) : ofDefault);
+      return {
+        ...own,
+        doubt: await doubtAboutHistory(ofDefault, own.branch),
+        shards: await materializeKeyspaces({ ...options, asked, branch: own.branch, folder, isShared }),
+      };
     });
     const issuedRevision =
       options.keepRevisions === true
         ? options.issuedRevision
         : Math.max(highestRevision, shards.highestRevision, options.issuedRevision ?? 0);
     const report = await restoreFromFile(file, { ...options, issuedRevision }, onProgress, shards.keyspaces);
-    const warnings = [...made.warnings.map(({ message }) => message), ...shards.warnings];
+    const warnings = [
+      ...made.warnings.map(({ message }) => message),
+      ...shards.warnings,
+      ...(doubt === undefined ? [] : [doubt]),
+    ];
     const othersCommand = isShared ? commandFor({ branch, revision }, { ...options, keyspacesAt: shards.at }) : undefined;
     return { ...report, backup: { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand } };
   });
+}
+
+/** Returns the store ids of the members in the target directory, as far as their files can still be read. */
+async function replacedStores({ dataDir, data, file }: BackupRestoreOptions): Promise<readonly string[]> {
+  const root = dataDir ?? data ?? (file === undefined ? undefined : (await readSettingsFile(file)).data) ?? DATA_DEFAULT;
+  const members = dataDir === undefined ? (attempt(() => readdirSync(root)) ?? []) : ['.'];
+  return members.flatMap((name) => historyIdIn(createNodeDisk(), join(root, name)) ?? []);
 }
 
 /** Whether other members of the new cluster are restored by other commands. */

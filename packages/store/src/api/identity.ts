@@ -2,10 +2,13 @@
 // the peer URLs, so a cluster that has lost its data begins again with the same one.
 //
 //   Identify  {}  → { id, restored }
-import { utf8Encode } from '@reknit/base';
+import { attempt, utf8Encode } from '@reknit/base';
 import type { Failure, UnaryHandler } from '@reknit/grpc';
+import type { Disk } from '@reknit/runtime';
 import { EtcdErrors } from '../errors.js';
-import type { DataDirectory } from '../storage/data-directory.js';
+import { KEYSPACES } from '../options.js';
+import { readJsonFile } from '../storage/atomic-file.js';
+import type { DataDirectory, Genesis } from '../storage/data-directory.js';
 import { type ApiMember, KEYSPACE_METADATA } from './context.js';
 import { addressOf, needsOneShard } from './keyspaces/addressing.js';
 
@@ -19,10 +22,20 @@ export const historyMethods = (member: IdentifiedMember): Record<string, UnaryHa
     if (genesis === undefined) return reply.fail(EtcdErrors.noLeader);
     const address = groupAddressOf(member, context.metadata(KEYSPACE_METADATA) ?? 'default');
     if (typeof address !== 'number') return reply.fail(address);
-    const id = BigInt.asUintN(64, BigInt(`0x${genesis.branch}`) + BigInt(address));
-    reply.ok(utf8Encode(JSON.stringify({ id: id.toString(16).padStart(16, '0'), restored: genesis.jumpTo !== undefined })));
+    reply.ok(utf8Encode(JSON.stringify({ id: idOf(genesis.branch, address), restored: genesis.jumpTo !== undefined })));
   },
 });
+
+const idOf = (branch: string, address: number): string =>
+  BigInt.asUintN(64, BigInt(`0x${branch}`) + BigInt(address))
+    .toString(16)
+    .padStart(16, '0');
+
+/** Returns the id of `default` in the data directory of a member, if that can be read. */
+export function historyIdIn(disk: Disk, directory: string): string | undefined {
+  const { group } = KEYSPACES.find(({ name }) => name === 'default')!;
+  return attempt(() => idOf((readJsonFile(disk, `${directory}/genesis.json`) as Genesis).branch, group));
+}
 
 function groupAddressOf(member: ApiMember, name: string): number | Failure {
   if (name === 'default' || name === '_system') return member.group(name)?.address ?? EtcdErrors.noLeader;
