@@ -30,6 +30,8 @@ test.each(SEEDS)(
         ];
         for (const [at, how] of PLACE_FAULTS.entries())
           await checker.round(how, disturbances[(at + (seed >> 1)) % disturbances.length]);
+        await restore(anyHost(), { confirm: 'db', history: 'main' });
+        await checker.awaitVerified(world.now());
         expect([...world.sent]).toEqual(expect.arrayContaining([...SENT_FOR_DATABASE_BACKUPS]));
       },
       seed,

@@ -16,7 +16,7 @@ test('a restore needs an approval, keeps the old data until a trial passes, and 
       to: time,
       loss: expect.stringMatching(/^every write/),
     });
-    expect(await restore('b', { into: '/copy' })).toMatchObject({ outcome: 'copied', time });
+    expect(await restore('b', { into: '/copy', history: 'main' })).toMatchObject({ outcome: 'copied', time });
     expect(primary()).toBe('a');
 
     place.hanging.add('trial');
@@ -56,7 +56,18 @@ test('the place of another database is neither written to nor pruned, and is res
     for (const job of ['now', 'new-place', 'verify'] as const) await expect(order('b', job)).rejects.toThrow('another database');
     await expect(restore('a', { confirm: 'db' })).rejects.toThrow(/--force +to lose ALL DATA/);
     expect(place.folder).toEqual(theirs);
-    await restore('a', { confirm: 'db', force: true });
+    const { newHistory } = await restore('a', { confirm: 'db', force: true });
     await checker.awaitVerified();
     expect(databases.all.map(({ log }) => log[0])).toEqual([-1, -1, -1]);
+    await world.wait(25_000);
+    expect(place.folder).toEqual({ ...theirs, histories: { [newHistory!]: expect.anything() } });
+    expect(await restore('b', {})).toMatchObject({ history: newHistory, isOtherDatabase: false });
+    expect((await order('c', 'list')).otherHistories).toEqual([{ name: 'main', from: 5, to: 5 }]);
+    await expect(restore('b', { history: 'main', confirm: 'db' })).rejects.toThrow('--force');
+
+    const { undoTo, undoHistory } = await restore('b', { history: 'main', confirm: 'db', force: true });
+    expect(await order('c', 'list')).toMatchObject({ undoTo, undoHistory: newHistory });
+    await restore('c', { history: undoHistory, to: undoTo, confirm: 'db', force: true });
+    const { log } = place.folderOf(newHistory!).snapshots.at(-1)!;
+    expect(databases.all[2]!.log.slice(0, log.length)).toEqual(log);
   }));

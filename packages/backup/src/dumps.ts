@@ -2,6 +2,7 @@
 //
 //   database_PLACE_ORIGIN.json                         the identity of the place and of its database
 //   TIME_COMPLETE_ORIGIN_GENERATION_TOKEN.dump         one snapshot; its header repeats its name
+//   histories/NAME/                                    further places of this kind, which are not part of this one
 import { randomBytes } from 'node:crypto';
 import { BackupError, isFileFault } from './errors.js';
 import { type FileHeader, frame, keyFor, type Repository, readHeader, unframe } from './format/framing.js';
@@ -46,7 +47,7 @@ function dumpIn(file: StoredFile): readonly Dump[] {
 /** @throws BackupError if the place holds something else, or the key does not open it */
 export async function listDumps(repository: Repository, signal: AbortSignal): Promise<DumpListing> {
   const { storage } = repository;
-  const files = await storage.list(signal);
+  const files = (await storage.list(signal)).filter(({ name }) => !name.startsWith('histories/'));
   const identities = files.map(({ name }) => IDENTITY.exec(name)).filter((match) => match !== null);
   const dumps = files.flatMap(dumpIn).sort((left, right) => left.time - right.time);
   const [origin, second] = new Set([...identities.map((match) => match[2]), ...dumps.map((dump) => dump.origin)]);

@@ -86,6 +86,7 @@ export type Feature =
   | 'log-positions'
   | 'withdrawals'
   | 'users'
+  | 'backup-histories'
   | 'copy-links'
   | 'deferred-voters'
   | 'fleet-rollouts'
@@ -129,6 +130,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'sleeping-shards': 6,
   /** An older version names the instances of a database by the positions of their hosts. */
   'instance-names': 7,
+  /** An older agent would back a restored database up into the history that it was read from. */
+  'backup-histories': 7,
 };
 
 /** The level that this version speaks. */

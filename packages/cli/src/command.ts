@@ -98,7 +98,8 @@ export class ReknitCommand extends Command {
     this.#takesDatabase = true;
     return this.addOption(new Option('--component <name>', help).conflicts(others)).hook('preAction', () => {
       const stray = own.find((name) => this.getOptionValue(name) !== undefined);
-      if (stray !== undefined && this.#database === undefined) this.error(`--${stray} is for a database: add --component`);
+      if (stray !== undefined && this.#database === undefined)
+        this.error(`${this.options.find((each) => each.attributeName() === stray)?.long} is for a database: add --component`);
     });
   }
 

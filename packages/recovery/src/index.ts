@@ -11,6 +11,7 @@ export {
 } from './controller/election.js';
 export { agentKey, BACKUP_KEY, CONTROLLER_KEY, FLEET_KEY, LEVEL_KEY } from './controller/keys.js';
 export type * from './database-backup/driver.js';
+export { describeHistory } from './database-backup/histories.js';
 export type { BackupListing } from './database-backup/instance-backup.js';
 export { type ProblemKind, problemKindOf } from './database-backup/problem-kinds.js';
 export { BACKUP_JOBS, type BackupMemory, type InstanceBackupReport } from './database-backup/report.js';
@@ -243,7 +244,15 @@ export type {
 } from './replication/driver.js';
 export { NO_LOSS } from './replication/eligibility.js';
 export { RoleExecutor, type RolePorts } from './replication/executor.js';
-export { generationOf, originOf, withGeneration } from './replication/generation.js';
+export {
+  generationOf,
+  historyOf,
+  isHistoryName,
+  MAIN_HISTORY,
+  newHistory,
+  originOf,
+  withGeneration,
+} from './replication/generation.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export {
   lacksMajority,

@@ -218,7 +218,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'a replica that was away during a restore is not promoted after the loss of the record',
     'Without a record, an instance does not look for a later generation than its own.',
     MODES,
-    edit('generation.ts', '[own, ...others]', '[own]'),
+    edit('generation.ts', '? each : newest', '? own : newest'),
   ),
   mutant(
     'resumed-without-a-lease',

@@ -1,6 +1,16 @@
 // A model of the place of a database's backup, with a driver that takes snapshots. Unlike the real drivers it guards nothing, so
 // whatever the engine should not have asked for shows.
-import { type BackupDriver, type BackupSchedule, type Call, originOf, withGeneration } from '@reknit/recovery';
+import {
+  type BackedUpDriver,
+  type BackupDriver,
+  type BackupSchedule,
+  type Call,
+  generationOf,
+  historyOf,
+  MAIN_HISTORY,
+  originOf,
+  withGeneration,
+} from '@reknit/recovery';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Database } from '../../../packages/simulator/src/failover/database.js';
 import type { PlaceFault } from '../world.js';
@@ -17,6 +27,7 @@ interface Folder {
   place?: string;
   origin?: string;
   snapshots: Snapshot[];
+  histories?: Record<string, Folder>;
 }
 
 const WORK_MS = 400;
@@ -50,23 +61,42 @@ export class DatabasePlace {
     return strays;
   }
 
-  driverFor(database: Database, clock: Clock): BackupDriver | undefined {
+  driversFor(database: Database, clock: Clock): Pick<BackedUpDriver, 'backup' | 'readBackup'> {
+    return {
+      backup: this.#driverFor(database, clock),
+      readBackup: (history) => ({
+        ...this.#driverFor(database, clock, history)!,
+        laterHistories: async () => Object.keys(this.folder.histories ?? {}),
+      }),
+    };
+  }
+
+  folderOf(history: string): Folder {
+    return history === MAIN_HISTORY ? this.folder : (this.folder.histories?.[history] ?? { snapshots: [] });
+  }
+
+  #driverFor(database: Database, clock: Clock, historyToRead?: string): BackupDriver | undefined {
     const work = async (name: string, { signal }: Call): Promise<Folder> => {
       this.calls.push(`${name} on ${database.name}`);
       do await sleep(clock, WORK_MS);
       while (this.hanging.has(name));
       if (signal.aborted) throw new Error('it was cancelled');
-      return this.unshared.has(database.name) ? { snapshots: [] } : this.folder;
+      const history = historyToRead ?? historyOf(database.dataset);
+      if (name === 'prepare' && history !== MAIN_HISTORY)
+        this.folder.histories = { ...this.folder.histories, [history]: this.folderOf(history) };
+      return this.unshared.has(database.name) ? { snapshots: [] } : this.folderOf(history);
     };
     return (
       this.settings && {
         settings: this.settings,
         isContinuous: false,
         survey: async (call) => {
-          const { snapshots, ...identity } = await work('survey', call);
+          const { snapshots, place, origin } = await work('survey', call);
           const newest = snapshots.at(-1);
           return {
-            ...identity,
+            place,
+            origin,
+            generation: newest && Math.max(...snapshots.map(({ dataset }) => generationOf(dataset))),
             backups: snapshots.map(({ id, time, isDamaged }) => ({ id, time, kind: 'full', bytes: 1, stamp: `${isDamaged}` })),
             ranges: snapshots.map(({ time }) => ({ from: time, to: time })),
             ...(newest?.dataset === database.dataset ? { storedUntil: newest?.time } : { needsBackup: true }),
@@ -95,7 +125,7 @@ export class DatabasePlace {
         restore: async ({ to, target }, call) => {
           const { time, log, ...snapshot } = sound((await work('restore', call)).snapshots.find((each) => each.time === to));
           if ('into' in target) return { time, dataset: snapshot.dataset };
-          const dataset = withGeneration(snapshot.dataset, target.generation);
+          const dataset = withGeneration(snapshot.dataset, target.generation, target.history);
           database.staged.set(dataset, log);
           return { time, dataset };
         },

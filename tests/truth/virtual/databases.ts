@@ -1,5 +1,7 @@
 // The instances of `db`: the simulator's model of a database, its driver and its clients, in the processes that the agents start.
+
 import type { AgentPlatform } from '@reknit/host/agent';
+import { historyOf } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import { type AllowedLoss, Clients } from '../../../packages/simulator/src/failover/clients.js';
@@ -49,7 +51,7 @@ export class Databases {
     const caller: Caller = { name: 'agent', deliver: (action) => clock.soon(action), onEffect: () => undefined };
     const site = { world: this.#world, clients: this.#clients, hosts: this.#instances };
     const drivers = this.#instances.map((instance) =>
-      Object.assign(new SimulatedDriver(site, instance, caller), { backup: this.place.driverFor(instance.database, clock) }),
+      Object.assign(new SimulatedDriver(site, instance, caller), this.place.driversFor(instance.database, clock)),
     );
     const driverOf = (subject: string): SimulatedDriver => {
       this.#instances[this.#indexOf(subject, host)]!.agent = caller;
@@ -116,7 +118,8 @@ export class Databases {
   /** The age of the oldest acknowledged write that the newest snapshot lacks. */
   lostByRestoreMs(): number {
     const { now } = this.#world;
-    const { log = [], isDamaged = true } = this.place.folder.snapshots.at(-1) ?? {};
+    const history = historyOf(this.#all.find(({ isPrimary }) => isPrimary)?.dataset);
+    const { log = [], isDamaged = true } = this.place.folderOf(history).snapshots.at(-1) ?? {};
     return isDamaged
       ? Number.POSITIVE_INFINITY
       : now - (this.#clients.acknowledged.find(({ id, place }) => log[place] !== id)?.at ?? now);

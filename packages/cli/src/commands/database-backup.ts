@@ -2,7 +2,7 @@
 import { isoTime, shellWord } from '@reknit/base';
 import { backUpDatabase, restoreDatabase } from '@reknit/operations/cluster';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
-import type { BackupListing, DatabaseRestore } from '@reknit/recovery';
+import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -17,12 +17,15 @@ interface Flags extends JsonFlag {
   readonly host?: string;
 }
 
-interface RestoreFlags extends Flags {
+interface RestoreFlags extends Flags, Omit<Parameters<typeof restoreDatabase>[1], 'to' | 'by'> {
   readonly to?: { readonly time: number };
-  readonly into?: string;
-  readonly confirm?: string;
-  readonly force?: boolean;
 }
+
+const nameOf = ({ place, history = MAIN_HISTORY }: Pick<BackupListing, 'place' | 'history'>): string =>
+  history === MAIN_HISTORY ? place : `the history ${history} of ${place}`;
+
+const undoFlags = (to: number, history: string | undefined): string =>
+  `${history === undefined ? '' : `--history ${history} --force `}--to ${isoTime(to)}`;
 
 export async function backup(
   command: 'now' | 'list' | 'verify',
@@ -33,12 +36,12 @@ export async function backup(
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
   const job = flags.newPlace === true ? 'new-place' : command;
   const listing = await backUpDatabase(component, job, { onProgress }).finally(terminal.endProgress);
-  const { place, backups, verified, problem } = listing;
+  const { backups, verified, problem } = listing;
   const ok = command !== 'list' || problem === undefined;
   if (flags.json === true) jsonDocument<'database-backup'>({ format: 1, command, component, ok, ...listing });
-  if (command === 'list') for (const line of describeListing(listing)) terminal.line(line);
+  if (command === 'list') for (const line of [...describeListing(listing), ...describeAlternatives(listing)]) terminal.line(line);
   else if (command === 'now')
-    succeed(terminal, `${component} is stored in ${place} (${formatBytes(backups.at(-1)?.bytes ?? 0)})`);
+    succeed(terminal, `${component} is stored in ${nameOf(listing)} (${formatBytes(backups.at(-1)?.bytes ?? 0)})`);
   else
     succeed(
       terminal,
@@ -48,7 +51,14 @@ export async function backup(
   return ok ? EXIT.ok : EXIT.failed;
 }
 
-function describeListing({ place, backups, ranges, verified }: BackupListing): readonly string[] {
+const describeAlternatives = ({ otherHistories = [], undoTo, undoHistory }: BackupListing): readonly string[] => [
+  ...(otherHistories.length === 0 ? [] : ['other histories, which this database neither writes to nor prunes:']),
+  ...otherHistories.map((each) => `  ${describeHistory(each)}`),
+  ...(undoTo === undefined ? [] : [`to undo the last restore, restore with  ${undoFlags(undoTo, undoHistory)}`]),
+];
+
+function describeListing(listing: BackupListing): readonly string[] {
+  const { backups, ranges, verified } = listing;
   if (backups.length === 0) return [];
   const rows = backups.map(({ id, time, kind, bytes }) => [
     isoTime(time),
@@ -57,7 +67,7 @@ function describeListing({ place, backups, ranges, verified }: BackupListing): r
     id === verified?.backup ? isoTime(verified.at) : '-',
   ]);
   return [
-    place,
+    nameOf(listing),
     ...renderTable(['BACKUP', 'KIND', 'SIZE', 'VERIFIED'], rows, '  '),
     ...ranges
       .filter(({ from, to }) => from < to)
@@ -72,7 +82,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   const options = { ...flags, to: flags.to?.time, by: userName(), onProgress };
   if (flags.confirm === component) terminal.line('  Once the agent has begun the restore, Ctrl-C does not cancel it.');
   const result = await restoreDatabase(component, options).finally(terminal.endProgress);
-  const { outcome, time, tookMs, warnings, startCommand, undoTo } = result;
+  const { outcome, time, tookMs, warnings, startCommand, undoTo, undoHistory, newHistory } = result;
   const next = outcome === 'planned' ? approvalOf(flags, result) : undefined;
   if (flags.json === true) jsonDocument<'database-restore'>({ format: 1, component, ...result, next });
   for (const warning of warnings) terminal.line(`  warning: ${warning}`);
@@ -85,25 +95,45 @@ export async function restore(flags: RestoreFlags): Promise<number> {
       ? `${component} is back at ${isoTime(time)}, and has taken a write`
       : `${into} holds ${component} as of ${isoTime(time)}`;
   succeed(terminal, `${done} (${formatElapsed(tookMs)})`);
-  if (into === undefined) terminal.line('  Its replicas are being copied. The old data stay until a new backup is verified.');
+  if (into === undefined) terminal.line(`  Its replicas are being copied. ${fateOfOldData(result)}`);
   else if (startCommand !== undefined) terminal.line(`  Start a server on it with:  ${startCommand}`);
-  if (undoTo !== undefined) terminal.line(`  To undo this, restore again with  --to ${isoTime(undoTo)}`);
+  if (into !== undefined && result.isOtherDatabase)
+    terminal.line(`  It comes from ${nameOf(result)}, which is not the backup of the running ${component}.`);
+  if (newHistory !== undefined) terminal.line(`  From now on it is backed up into a history of its own, ${newHistory}.`);
+  if (undoTo !== undefined) terminal.line(`  To undo this, restore again with  ${undoFlags(undoTo, undoHistory)}`);
   return EXIT.ok;
 }
 
-const describePlan = (component: string, { time, place, loss, isOtherDatabase }: DatabaseRestore): readonly string[] => [
-  `The plan for ${component}:`,
-  `  1. Restore ${isoTime(time)} from ${place} beside its data, while it serves.`,
-  '  2. Stop the primary, and promote the restored copy. Clients cannot write meanwhile.',
-  '  3. Copy it to the replicas, and back it up. The old data stay until that backup is verified.',
-  `It loses ${loss}${isOtherDatabase ? ', because the backup is that of another database' : ''}.`,
-];
+const fateOfOldData = ({ hasBackup = true }: DatabaseRestore): string =>
+  hasBackup ? 'The old data stay until a new backup is verified.' : 'Without  backup:  the old data are then removed for good.';
+
+function describePlan(component: string, plan: DatabaseRestore): readonly string[] {
+  const { time, loss, isOtherDatabase, history, hasBackup = true } = plan;
+  const backUp = `, and back it up${isOtherDatabase && history !== undefined ? ' into a new history' : ''}`;
+  return [
+    `The plan for ${component}:`,
+    `  1. Restore ${isoTime(time)} from ${nameOf(plan)} beside its data, while it serves.`,
+    '  2. Stop the primary, and promote the restored copy. Clients cannot write meanwhile.',
+    `  3. Copy it to the replicas${hasBackup ? backUp : ''}. ${fateOfOldData(plan)}`,
+    `It loses ${loss}${isOtherDatabase ? ', because the backup is that of another database' : ''}.`,
+  ];
+}
 
 /** It names the moment, because `10m` would mean another one by then. */
-function approvalOf({ component, data, file, host }: Flags, { to, isOtherDatabase }: DatabaseRestore): string {
+function approvalOf(given: RestoreFlags, { to, isOtherDatabase }: DatabaseRestore): string {
+  const { component, data, file, host, from, history, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile } = given;
   // The agent of another host adds its own directory, which means nothing to the caller.
   const where = host === undefined ? { data, file } : { host };
-  const flags = Object.entries({ component, ...where, to: to === undefined ? undefined : isoTime(to), confirm: component });
-  const words = flags.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, shellWord(value)]));
+  const source = { from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile, history };
+  const flags = Object.entries({
+    component,
+    ...where,
+    ...source,
+    to: to === undefined ? undefined : isoTime(to),
+    confirm: component,
+  });
+  const words = flags.flatMap(([name, values = []]) =>
+    [values].flat().flatMap((value) => [`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`, shellWord(value)]),
+  );
   return ['reknit restore', ...words, ...(isOtherDatabase ? ['--force'] : [])].join(' ');
 }

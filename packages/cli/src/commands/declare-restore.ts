@@ -45,21 +45,29 @@ Examples:
   $ reknit restore backup.db --data /srv/five --force
   $ reknit restore --from /var/backups/reknit --to 10m --prefix orders/ --data /srv/orders
   $ reknit restore --component db --to 10m --into /srv/db-before
+  $ reknit restore --component db --from /mnt/production/db --key-file production.key
   $ reknit restore backup.db --data-dir /var/lib/reknit --name a --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380
 
 Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is in use`,
     );
   const backupOptions = addBackupSource(restore);
   restore
-    .optionsGroup('A database, from the backup that it declares; it also takes --to, --force and --host:')
+    .optionsGroup(
+      'A database; it also takes --to, --force, --host, and --from with its key and S3 flags for a place that is only read:',
+    )
     .addOption(
       new Option('--into <dir>', 'make a side copy in this new directory, and leave the database alone').conflicts([
         'confirm',
         'force',
       ]),
     )
+    .option('--history <name>', 'the history to restore, from "reknit backup list" (default: its own, else the only one)')
+    .option('--ca-file <file>', 'with --from, the private certificate authority of the S3 server')
     .option('--confirm <name>', 'approve the restore in place; without it only the plan is shown, and the exit code is 2')
-    .takesDatabase('database-restore', { own: ['into', 'confirm'], shared: ['to', 'force', 'host'] });
+    .takesDatabase('database-restore', {
+      own: ['into', 'confirm', 'history', 'caFile'],
+      shared: ['to', 'force', 'host', 'from', 'keyFile', 'oldKeyFile', 's3Endpoint', 's3Region', 'envFile'],
+    });
   restore.runs(async (snapshot, options) => {
     if (options.component !== undefined && snapshot !== undefined)
       restore.error(`--component takes no file, but ${snapshot} is given`);

@@ -115,6 +115,12 @@ export const BACKUP_OUTPUTS = {
     backups: rows({ id: text(), kind: oneOf(['full', 'incremental']), time: TIME, bytes: integer() }, 'The oldest comes first.'),
     ranges: rows({ from: TIME, to: TIME }, 'The moments that can be restored.'),
     verified: v.optional(object({ backup: text(), at: TIME, tookMs: integer() }, 'The last trial restore that passed.')),
+    history: v.optional(text('The history that is listed.')),
+    otherHistories: v.optional(
+      rows({ name: text(), ...optionals({ from: TIME, to: TIME, problem: text() }) }, 'Only `list` has them.'),
+    ),
+    undoTo: v.optional(TIME),
+    undoHistory: v.optional(text('With `undoTo`, what undoes the last restore.')),
     problem: v.optional(text()),
   }),
   'database-restore': document('reknit restore --component NAME --json', 'A plan, a side copy, or a restore in place.', {
@@ -127,6 +133,10 @@ export const BACKUP_OUTPUTS = {
     warnings: texts(),
     tookMs: integer(),
     undoTo: v.optional(TIME),
+    undoHistory: v.optional(text('The history of `undoTo`, if the database has left it.')),
+    history: v.optional(text('The history that is read.')),
+    newHistory: v.optional(text('The history that the database has begun.')),
+    hasBackup: v.optional(flag('The database declares a backup.')),
     next: v.optional(text('The command that approves the plan.')),
     startCommand: v.optional(text('The command that starts a server on the side copy.')),
   }),

@@ -4,7 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { endianness } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt, messageOf } from '@reknit/base';
-import { withGeneration } from '@reknit/recovery';
+import { generationOf, historyOf, MAIN_HISTORY, withGeneration } from '@reknit/recovery';
 import { guardedFs as fs, readText } from '../files/guarded-fs.js';
 import { entryOf, listPids, meansOtherFile, readLink, readProcFile, userOf } from '../process/proc-table.js';
 import type { Layout } from './layout.js';
@@ -58,10 +58,15 @@ function entriesOf(data: string): readonly string[] {
 /** A restore in place writes it. It lies in the data, so that every clone has it. */
 export const GENERATION_FILE = 'reknit-generation';
 
-/** Returns the system identifier with the generation. */
+/** Returns the system identifier with the generation and the history. */
 export function datasetOf(data: string, control: Control | undefined = readControl(data)): string | undefined {
-  const generation = /^\d+/.exec(readText(join(data, GENERATION_FILE)).trim())?.[0];
-  return control && withGeneration(control.dataset, Number(generation ?? 0));
+  const [, generation = 0, history] = /^(\d+)(?: (\S+))?/.exec(readText(join(data, GENERATION_FILE)).trim()) ?? [];
+  return control && withGeneration(control.dataset, Number(generation), history);
+}
+
+export function writeGeneration(layout: Layout, data: string, dataset: string): void {
+  const history = historyOf(dataset) === MAIN_HISTORY ? '' : ` ${historyOf(dataset)}`;
+  layout.write(join(data, GENERATION_FILE), `${generationOf(dataset)}${history}\n`);
 }
 
 export const majorOf = (data: string): number => Number(readText(join(data, 'PG_VERSION')));

@@ -5,6 +5,7 @@ import { guardedFs as fs } from '../files/guarded-fs.js';
 import { areAgentsUpgraded } from './access-state.js';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
 import { writingLedger } from './archive/ledger.js';
+import { separateCopy } from './backup/archive-command.js';
 import { writeSettings } from './configuration.js';
 import { majorOf, managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation } from './data-directory.js';
 import { MB } from './layout.js';
@@ -24,7 +25,7 @@ export async function initialize(site: Site, call: Call): Promise<void> {
   const { layout } = site;
   refuseMountPoint(layout);
   const dataset = readControl(layout.data)?.dataset;
-  if (dataset !== undefined && dataset === managedDataset(layout)) return;
+  if (dataset !== undefined && dataset === managedDataset(layout)) return separateCopy(layout);
   await site.claim();
   await (dataset === undefined ? create(site, call) : adopt(site, dataset, call));
 }
@@ -61,6 +62,7 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   const statements = [...(areAgentsUpgraded(call) ? [] : superuserStatements(site)), ...roleStatements(site, data, call)];
   await runSingleUser(tools, layout, { data, statements });
   adoptConfiguration(layout, found);
+  separateCopy(layout);
   noteManaged(layout, dataset);
   renewIncarnation(layout);
 }

@@ -2,14 +2,15 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
-import type { Call, Inspection, Observation, Peer, ReplicaSet } from '@reknit/recovery';
+import type { BackupReader, BackupSource, Call, Inspection, Observation, Peer, ReplicaSet } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
+import { settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { accessCheck } from './access-check.js';
 import { readActivity } from './activity.js';
 import { Archive } from './archive/archive.js';
 import { dropBacklogOfStopped } from './backup/backlog.js';
-import { installRestored, setAside } from './backup/directories.js';
+import { discard, installRestored, setAside } from './backup/directories.js';
 import { PostgresBackup } from './backup/postgres-backup.js';
 import { ClosedStandby } from './closed-standby.js';
 import { ConfigurationKeeper } from './configuration-keeper.js';
@@ -98,6 +99,14 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     if (!isDeepStrictEqual(backup, this.#backup?.settings))
       this.#backup = backup && new PostgresBackup(backup, () => this.#parts.site);
     return this.#backup;
+  }
+
+  readBackup(history: string, source?: BackupSource): BackupReader {
+    return new PostgresBackup(settingsToRead(source ?? this.#instance.settings.backup), () => this.#parts.site, history);
+  }
+
+  async discardAfterRestore(what: 'scratch' | 'replaced'): Promise<void> {
+    await discard(this.#parts.site.layout, what);
   }
 
   async observe(isRunning: boolean, call: Call): Promise<Observation> {

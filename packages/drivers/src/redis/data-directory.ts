@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import { guardedFs as fs, makeDirectory } from '../files/guarded-fs.js';
+import { datasetOfCopy, HOME_FILE, homeOf, isHomeNoted } from '../kinds/backup-histories.js';
 import type { Launch } from '../process/launch.js';
 import { examine } from './data-files.js';
 import { type FoundFiles, servedFrom } from './served-data.js';
@@ -57,6 +58,20 @@ export class DataDirectory {
 
   writeLabel(label: Label, owner: Owner): Promise<void> {
     return this.#write(LABEL_FILE, `${JSON.stringify(label)}\n`, owner);
+  }
+
+  /** A full disk must stop neither a start nor a backup. */
+  async noteHome(owner: Owner): Promise<void> {
+    if (!isHomeNoted(this.path)) await this.#write(HOME_FILE, homeOf(this.path), owner).catch(() => undefined);
+  }
+
+  /** Keeps an adopted copy out of the backup of its original. */
+  async separateCopy(owner: Owner): Promise<void> {
+    const label = await this.label();
+    const dataset = label && datasetOfCopy(this.path, label.dataset);
+    if (dataset === undefined) return;
+    await this.writeLabel({ ...label, dataset }, owner);
+    await this.noteHome(owner);
   }
 
   configuration(): Promise<string | undefined> {

@@ -10,12 +10,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import type { Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type { BackupReader, BackupSource, Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
+import { hasHomeFile, settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
-import { RedisBackup } from './backup/redis-backup.js';
+import { discard, RedisBackup, type Site } from './backup/redis-backup.js';
 import { type Command, Connection, type Endpoint, failedWith, type Login, textOfEndpoint } from './connection.js';
 import { DataDirectory } from './data-directory.js';
 import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
@@ -106,7 +107,8 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     return this.#within(FILES_MS_MAX, call, async (changes) => {
       const directory = this.#directory;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
-      if ((await (info === undefined ? this.#dataOnDisk() : this.#dataOf(info))).dataset !== undefined) return;
+      if ((await (info === undefined ? this.#dataOnDisk() : this.#dataOf(info))).dataset !== undefined)
+        return await changes.write(() => directory.separateCopy(this.#instance.launch().ids));
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
         throw new Error(`its server has not started yet; if that lasts, see  reknit why ${this.#instance.self.subject}`);
@@ -117,7 +119,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   prepareStart(call: Call): Promise<void> {
-    return this.#whileStopped(call, () => this.#prepareFiles());
+    return this.#whileStopped(call, async () => {
+      await this.#prepareFiles();
+      if (this.backup !== undefined || hasHomeFile(this.#directory.path))
+        await this.#directory.noteHome(this.#instance.launch().ids);
+    });
   }
 
   setAside(call: Call): Promise<void> {
@@ -129,9 +135,20 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   get backup(): RedisBackup | undefined {
-    const instance = this.#instance;
-    const { backup } = instance.settings;
-    return backup && new RedisBackup(backup, { instance, directory: () => this.#directory, logins: () => this.#logins() });
+    const { backup } = this.#instance.settings;
+    return backup && new RedisBackup(backup, this.#site);
+  }
+
+  readBackup(history: string, source?: BackupSource): BackupReader {
+    return new RedisBackup(settingsToRead(source ?? this.#instance.settings.backup), this.#site, history);
+  }
+
+  discardAfterRestore(what: 'scratch' | 'replaced'): Promise<void> {
+    return discard(this.#site, what);
+  }
+
+  get #site(): Site {
+    return { instance: this.#instance, directory: () => this.#directory, logins: () => this.#logins() };
   }
 
   /** Redis itself takes a full copy when the histories have diverged. */

@@ -1,7 +1,7 @@
 // Backs up and restores a database. Its agent does the work, so that goes on if the caller ends.
 import { resolve } from 'node:path';
 import { type AgentConnection, AgentError } from '@reknit/host/agent';
-import { type BackupListing, type DatabaseRestore, FRESH_MS } from '@reknit/recovery';
+import { type BackupListing, type DatabaseRestore, FRESH_MS, isHistoryName } from '@reknit/recovery';
 import { invalidError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
@@ -18,6 +18,17 @@ interface DatabaseRestoreOptions extends Watching {
   readonly to?: number | undefined;
   /** The directory of a side copy. */
   readonly into?: string | undefined;
+  /** A folder or `s3://bucket/prefix` that is only read. The default is the declared place. */
+  readonly from?: string | undefined;
+  /** These open `from`. */
+  readonly keyFile?: string | undefined;
+  readonly oldKeyFile?: readonly string[] | undefined;
+  readonly s3Endpoint?: string | undefined;
+  readonly s3Region?: string | undefined;
+  readonly envFile?: string | undefined;
+  readonly caFile?: string | undefined;
+  /** The default is the database's own history in the place, or else the only one. */
+  readonly history?: string | undefined;
   /** The name of the database, which approves a restore in place. Without it that is only planned. */
   readonly confirm?: string | undefined;
   /** It allows the backup of another database than the one that runs. */
@@ -54,13 +65,53 @@ export function restoreDatabase(
   options: DatabaseRestoreOptions,
   cluster?: ClusterChoice,
 ): Promise<DatabaseRestore> {
-  const { by, to, into, confirm, force } = options;
+  const { by, to, into, confirm, force, history } = options;
   requireDatabase(component, cluster);
   if ((confirm ?? component) !== component) throw invalidError(`--confirm names "${confirm}"`, `the database is ${component}`);
   if (into === '') throw invalidError('--into is empty', 'name a new directory');
-  const request = { component, by, to, force, into: into && resolve(into), isApproved: confirm !== undefined };
-  return askAgent(cluster, component, async (agent) => resultOf(agent, await agent.call('restore-database', request), options));
+  if (history !== undefined && !isHistoryName(history))
+    throw invalidError(`"${history}" is not the name of a history`, `take one from  reknit backup list --component ${component}`);
+  const from = sourceOf(options);
+  const request = { component, by, to, from, history, force, into: into && resolve(into), isApproved: confirm !== undefined };
+  const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
+  return askAgent(cluster, component, async (agent) => {
+    const operation = await agent.call(kind, request);
+    return resultOf<DatabaseRestore>(agent, operation, options).catch((error: unknown) => {
+      if (!(error instanceof AgentError)) throw error;
+      if (error.code === 'refused') throw from === undefined ? error : new AgentError('refused', withFlags(error.message));
+      if (confirm === undefined) throw error;
+      const next = `once the primary was told to stop, the next agent completes the restore, and  reknit backup list --component ${component}  shows how to undo it`;
+      throw new AgentError(error.code, `${error.message}; ${next}`);
+    });
+  });
 }
+
+function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile }: DatabaseRestoreOptions) {
+  const access = {
+    ...(keyFile && { keyFile: resolve(keyFile) }),
+    ...(oldKeyFile && { oldKeyFiles: oldKeyFile.map((each) => resolve(each)) }),
+    ...(s3Endpoint && { endpoint: s3Endpoint }),
+    ...(s3Region && { region: s3Region }),
+    ...(envFile && { envFile: resolve(envFile) }),
+    ...(caFile && { caFile: resolve(caFile) }),
+  };
+  if (from === undefined && Object.keys(access).length > 0)
+    throw invalidError('the flags for a key and for S3 belong to --from', 'add --from, or leave them out to use  backup:');
+  if (from === undefined) return undefined;
+  if (/^s3:\/\/[^@?]+$/.test(from)) return { to: from, ...access };
+  if (from === '' || /^\w+:\//.test(from))
+    throw invalidError('--from names no place', 'name a folder or s3://BUCKET/PREFIX, and a server with --s3-endpoint');
+  return { to: resolve(from), ...access };
+}
+
+/** The drivers' cures name the fields of `backup:`, which do not apply to `--from`. */
+const withFlags = (message: string): string =>
+  message
+    .replace(/ ?, or give the (new )?key a new place( in {2}to:)?/, '')
+    .replace(/backup\.keyFile|keyFile:/g, '--key-file')
+    .replace('backup.oldKeyFiles', '--old-key-file')
+    .replace('caFile:', '--ca-file')
+    .replace('  to:', '  --from');
 
 async function resultOf<Result>(
   agent: AgentConnection,

@@ -6,8 +6,20 @@
 //  3. Each call ends soon after its signal is aborted. The agent may be killed during any of them.
 //  4. A failure is an exception with cause and cure, and without secrets. Its `fault` is one of those of the store's backup.
 //  5. Nothing is written to or removed from a place that holds another database, or that the key does not open.
+//  6. A `BackupDriver` works on the history that the instance's data name. Any other is only read, through a `BackupReader`.
 import type { Millis } from '@reknit/base';
 import type { Call, Peer, ReplicationDriver } from '../replication/driver.js';
+
+/** A place, and what opens it. The fields are those of `backup:`. */
+export interface BackupSource {
+  readonly to: string;
+  readonly keyFile?: string;
+  readonly oldKeyFiles?: readonly string[];
+  readonly endpoint?: string;
+  readonly region?: string;
+  readonly envFile?: string;
+  readonly caFile?: string;
+}
 
 export interface BackupSchedule {
   readonly to: string;
@@ -40,12 +52,14 @@ export interface TimeRange {
   readonly to: number;
 }
 
-/** What the place holds now. */
+/** What one history of the place holds now. */
 export interface Survey {
   /** The random id that `prepare` has given it. It is absent for a place that is empty or does not exist. */
   readonly place?: string | undefined;
   /** The database that it holds, as `originOf` names it. */
   readonly origin?: string | undefined;
+  /** The highest generation that has stored a backup, if the format tells it. */
+  readonly generation?: number | undefined;
   /** The oldest comes first. */
   readonly backups: readonly StoredBackup[];
   /** The moments that can be restored, the oldest first. That of a snapshot has no length. */
@@ -61,8 +75,8 @@ export interface Survey {
 export interface RestoreOrder {
   /** Without it, all that is stored is restored. */
   readonly to?: number | undefined;
-  /** The absolute path of a side copy, which must be empty or absent, or else the generation of data for `installRestored`. */
-  readonly target: { readonly into: string } | { readonly generation: number };
+  /** The absolute path of a side copy, which must be empty or absent, or else the generation and history of data for `installRestored`. */
+  readonly target: { readonly into: string } | { readonly generation: number; readonly history?: string };
 }
 
 export interface Restored {
@@ -96,7 +110,17 @@ export interface BackupDriver {
   discard(what: 'scratch' | 'replaced', call: Call): Promise<void>;
 }
 
+/** It needs no right to write to the place. */
+export interface BackupReader extends Pick<BackupDriver, 'isContinuous' | 'survey' | 'restore'> {
+  /** Returns the names of the place's histories, except the main one. */
+  laterHistories(call: Call): Promise<readonly string[]>;
+}
+
 export interface BackedUpDriver extends ReplicationDriver {
   /** It is absent while the instance's settings have no `backup`. Reading it does no I/O. */
   readonly backup?: BackupDriver | undefined;
+  /** It does no I/O. @param source the default is the declared place */
+  readBackup?(history: string, source?: BackupSource): BackupReader;
+  /** It is `BackupDriver.discard` for an instance without `backup`. */
+  discardAfterRestore?: BackupDriver['discard'];
 }

@@ -3,9 +3,10 @@
 import { attempt, type Millis } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
 import type { Call } from '../replication/driver.js';
-import { generationOf } from '../replication/generation.js';
+import { generationOf, historyOf, MAIN_HISTORY, originOf } from '../replication/generation.js';
 import { NEVER } from '../replication/state.js';
 import type { BackupDriver, BackupFailure, Survey } from './driver.js';
+import { datasetOf, Histories, type HistorySummary } from './histories.js';
 import { JobExchange } from './job-exchange.js';
 import { type BackupPorts, backupError, Calls, failureOf, heardOthers, SILENT_MS_MAX, Turns } from './ports.js';
 import type { BackupJob, BackupMemory, InstanceBackupReport, Verification } from './report.js';
@@ -16,8 +17,12 @@ import { objectionToPlace } from './schedule.js';
 const STEP_EVERY_MS: Millis = 500;
 const CHECK_EVERY_MS: Millis = 60_000;
 
-export interface BackupListing extends Pick<Survey, 'backups' | 'ranges'> {
+export interface BackupListing
+  extends Pick<Survey, 'backups' | 'ranges'>,
+    Pick<DatabaseRestore, 'history' | 'undoTo' | 'undoHistory'> {
   readonly place: string;
+  /** Only `list` reads them. */
+  readonly otherHistories?: readonly HistorySummary[] | undefined;
   readonly verified?: Verification | undefined;
   /** Why a restore would not return the present database. */
   readonly problem?: string | undefined;
@@ -70,7 +75,9 @@ export class InstanceBackup {
   async order(kind: 'now' | 'new-place' | 'verify' | 'list', onProgress: Call['onProgress']): Promise<BackupListing> {
     const { to } = this.#driver().settings;
     if (kind !== 'list') await this.#calls.run(SILENT_MS_MAX.work, (call) => this.#askPrimary({ kind }, call), onProgress);
-    const survey = await this.#survey();
+    const histories = new Histories(this.#ports, this.#calls);
+    const { name: history, survey } = await histories.read(historyOf(datasetOf(this.#ports)));
+    const otherHistories = kind === 'list' ? await histories.others(history) : undefined;
     const { backups, ranges } = survey;
     this.#hearMemories(to);
     const { memory, failures: own = [] } = this.report() ?? {};
@@ -78,14 +85,31 @@ export class InstanceBackup {
     const failure = (memory && objectionToPlace(this.#ports.component, memory, survey)) ?? failures[0];
     const problem = failure?.message ?? (backups.length === 0 ? `${to} holds no backup` : undefined);
     const isVerified = memory?.doubt === undefined && backups.some(({ id }) => id === memory?.verified?.backup);
-    return { place: to, backups, ranges, verified: isVerified ? memory?.verified : undefined, problem };
+    const verified = isVerified ? memory?.verified : undefined;
+    const { undo } = this.#ports.role.record ?? {};
+    const oldest = undo?.history === undefined ? ranges[0] : otherHistories?.find(({ name }) => name === undo.history);
+    const kept = (oldest?.from ?? Number.POSITIVE_INFINITY) <= (undo?.to ?? 0) ? undo : undefined;
+    return {
+      place: to,
+      history,
+      backups,
+      ranges,
+      verified,
+      problem,
+      otherHistories,
+      undoTo: kept?.to,
+      undoHistory: kept?.history,
+    };
   }
 
   async restore(request: RestoreRequest, onProgress: Call['onProgress']): Promise<DatabaseRestore> {
     const ports = this.#ports;
     if (this.#isRestoring) throw new Error(`this host restores ${ports.component} already: wait for that to end`);
     const flush = (call: Call): Promise<unknown> => this.#askPrimary({ kind: 'flush' }, call);
-    const context = { ports, driver: this.#driver(), calls: this.#calls, flush };
+    const { newest, origin, history = MAIN_HISTORY } = this.report()?.memory ?? {};
+    const dataset = datasetOf(ports) ?? '';
+    const isBackedUp = newest !== undefined && origin === originOf(dataset) && history === historyOf(dataset);
+    const context = { ports, isBackedUp, calls: this.#calls, flush };
     this.#isRestoring = true;
     try {
       await this.#cleaning;
@@ -119,9 +143,9 @@ export class InstanceBackup {
     const driver = attempt(() => this.#ports.driver());
     this.#settings = driver?.settings;
     this.#followRole(driver);
-    if (driver === undefined) return;
+    if (driver === undefined) return void attempt(() => this.#cleanUpWithoutBackup());
     this.#hearMemories(driver.settings.to);
-    this.#cleanUp(driver);
+    this.#cleanUp(driver, () => this.#isRestoreVerified());
     this.#exchange.serve();
     if (this.#running === undefined) void this.#checkPlace(driver.settings.to);
     else this.#running.runner.step();
@@ -164,6 +188,11 @@ export class InstanceBackup {
   /** After a failover this host has to go on with the backup. */
   async #checkPlace(to: string): Promise<void> {
     const ports = this.#ports;
+    // Until it has a copy of the present data, its driver looks at another history.
+    if (historyOf(ports.role.report().observation?.dataset) !== historyOf(datasetOf(ports))) {
+      this.#checked = { at: NEVER };
+      return;
+    }
     const expected = heardOthers(ports).find(({ backup }) => backup?.runner)?.backup?.place;
     const everyMs = this.#checked.failure === undefined ? CHECK_EVERY_MS : SURVEY_EVERY_MS;
     const isDue = expected !== this.#checked.expected || ports.clock.now() - this.#checked.at >= everyMs;
@@ -178,11 +207,18 @@ export class InstanceBackup {
     this.#checked = { at: ports.clock.now(), expected, failure };
   }
 
-  #cleanUp(driver: BackupDriver): void {
+  /** No trial will ever pass, so the old data go once the new ones are in use. */
+  #cleanUpWithoutBackup(): void {
+    const ports = this.#ports;
+    if (ports.driver() !== undefined) return;
+    this.#cleanUp({ discard: async (what, call) => ports.database().discardAfterRestore?.(what, call) }, () => true);
+  }
+
+  #cleanUp(driver: Pick<BackupDriver, 'discard'>, isVerified: () => boolean): void {
     const { role, clock, tell } = this.#ports;
     const isSettled = role.record !== undefined && role.record.restoring === undefined && !this.#isRestoring;
     if (!isSettled || !this.#turns.isIdle || clock.now() < this.#cleanAgainAt) return;
-    const proof = this.#proofOfRestore() ?? this.#discardedFor;
+    const proof = (isVerified() ? this.#proofOfRestore() : undefined) ?? this.#discardedFor;
     if (!this.#mayHaveScratch && proof === this.#discardedFor) return;
     const clean = async (call: Call): Promise<void> => {
       if (this.#mayHaveScratch) await driver.discard('scratch', call);
@@ -198,18 +234,23 @@ export class InstanceBackup {
       });
   }
 
-  /** It is defined once this instance serves or streams the present data, and a backup of those has passed a trial restore. */
-  #proofOfRestore(): string | undefined {
-    const { role } = this.#ports;
-    const { dataset, superseded } = role.record ?? {};
+  /** Whether a backup of the present data has passed a trial restore. */
+  #isRestoreVerified(): boolean {
+    const { dataset, superseded } = this.#ports.role.record ?? {};
     const { verified, doubt } = this.#memory ?? {};
     // After an abandoned restore the dataset is the same as before, so the verification must be a later one.
     const restoredAt = generationOf(superseded?.at(-1) ?? '');
-    if (superseded === undefined || verified === undefined || verified.dataset !== dataset || verified.at < restoredAt)
-      return undefined;
+    return verified !== undefined && verified.dataset === dataset && verified.at >= restoredAt && doubt === undefined;
+  }
+
+  /** It is defined once this instance serves or streams the data that a restore has left. */
+  #proofOfRestore(): string | undefined {
+    const { role } = this.#ports;
+    const { dataset, superseded } = role.record ?? {};
+    if (superseded === undefined) return undefined;
     const { observation, term, restraint } = role.report();
-    const isInUse = observation?.dataset === dataset && (observation.isStreaming === true || term?.isVerified === true);
-    return isInUse && doubt === undefined && (restraint?.kind ?? 'passive') === 'passive' ? superseded.at(-1) : undefined;
+    const isInUse = observation?.dataset === dataset && (observation?.isStreaming === true || term?.isVerified === true);
+    return isInUse && (restraint?.kind ?? 'passive') === 'passive' ? superseded.at(-1) : undefined;
   }
 
   #askPrimary(job: BackupJob, call: Call): Promise<string> {

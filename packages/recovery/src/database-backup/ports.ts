@@ -5,7 +5,7 @@ import { CallSignal } from '../replication/call-signal.js';
 import type { HeardReport, RoleReport } from '../replication/contract.js';
 import type { Call, ReplicationSettings } from '../replication/driver.js';
 import type { RoleExecutor } from '../replication/executor.js';
-import type { BackupDriver, BackupFailure } from './driver.js';
+import type { BackedUpDriver, BackupDriver, BackupFailure } from './driver.js';
 import type { BackupMemory } from './report.js';
 
 export interface BackupPorts {
@@ -15,6 +15,7 @@ export interface BackupPorts {
   readonly role: Pick<RoleExecutor, 'report' | 'servingEpoch' | 'record' | 'requestRestore'>;
   readonly memory: BackupMemory | undefined;
   driver(): BackupDriver | undefined;
+  database(): Pick<BackedUpDriver, 'readBackup' | 'discardAfterRestore'>;
   replication(): ReplicationSettings;
   others(): readonly HeardReport[];
   isParked(): boolean;

@@ -17,6 +17,8 @@ export interface BackupMemory {
   /** It holds for this place and this database alone. */
   readonly to: string;
   readonly origin: string;
+  /** It is absent for the main history. */
+  readonly history?: string | undefined;
   readonly place?: string | undefined;
   readonly newest?: { readonly id: string; readonly stamp?: string | undefined } | undefined;
   readonly verified?: Verification | undefined;

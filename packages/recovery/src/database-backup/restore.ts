@@ -1,14 +1,15 @@
 // Plans a restore, and carries it out: into a side copy, or into staged data that the role machine then installs. The database serves
 // until those are complete, so a failure here costs nothing.
-import { formatAt, isoTime, type Millis } from '@reknit/base';
+import { formatAt, isoTime, type Millis, speaks } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { Call } from '../replication/driver.js';
-import { generationOf, originOf } from '../replication/generation.js';
-import { isSuperseded, RESTORED_RECORD_FORMAT, type Restoring } from '../replication/record.js';
+import { generationOf, historyOf, MAIN_HISTORY, newHistory } from '../replication/generation.js';
+import { isSuperseded, RESTORED_RECORD_FORMAT, type Restoring, type Undo } from '../replication/record.js';
 import { isForeign } from '../replication/replica.js';
 import { mayBePrimary } from '../replication/step.js';
-import type { BackupDriver, Survey } from './driver.js';
-import { type BackupPorts, backupError, type Calls, failureOf, heardOthers, SILENT_MS_MAX } from './ports.js';
+import type { BackupSource } from './driver.js';
+import { type ChosenHistory, datasetOf, Histories } from './histories.js';
+import { type BackupPorts, backupError, type Calls, failureOf, heardOthers } from './ports.js';
 
 const LOOK_EVERY_MS: Millis = 100;
 /** A primary that is part of the emergency must not hold the restore up. */
@@ -21,6 +22,9 @@ export interface RestoreRequest {
   readonly by: string;
   readonly to?: number | undefined;
   readonly into?: string | undefined;
+  /** A place that is only read. The default is the declared one. */
+  readonly from?: BackupSource | undefined;
+  readonly history?: string | undefined;
   /** Without it a restore in place is only planned. */
   readonly isApproved?: boolean | undefined;
   /** The backup may be that of another database than the one that runs. */
@@ -30,11 +34,19 @@ export interface RestoreRequest {
 export interface DatabaseRestore {
   readonly outcome: 'planned' | 'copied' | 'restored';
   readonly place: string;
+  /** The history that is read. An agent of 0.3.0 names none. */
+  readonly history?: string | undefined;
+  /** The history that the database writes to from now on, if that is a new one. */
+  readonly newHistory?: string | undefined;
+  /** Whether the database declares a backup. */
+  readonly hasBackup?: boolean | undefined;
   readonly time: number;
   /** The value of `to` that repeats exactly this plan. It is absent for the end of a log. */
   readonly to?: number | undefined;
   /** The value of `to` that undoes a restore in place. It is absent unless the newest writes were stored. */
   readonly undoTo?: number | undefined;
+  /** The value of `history` that goes with `undoTo`, if one is needed. */
+  readonly undoHistory?: string | undefined;
   readonly isOtherDatabase: boolean;
   readonly loss: string;
   readonly warnings: readonly string[];
@@ -44,71 +56,127 @@ export interface DatabaseRestore {
 
 interface Context {
   readonly ports: BackupPorts;
-  readonly driver: BackupDriver;
+  /** The running database has stored a backup of its own. */
+  readonly isBackedUp: boolean;
   readonly calls: Calls;
   readonly call: Call;
   flush(call: Call): Promise<unknown>;
 }
 
 export async function restoreDatabase(request: RestoreRequest, context: Context): Promise<DatabaseRestore> {
-  const { ports, driver, call } = context;
-  const { into, by } = request;
+  const { ports, calls, call } = context;
+  const { into, from } = request;
   const begunAt = ports.clock.now();
   const tookMs = (): Millis => Math.round(ports.clock.now() - begunAt);
-  if (into === undefined) await requireReplaceable(ports);
-  const plan = await planRestore(request, context);
+  const histories = new Histories(ports, calls, from);
+  if (into === undefined) await requireReplaceable(ports, 'self');
+  call.onProgress(`reading ${(from ?? ports.driver()?.settings)?.to}`);
+  const source = await histories.choose(request.history);
+  const plan = await planRestore(request, { histories, source }, context);
+  if (into === undefined) await requireReplaceable(ports, source.owner);
   if (into === undefined && request.isApproved !== true) return plan;
   if (into === undefined && plan.isOtherDatabase && request.force !== true)
-    throw backupError(
-      'other-cluster',
-      `${plan.place} holds the backup of another database than the one that runs: correct  backup.to , or add  --force  to lose ${plan.loss}`,
-    );
+    throw backupError('other-cluster', `${whyNotOwn(request, source)} add  --force  to lose ${plan.loss}`);
   call.onProgress(`restoring ${isoTime(plan.time)} from ${plan.place}`);
-  const target = into === undefined ? { generation: nextGeneration(ports) } : { into };
-  const { time, dataset, startCommand } = await driver.restore({ to: plan.to, target }, call);
-  if (into !== undefined) return { ...plan, outcome: 'copied', loss: 'nothing', time, startCommand, tookMs: tookMs() };
-  const { warnings, undoTo } = plan.isOtherDatabase ? plan : await prepareUndo(context);
-  await requireReplaceable(ports);
-  await install({ on: ports.name, dataset, time, by }, context).finally(() => ports.role.requestRestore(undefined));
-  // Until the place holds the restored data, a restore without a moment would bring the replaced ones back.
-  const unstored = await storeNewestWrites(context, 'the restored data');
-  return { ...plan, outcome: 'restored', time, warnings: [...warnings, ...unstored], undoTo, tookMs: tookMs() };
+  if (into === undefined) return { ...(await restoreInPlace(request, { plan, source }, context)), tookMs: tookMs() };
+  const { time, startCommand } = await source.reader.restore({ to: plan.to, target: { into } }, call);
+  return { ...plan, outcome: 'copied', loss: 'nothing', time, startCommand, tookMs: tookMs() };
+}
+
+const sharedWarning = (place: string): string =>
+  `a copy of this database has also written to ${place}, so the newest data there may be the copy's`;
+
+function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: ChosenHistory): string {
+  if (owner === 'shared') return `${sharedWarning(place)}: find a moment before that with  --to  and  --into , and then`;
+  return (from ?? history) === undefined
+    ? `${place} holds the backup of another database than the one that runs: correct  backup.to , or`
+    : `the history ${name} in ${place} is not the one that this database writes to:`;
+}
+
+/** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
+async function restoreInPlace(
+  { by }: RestoreRequest,
+  { plan, source }: { readonly plan: DatabaseRestore; readonly source: ChosenHistory },
+  context: Context,
+): Promise<DatabaseRestore> {
+  const { ports, call } = context;
+  const begun = source.owner === 'self' ? undefined : newHistory(ports.clock.wall(), ports.newId());
+  const target = { generation: nextGeneration(ports), history: begun ?? source.name };
+  const { time, dataset } = await source.reader.restore({ to: plan.to, target }, call);
+  const canUndo = source.owner === 'self' || (source.owner === 'other' && context.isBackedUp);
+  const { warnings, undo } = canUndo ? await prepareUndo(source, context) : { ...plan, undo: undefined };
+  await requireReplaceable(ports, source.owner);
+  await install({ on: ports.name, dataset, time, by, undo }, context).finally(() => ports.role.requestRestore(undefined));
+  const unstored = plan.hasBackup ? await storeNewestWrites(context, 'the restored data') : [];
+  return {
+    ...plan,
+    outcome: 'restored',
+    time,
+    warnings: [...warnings, ...unstored],
+    newHistory: plan.hasBackup ? begun : undefined,
+    undoTo: undo?.to,
+    undoHistory: undo?.history,
+  };
 }
 
 /** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
-async function prepareUndo(context: Context): Promise<Pick<DatabaseRestore, 'warnings' | 'undoTo'>> {
-  const { ports, driver } = context;
+async function prepareUndo(
+  { owner, reader }: ChosenHistory,
+  context: Context,
+): Promise<{ readonly warnings: readonly string[]; readonly undo?: Undo }> {
+  const { ports } = context;
   const before = Math.floor(ports.clock.wall());
   const warnings = await storeNewestWrites(context);
   if (warnings.length > 0) return { warnings };
-  return { warnings, undoTo: driver.isContinuous ? before : Math.ceil(ports.clock.wall()) };
+  const to = reader.isContinuous ? before : Math.ceil(ports.clock.wall());
+  return { warnings, undo: { to, history: owner === 'self' ? undefined : historyOf(datasetOf(ports)) } };
 }
 
-async function planRestore({ to }: RestoreRequest, context: Context): Promise<DatabaseRestore> {
-  const { ports, driver, calls, call } = context;
-  const place = driver.settings.to;
-  const look = (): Promise<Survey> => calls.run(SILENT_MS_MAX.survey, (each) => driver.survey(each));
-  call.onProgress(`reading ${place}`);
-  const first = await look();
-  const running = ports.role.record?.dataset;
-  const isOtherDatabase = running !== undefined && first.origin !== originOf(running);
-  const isRecent = driver.isContinuous && !isOtherDatabase && (to === undefined || to >= (first.ranges.at(-1)?.to ?? 0));
-  const warnings = isRecent ? await storeNewestWrites(context) : [];
-  const time = momentOf(isRecent ? await look() : first, to, driver);
-  const loss = isOtherDatabase ? `ALL DATA that ${ports.component} has now` : `every write after ${isoTime(time)}`;
-  return { outcome: 'planned', place, time, to: driver.isContinuous ? to : time, isOtherDatabase, loss, warnings, tookMs: 0 };
+async function planRestore(
+  { to }: RestoreRequest,
+  { histories, source }: { readonly histories: Histories; readonly source: ChosenHistory },
+  context: Context,
+): Promise<DatabaseRestore> {
+  const { ports } = context;
+  const { place, name, owner, reader, survey } = source;
+  const running = datasetOf(ports);
+  const isOtherDatabase = running !== undefined && owner !== 'self';
+  // Just after a restore, the newest snapshot may still be one of the data that it has replaced.
+  const lags = reader.isContinuous || (survey.generation ?? Number.POSITIVE_INFINITY) < generationOf(running ?? '');
+  const isRecent = lags && owner === 'self' && (to === undefined || to >= (survey.ranges.at(-1)?.to ?? 0));
+  const unstored = isRecent ? await storeNewestWrites(context) : [];
+  const time = momentOf(isRecent ? await histories.read(name) : source, to, ports.component);
+  const ownLoss =
+    running === undefined ? `nothing, because ${ports.component} has no data` : `every write after ${isoTime(time)}`;
+  return {
+    outcome: 'planned',
+    place,
+    history: name,
+    hasBackup: ports.driver() !== undefined,
+    time,
+    to: reader.isContinuous ? to : time,
+    isOtherDatabase,
+    loss: isOtherDatabase ? `ALL DATA that ${ports.component} has now` : ownLoss,
+    warnings: owner === 'shared' ? [sharedWarning(place)] : unstored,
+    tookMs: 0,
+  };
 }
 
 /** Without a log, a moment stands for the last snapshot before it. */
-function momentOf({ ranges }: Survey, to: number | undefined, { isContinuous, settings }: BackupDriver): number {
+function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to: number | undefined, component: string): number {
   const [first, last] = [ranges[0], ranges.at(-1)];
+  const elsewhere =
+    name === MAIN_HISTORY ? '' : `, or take another  --history  from  reknit backup list --component ${component}`;
   if (first === undefined || last === undefined)
-    throw backupError('empty', `${settings.to} holds no backup: check that it is mounted, and that  backup.to  names it`);
+    throw backupError('empty', `${place} holds no backup: check that it is mounted, and that it is the right place${elsewhere}`);
   if (to === undefined) return last.to;
   const [before, after] = [ranges.findLast(({ from }) => from <= to), ranges.find(({ from }) => from > to)];
   if (before === undefined)
-    throw backupError('out-of-range', `the backup begins after ${isoTime(to)}: choose ${isoTime(first.from)} or a later moment`);
-  if (!isContinuous) return before.to;
+    throw backupError(
+      'out-of-range',
+      `the backup begins after ${isoTime(to)}: choose ${isoTime(first.from)} or a later moment${elsewhere}`,
+    );
+  if (!reader.isContinuous) return before.to;
   if (ranges.some((each) => each.from <= to && to <= each.to)) return to;
   if (after === undefined)
     throw backupError(
@@ -140,26 +208,37 @@ function nextGeneration({ role: { record }, clock }: BackupPorts): number {
   return Math.max(Math.floor(clock.wall()), ...used.map((dataset = '') => generationOf(dataset) + 1));
 }
 
-async function requireReplaceable(ports: BackupPorts): Promise<void> {
+async function requireReplaceable(ports: BackupPorts, owner: ChosenHistory['owner']): Promise<void> {
   const level = await ports.level().catch(() => undefined);
-  const why = level === undefined ? 'the store does not answer: bring it back first' : whyNotReplaceable(ports, level);
+  const why = level === undefined ? 'the store does not answer: bring it back first' : whyNotReplaceable(ports, level, owner);
   if (why !== undefined) throw new Error(`${ports.component} can only be restored with  --into  now, because ${why}`);
 }
 
-function whyNotReplaceable(ports: BackupPorts, level: number): string | undefined {
+function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHistory['owner']): string | undefined {
   const { record } = ports.role;
-  const { subject, observation, restraint, problem = 'try again' } = ports.role.report();
-  if (formatAt('reknit/roles/', level) < RESTORED_RECORD_FORMAT)
+  const { subject, observation, restraint, whyNotPromoted, problem = 'try again' } = ports.role.report();
+  if (formatAt('reknit/roles/', level) < RESTORED_RECORD_FORMAT || (owner !== 'self' && !speaks(level, 'backup-histories')))
     return 'the fleet still uses the formats of an older version: run  reknit upgrade finish';
-  if (record?.dataset === undefined) return 'the store has no record of its primary yet';
+  if (record?.dataset === undefined && !awaitsAdoption(ports))
+    return `the store has no record of its primary yet${whyNotPromoted === undefined ? '' : ` (${whyNotPromoted})`}`;
   if (restraint?.kind === 'off') return restraint.text;
-  if (heardOthers(ports).some(({ name }) => name === record.restoring?.on)) return `${record.restoring?.on} restores it already`;
+  if (heardOthers(ports).some(({ name }) => name === record?.restoring?.on))
+    return `${record?.restoring?.on} restores it already`;
   if (!mayBePrimary(ports.replication(), ports.name)) return `${subject} is listed in replication.neverPromote: use another host`;
   if (ports.isParked()) return `an operator has stopped ${subject}: run  reknit start ${subject}`;
   if (observation === undefined) return `${subject} cannot be observed: ${problem}`;
   if (observation.role === 'unmanaged') return `a server that Reknit did not start runs in the place of ${subject}: stop it`;
-  const isOwn = [record.dataset, record.restoring?.dataset].some((each) => !isForeign(observation, each));
+  const isOwn = [record?.dataset, record?.restoring?.dataset].some((each) => !isForeign(observation, each));
   return isOwn || isSuperseded(record, observation) ? undefined : `${subject} holds the data of another database: move them away`;
+}
+
+/** With `adopt` a database never starts empty by itself, so after the loss of all hosts it has no record. */
+function awaitsAdoption(ports: BackupPorts): boolean {
+  const { adopt, peers } = ports.replication();
+  const reports = [ports.role.report(), ...heardOthers(ports)];
+  const isEmpty = (peer: string): boolean =>
+    reports.some(({ name, observation }) => name === peer && (observation?.data === 'absent' || observation?.data === 'empty'));
+  return adopt !== undefined && peers.every(({ name }) => isEmpty(name));
 }
 
 /** Resolves once a primary has verified a write on the restored data. */
@@ -174,6 +253,7 @@ async function install(restoring: Restoring, { ports, call }: Context): Promise<
       return;
     if (record?.superseded?.includes(dataset))
       throw new Error(`the restore was abandoned, and the old data stay in use (${told})`);
+    const isFounding = record !== undefined && record.dataset === undefined;
     const isRecorded = [record?.dataset, record?.restoring?.dataset].includes(dataset);
     const stage = record?.dataset === dataset ? 'verifying a write' : 'stopping the primary';
     const text = isRecorded
@@ -183,7 +263,7 @@ async function install(restoring: Restoring, { ports, call }: Context): Promise<
       [told, toldAt] = [text, clock.now()];
       call.onProgress(text);
     }
-    if (clock.now() - toldAt > (isRecorded ? STUCK_AFTER_MS : RECORDED_WITHIN_MS)) break;
+    if (clock.now() - toldAt > (isRecorded || isFounding ? STUCK_AFTER_MS : RECORDED_WITHIN_MS)) break;
   }
   throw new Error(`the restore is not complete, and may still go on (${told})`);
 }

@@ -2,15 +2,17 @@
 // The role machine never waits for it. A task that fails is repeated with back-off, and is reported until it succeeds.
 import type { Millis } from '@reknit/base';
 import type { Call } from '../replication/driver.js';
-import { originOf } from '../replication/generation.js';
+import { historyOf, MAIN_HISTORY, originOf } from '../replication/generation.js';
 import { NEVER } from '../replication/state.js';
 import type { BackupDriver, BackupFailure, Survey } from './driver.js';
+import { Histories } from './histories.js';
 import type { JobExchange } from './job-exchange.js';
 import { type BackupPorts, backupError, Calls, failureOf, heardOthers, SILENT_MS_MAX, Turns } from './ports.js';
 import type { BackupJob, BackupMemory, InstanceBackupReport } from './report.js';
 import {
   afterSurvey,
   type Facts,
+  foreignPlace,
   isBackupDue,
   isTrialDue,
   isVerified,
@@ -80,17 +82,18 @@ export class BackupRunner {
   /** Does an operator's job, whatever the back-off says. */
   perform({ kind }: BackupJob, { signal, onProgress }: Call): Promise<void> {
     const { turns, schedule, driver } = this.#options;
-    const storesLog = kind === 'flush' && schedule.isContinuous;
+    // A log restores nothing without a backup.
+    const storesLog = (): boolean => kind === 'flush' && schedule.isContinuous && this.#surveyed.survey?.backups.length !== 0;
     const mark = async (): Promise<void> =>
       void (await this.#calls.run(SILENT_MS_MAX.work, (call) => driver().mark(call), onProgress));
     // A restore waits for this, and a backup or a trial may take hours.
-    if (storesLog && this.#isPrepared) return mark();
+    if (storesLog() && this.#isPrepared) return mark();
     if (this.#activity !== undefined) onProgress(`waiting for other work (${this.#activity})`);
     return turns.take(async () => {
       if (signal.aborted) return;
       if (kind === 'new-place') await this.#forgetPlace();
       if (!this.#isPrepared) await this.#run('prepare', onProgress);
-      await (storesLog ? mark() : this.#run(kind === 'verify' ? kind : 'back-up', onProgress));
+      await (storesLog() ? mark() : this.#run(kind === 'verify' ? kind : 'back-up', onProgress));
     });
   }
 
@@ -123,7 +126,9 @@ export class BackupRunner {
   get #memory(): BackupMemory {
     const { recall, schedule, dataset } = this.#options;
     const [known, { to }, origin] = [recall(), schedule.settings, originOf(dataset)];
-    return known?.to === to && known.origin === origin ? known : { version: known?.version ?? 0, to, origin };
+    const history = historyOf(dataset) === MAIN_HISTORY ? undefined : historyOf(dataset);
+    const holds = known?.to === to && known.origin === origin && known.history === history;
+    return holds ? known : { version: known?.version ?? 0, to, origin, history };
   }
 
   #remember(change: Partial<BackupMemory>): void {
@@ -154,7 +159,7 @@ export class BackupRunner {
       const at = ports.clock.now();
       try {
         const survey = await this.#calls.run(SILENT_MS_MAX.survey, (call) => driver().survey(call));
-        const objection = objectionToPlace(ports.component, this.#memory, survey);
+        const objection = objectionToPlace(ports.component, this.#memory, survey) ?? (await this.#objectionToClaim(survey));
         if (objection !== undefined) throw backupError(objection.fault, objection.message);
         // The tasks have failed for the same cause, which is over.
         for (const [task, { failure }] of this.#failed)
@@ -168,6 +173,14 @@ export class BackupRunner {
         throw error;
       }
     });
+  }
+
+  /** A database that has started empty must not begin a main history beside those that it may have to be restored from. */
+  async #objectionToClaim({ origin }: Survey): Promise<BackupFailure | undefined> {
+    const { ports } = this.#options;
+    const { to, history } = this.#memory;
+    if ((origin ?? history) !== undefined) return undefined;
+    return (await new Histories(ports, this.#calls).laterNames()).length > 0 ? foreignPlace(ports.component, to) : undefined;
   }
 
   #dueTask(): Task | undefined {

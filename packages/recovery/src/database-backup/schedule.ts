@@ -13,17 +13,18 @@ const WORK_MS: Millis = 15 * 60_000;
 /** Hosts whose clocks are set agree far better than this. */
 const CLOCKS_DIFFER_MS_MAX: Millis = 60_000;
 
+export const foreignPlace = (component: string, to: string): BackupFailure => ({
+  fault: 'other-cluster',
+  message: `${to} holds the backup of another database, so nothing is written there. If ${component} has lost those data, run  reknit restore --component ${component} ; otherwise choose another place`,
+});
+
 /** Returns why nothing may be written to the place, or removed from it. */
 export function objectionToPlace(
   component: string,
   { to, origin, place }: BackupMemory,
   survey: Survey,
 ): BackupFailure | undefined {
-  if ((survey.origin ?? origin) !== origin)
-    return {
-      fault: 'other-cluster',
-      message: `${to} holds the backup of another database, so nothing is written there. If ${component} has lost those data, run  reknit restore --component ${component} ; otherwise choose another place`,
-    };
+  if ((survey.origin ?? origin) !== origin) return foreignPlace(component, to);
   if (place === undefined || survey.place === place) return undefined;
   return {
     fault: 'other-place',

@@ -196,10 +196,12 @@ export function foundOrRecover(step: Step, current: Observation): string | undef
   if (unfenced !== undefined) return `a server runs in the place of ${step.label(unfenced)} and may take writes: stop it`;
   const holders = [...seen].filter(([, each]) => each?.data === 'present' || each?.data === 'broken').map(([name]) => name);
   const first: Verdict = { name: step.name, fitness: 'lossless', why: '', loss: '', offset: 0, founds: true };
+  // A restore needs a record, and its staged data stand in for those that `adopt` names.
+  if (holders.length === 0 && self.restore !== undefined) return take(step, first, current, undefined);
   if (self.memory.epoch === 0 && adopt !== undefined) {
     if (holders.includes(adopt))
       return adopt === step.name ? take(step, first, current, undefined) : `${step.label(adopt)} goes first`;
-    return `replication.adopt names ${step.label(adopt)}, which has no data: correct  data: , or remove  adopt:`;
+    return `replication.adopt names ${step.label(adopt)}, which has no data: correct  data: , or remove  adopt: , or bring a backup back with  reknit restore --component ${view.component}`;
   }
   if (holders.length === 0) {
     const [founder = step.name] = [...seen.keys()].filter((name) => mayBePrimary(view.settings, name));
@@ -271,6 +273,7 @@ export function take(
     leaseMs,
     failovers: [...recentFailovers(record, view.wall), ...(isCounted ? [view.wall] : [])],
     superseded: superseding(record, record?.restoring && record.dataset),
+    undo: (record?.restoring ?? record)?.undo,
   };
   if (!step.mayWrite) return;
   self.taking =

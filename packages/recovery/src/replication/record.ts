@@ -42,6 +42,13 @@ export interface Election {
   readonly awaitsPrimary?: boolean | undefined;
 }
 
+/** What to restore to get back the data that a restore has replaced. */
+export interface Undo {
+  readonly to: number;
+  /** It is absent if the restore has stayed in its history. */
+  readonly history?: string | undefined;
+}
+
 export interface Restoring {
   /** The instance that has staged the data. */
   readonly on: string;
@@ -49,6 +56,7 @@ export interface Restoring {
   /** The wall-clock time that the data have. */
   readonly time: number;
   readonly by: string;
+  readonly undo?: Undo | undefined;
 }
 
 export interface RoleRecord {
@@ -76,6 +84,8 @@ export interface RoleRecord {
   readonly restoring?: Restoring | undefined;
   /** The datasets that restores have replaced, and those of abandoned restores. Their copies are set aside. */
   readonly superseded?: readonly string[] | undefined;
+  /** That of the last restore. No decision rests on it, so an older agent may drop it. */
+  readonly undo?: Undo | undefined;
 }
 
 export const formatOf = ({ restoring, superseded }: Pick<RoleRecord, 'restoring' | 'superseded'>): RoleRecord['format'] =>

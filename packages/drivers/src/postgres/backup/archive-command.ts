@@ -1,11 +1,12 @@
 // The archive_command of a database with `backup:`. It is a script beside the data, so a restored copy never has it, and a change of
 // the place needs no change of the server's settings.
-import { shellWord } from '@reknit/base';
+import { attempt, shellWord } from '@reknit/base';
+import { datasetOfCopy, HOME_FILE, hasHomeFile, homeOf, isHomeNoted } from '../../kinds/backup-histories.js';
 import type { Values } from '../config-file.js';
-import { readControl } from '../data-directory.js';
+import { datasetOf, readControl, writeGeneration } from '../data-directory.js';
 import type { Layout } from '../layout.js';
 import type { Site } from '../site.js';
-import { openPlace, type Place, stanzaOf } from './place.js';
+import { openPlace, ownHistory, type Place, stanzaOf } from './place.js';
 
 const FILES = { script: 'pgbackrest-push', options: 'pgbackrest.conf', error: 'archive-error' } as const;
 const HEADER = '# Reknit writes this file. Make changes under  backup:  in reknit.yaml.\n';
@@ -67,11 +68,29 @@ export function pointArchiveAt(layout: Layout, place: Place): void {
 export async function prepareArchive(site: Site): Promise<void> {
   const { layout, instance } = site;
   const { backup } = instance.settings;
-  if (backup === undefined) for (const name of Object.values(FILES)) layout.remove(layout.inOwn(name));
-  else
-    await openPlace(site, backup)
-      .then((place) => pointArchiveAt(layout, place))
-      .catch(() => undefined);
+  if (backup !== undefined || hasHomeFile(layout.data)) attempt(() => noteHome(layout));
+  if (backup === undefined) return forgetArchive(layout);
+  await openPlace(site, backup, ownHistory(site))
+    .then((place) => pointArchiveAt(layout, place))
+    .catch(() => undefined);
+}
+
+/** It comes before the data change their history, because the files would push their WAL to the old one. */
+export function forgetArchive(layout: Layout): void {
+  for (const name of Object.values(FILES)) layout.remove(layout.inOwn(name));
+}
+
+export function noteHome(layout: Layout): void {
+  if (!isHomeNoted(layout.data)) layout.write(layout.inData(HOME_FILE), homeOf(layout.data));
+}
+
+/** Keeps an adopted copy out of the history of its original. */
+export function separateCopy(layout: Layout): void {
+  const dataset = datasetOfCopy(layout.data, datasetOf(layout.data) ?? '');
+  if (dataset === undefined) return;
+  forgetArchive(layout);
+  writeGeneration(layout, layout.data, dataset);
+  noteHome(layout);
 }
 
 export const lastArchiveError = (layout: Layout): string => layout.readText(layout.inOwn(FILES.error));

@@ -8,6 +8,7 @@ import { datasetOf, noteManaged, refuseMountPoint, renewIncarnation, rewindMark 
 import { type Layout, OWN_SUFFIX, removeTree, renameDurably } from '../layout.js';
 import type { Site } from '../site.js';
 import { discardOldWal, moveWalToVolume, settleWalVolume } from '../wal-volume.js';
+import { forgetArchive } from './archive-command.js';
 
 export const DOWNLOAD_PREFIX = 'stored-wal-';
 
@@ -21,6 +22,7 @@ export async function setAside(site: Site): Promise<void> {
   await settleWalVolume(layout);
   renewIncarnation(layout);
   if (layout.list(layout.data).length > 0) renameDurably(layout.data, layout.newAside('replaced'));
+  forgetArchive(layout);
   layout.remove(rewindMark(layout));
   await removeTree(savedDirectory(layout));
 }
@@ -41,7 +43,10 @@ export async function installRestored(site: Site, dataset: string): Promise<void
   await settleWalVolume(layout);
 }
 
-export async function discardScratch(layout: Layout): Promise<void> {
+export const discard = (layout: Layout, what: 'scratch' | 'replaced'): Promise<void> =>
+  (what === 'scratch' ? discardScratch : discardReplaced)(layout);
+
+async function discardScratch(layout: Layout): Promise<void> {
   // A survey of this agent may be reading its download.
   const downloads = layout
     .list(layout.own)
@@ -50,7 +55,7 @@ export async function discardScratch(layout: Layout): Promise<void> {
     if (fs.existsSync(path)) await removeTree(path);
 }
 
-export async function discardReplaced(layout: Layout): Promise<void> {
+async function discardReplaced(layout: Layout): Promise<void> {
   for (const aside of layout.asides('replaced')) await removeTree(aside);
   await discardOldWal(layout, 'replaced');
 }

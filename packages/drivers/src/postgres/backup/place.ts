@@ -1,9 +1,13 @@
 // Turns `backup:` into the options of pgBackRest. They hold secrets, so they never become arguments.
 import { delimiter, resolve } from 'node:path';
 import { BackupError, bucketAccess, fingerprintOf, readKeyFile } from '@reknit/backup/files';
+import { attempt } from '@reknit/base';
 import { type DatabaseBackupSettings, isInS3 } from '@reknit/config';
+import { historyOf } from '@reknit/recovery';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
+import { placeOfHistory } from '../../kinds/backup-histories.js';
 import type { Launch } from '../../process/launch.js';
+import { datasetOf } from '../data-directory.js';
 import type { Site } from '../site.js';
 
 export const NO_KEY = 'plain';
@@ -11,7 +15,10 @@ export const NO_KEY = 'plain';
 type Options = Readonly<Record<string, string>>;
 
 export interface Place {
+  /** The repository of the history, which is `root` or lies below it. */
   readonly to: string;
+  readonly root: string;
+  readonly history: string;
   /** The path of pgBackRest. */
   readonly program: string;
   readonly options: Options;
@@ -22,13 +29,16 @@ export interface Place {
 /** The stanza names the database, so that pgBackRest itself refuses an unmounted folder and the repository of another database. */
 export const stanzaOf = (systemIdentifier: string): string => `reknit-${systemIdentifier}`;
 
+export const ownHistory = ({ layout }: Site): string => historyOf(attempt(() => datasetOf(layout.data)));
+
 /** The key and the credentials are read each time, so that another program can renew them. */
-export async function openPlace({ instance, layout }: Site, settings: DatabaseBackupSettings): Promise<Place> {
-  const { to, keyFile } = settings;
+export async function openPlace({ instance, layout }: Site, settings: DatabaseBackupSettings, history: string): Promise<Place> {
+  const { to: root, keyFile } = settings;
+  const to = placeOfHistory(root, history);
   const program = findPgBackRest(instance.launch());
   const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
   const options = {
-    ...(isInS3(to) ? await bucketOptions(settings) : { 'repo1-path': to }),
+    ...(isInS3(to) ? await bucketOptions({ ...settings, to }) : { 'repo1-path': to }),
     ...(key && { 'repo1-cipher-type': 'aes-256-cbc', 'repo1-cipher-pass': passphraseOf(key.export()) }),
     'compress-type': 'zst',
     'lock-path': layout.inOwn('pgbackrest'),
@@ -39,7 +49,7 @@ export async function openPlace({ instance, layout }: Site, settings: DatabaseBa
     'log-level-stderr': 'error',
     'log-timestamp': 'n',
   };
-  return { to, program, options, key: key === undefined ? NO_KEY : fingerprintOf(key) };
+  return { to, root, history, program, options, key: key === undefined ? NO_KEY : fingerprintOf(key) };
 }
 
 /** A key of one word is the passphrase, which makes a restore without Reknit easy. */

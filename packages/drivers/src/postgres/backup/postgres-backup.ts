@@ -3,19 +3,28 @@ import { isDeepStrictEqual } from 'node:util';
 import { BackupError } from '@reknit/backup/files';
 import { attempt } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
-import type { BackupDriver, Call, Restored, RestoreOrder, Survey } from '@reknit/recovery';
+import type { BackupDriver, BackupReader, Call, Restored, RestoreOrder, Survey } from '@reknit/recovery';
+import { HISTORIES_FOLDER, laterHistoriesAmong } from '../../kinds/backup-histories.js';
 import { isSegment, timelineOf } from '../archive/wal-files.js';
 import { readControl } from '../data-directory.js';
 import { LocalServer } from '../local-server.js';
 import type { Site } from '../site.js';
 import { segmentStart } from '../timelines.js';
-import { archivesTo, pointArchiveAt } from './archive-command.js';
+import { archivesTo, noteHome, pointArchiveAt } from './archive-command.js';
 import { type Archiver, readArchiver, requireArchiver, type ServerJob, storeKnownWrite, wakeArchiver } from './archiver.js';
 import { forgetGapsBefore } from './backlog.js';
-import { discardReplaced, discardScratch } from './directories.js';
+import { discard } from './directories.js';
 import type { PlaceJob } from './pgbackrest.js';
-import { openPlace } from './place.js';
-import { type Extent, identify, otherDatabase, type PlaceIdentity, type Repository, RepositoryReader } from './repository.js';
+import { openPlace, ownHistory } from './place.js';
+import {
+  type Extent,
+  identify,
+  listNames,
+  otherDatabase,
+  type PlaceIdentity,
+  type Repository,
+  RepositoryReader,
+} from './repository.js';
 import { restore } from './restore.js';
 import { type Examined, StoredWal } from './stored-wal.js';
 import { assess, restorable, rivalError } from './survey.js';
@@ -23,16 +32,19 @@ import { createRepository, expireBackups, takeBackup } from './take-backup.js';
 import { noteTimeline } from './timeline-numbers.js';
 import { runTrial, tokenOf } from './trial.js';
 
-export class PostgresBackup implements BackupDriver {
+export class PostgresBackup implements BackupDriver, BackupReader {
   readonly isContinuous = true;
   readonly settings: DatabaseBackupSettings;
   readonly #site: () => Site;
+  /** If it is set, this is a `BackupReader`, which leaves the instance's archive alone. */
+  readonly #historyToRead: string | undefined;
   readonly #reader: RepositoryReader = new RepositoryReader();
   readonly #wal: StoredWal = new StoredWal();
   /** What the primary's last survey has found. */
-  #surveyed: Examined | undefined;
+  #surveyed: (Examined & { readonly history: string }) | undefined;
 
-  constructor(settings: DatabaseBackupSettings, site: () => Site) {
+  constructor(settings: DatabaseBackupSettings, site: () => Site, historyToRead?: string) {
+    this.#historyToRead = historyToRead;
     this.settings = settings;
     this.#site = site;
   }
@@ -45,9 +57,14 @@ export class PostgresBackup implements BackupDriver {
     });
   }
 
+  laterHistories(call: Call): Promise<readonly string[]> {
+    return this.#run(call, async (job) => laterHistoriesAmong(await listNames(job, HISTORIES_FOLDER)));
+  }
+
   prepare(call: Call): Promise<void> {
     return this.#run(call, async (job) => {
       const { dataset } = await requireArchiver(job);
+      attempt(() => noteHome(job.site.layout));
       await createRepository(job, await identifyOwn(job), dataset);
       this.#pointArchive(job);
       wakeArchiver(job.site.layout);
@@ -82,7 +99,7 @@ export class PostgresBackup implements BackupDriver {
   }
 
   async discard(what: 'scratch' | 'replaced'): Promise<void> {
-    await (what === 'scratch' ? discardScratch : discardReplaced)(this.#site().layout);
+    await discard(this.#site().layout, what);
   }
 
   /** Moves the archive of a running server to the declared place. @throws if that cannot be used, and then changes nothing */
@@ -96,7 +113,7 @@ export class PostgresBackup implements BackupDriver {
 
   /** Whether the archive can do without a file of a former primary, because it has it, or because every backup is later. */
   isSettled(name: string): boolean {
-    if (this.#surveyed === undefined) return false;
+    if (this.#surveyed?.history !== ownHistory(this.#site())) return false;
     const { segmentFiles, histories, segmentBytes, backups } = this.#surveyed;
     if (!isSegment(name)) return [...histories.keys()].some((number) => number >= timelineOf(name));
     return (
@@ -108,7 +125,7 @@ export class PostgresBackup implements BackupDriver {
   /** Each call has a connection of its own, if it needs one, so none waits for another. */
   async #run<Result>(call: Call, work: (job: ServerJob) => Promise<Result>): Promise<Result> {
     const site = this.#site();
-    const place = await openPlace(site, this.settings);
+    const place = await openPlace(site, this.settings, this.#historyToRead ?? ownHistory(site));
     const server = new LocalServer(site.layout);
     return work({ site, call, place, server }).finally(() => server.close());
   }
@@ -120,11 +137,11 @@ export class PostgresBackup implements BackupDriver {
     if (origin === undefined) return { place, backups: [], ranges: [] };
     const repository = await this.#wal.examine(job, await this.#read(job, origin, extent));
     const found = { place, origin, ...restorable(repository) };
-    if (origin !== ownOrigin(job)) return found;
+    if (this.#historyToRead !== undefined || origin !== ownOrigin(job)) return found;
     attempt(() => this.#pointArchive(job));
     forgetGapsBefore(job.site.layout, found.backups.at(-1)?.time ?? 0);
     if (archiver === undefined) return found;
-    this.#surveyed = repository;
+    this.#surveyed = { ...repository, history: job.place.history };
     if (archiver.failing !== null) wakeArchiver(job.site.layout);
     return { ...found, ...assess(job, archiver, repository) };
   }
@@ -152,6 +169,8 @@ export class PostgresBackup implements BackupDriver {
 
   /** The archive gets only options that have worked, so a key file that has gone bad does not stop it. */
   #pointArchive({ site, place }: PlaceJob): void {
+    // A restore may have replaced the data since the job began.
+    if (place.history !== ownHistory(site)) return;
     if (!site.isClosed && isDeepStrictEqual(site.instance.settings.backup, this.settings)) pointArchiveAt(site.layout, place);
   }
 }

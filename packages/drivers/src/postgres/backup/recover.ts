@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { shellWord } from '@reknit/base';
+import { HOME_FILE } from '../../kinds/backup-histories.js';
 import { readSettings, settingsText } from '../config-file.js';
 import { inheritable } from '../configuration.js';
 import { GENERATION_FILE, readControl } from '../data-directory.js';
@@ -69,6 +70,8 @@ async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): 
   const alterSystem = join(data, 'postgresql.auto.conf');
   layout.write(alterSystem, settingsText(inheritable(readSettings(layout, alterSystem))));
   layout.remove(join(data, GENERATION_FILE));
+  // An older backup lacks the file.
+  layout.write(join(data, HOME_FILE), 'a backup\n');
 }
 
 async function replay(

@@ -7,7 +7,7 @@ import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { isClosedTo, withAncestors } from '../../process/start-obstacle.js';
 import { writingLedger } from '../archive/ledger.js';
 import { SOCKET_DIRECTORY_BYTES_MAX } from '../configuration.js';
-import { GENERATION_FILE, refuseMountPoint } from '../data-directory.js';
+import { refuseMountPoint, writeGeneration } from '../data-directory.js';
 import { roleStatements } from '../initialize.js';
 import { OWN_SUFFIX, removeTree } from '../layout.js';
 import { backupFor } from './chains.js';
@@ -22,7 +22,8 @@ type Source = Omit<Plan, 'data' | 'purpose'> & { readonly time: number };
 
 export function restore(job: PlaceJob, repository: Examined, { to, target }: RestoreOrder): Promise<Restored> {
   const source = sourceOf(job, repository, to);
-  return 'into' in target ? restoreSideCopy(job, source, target.into) : stage(job, source, target.generation);
+  if ('into' in target) return restoreSideCopy(job, source, target.into);
+  return stage(job, source, withGeneration(repository.origin, target.generation, target.history ?? job.place.history));
 }
 
 function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefined): Source {
@@ -50,7 +51,7 @@ function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefi
   );
 }
 
-async function stage(job: PlaceJob, source: Source, generation: number): Promise<Restored> {
+async function stage(job: PlaceJob, source: Source, dataset: string): Promise<Restored> {
   const { site, call } = job;
   const data = restoredDirectory(site.layout);
   refuseMountPoint(site.layout);
@@ -62,12 +63,12 @@ async function stage(job: PlaceJob, source: Source, generation: number): Promise
       await runScript(scratch, roleStatements(site, data, call).join(';\n'));
     });
     // This comes last, and marks the data as complete.
-    site.layout.write(join(data, GENERATION_FILE), `${generation}\n`);
+    writeGeneration(site.layout, data, dataset);
   } catch (error) {
     await removeTree(data);
     throw error;
   }
-  return { time: source.time, dataset: withGeneration(source.repository.origin, generation) };
+  return { time: source.time, dataset };
 }
 
 async function restoreSideCopy(job: PlaceJob, source: Source, data: string): Promise<Restored> {
@@ -90,7 +91,7 @@ async function restoreSideCopy(job: PlaceJob, source: Source, data: string): Pro
 function requireFree({ site: { layout }, place }: PlaceJob, path: string): void {
   const refuse = (why: string): BackupError =>
     new BackupError('bad-setting', `${why}: name another new or empty directory in  --into`);
-  const holder = [layout.data, layout.own, place.to].find((each) => !/^\.\.(\/|$)/.test(relative(each, path)));
+  const holder = [layout.data, layout.own, place.root].find((each) => !/^\.\.(\/|$)/.test(relative(each, path)));
   if (holder !== undefined || path.startsWith(`${layout.data}${OWN_SUFFIX}`))
     throw refuse(`${path} belongs to ${holder ?? layout.data}`);
   if (fs.existsSync(path) && attempt(() => fs.readdirSync(path).length) !== 0) throw refuse(`${path} is not empty`);

@@ -11,6 +11,8 @@ type Owner = Pick<DumpLabel, 'origin' | 'generation'>;
 
 export type PlaceTask =
   | { readonly kind: 'list' }
+  /** It only finds `folders`. */
+  | { readonly kind: 'list-folders' }
   | ({ readonly kind: 'claim' | 'check' } & Owner)
   | ({ readonly kind: 'store'; readonly source: SnapshotSource } & Omit<DumpLabel, 'time'>)
   | ({ readonly kind: 'expire'; readonly before: number; readonly verified: string } & Owner)
@@ -22,16 +24,20 @@ export interface PlaceJob {
   readonly settings: DatabaseBackupSettings;
 }
 
+export interface PlaceListing extends DumpListing {
+  readonly folders?: readonly string[];
+}
+
 export type PlaceMessage =
   | { readonly kind: 'progress'; readonly text: string }
-  | { readonly kind: 'done'; readonly listing: DumpListing }
+  | { readonly kind: 'done'; readonly listing: PlaceListing }
   | { readonly kind: 'failed'; readonly fault: BackupFault | undefined; readonly message: string };
 
 /** A job that is told to end removes its unfinished file. */
 const KILL_AFTER_MS: Millis = 3000;
 
 /** Returns what the place held before the job. It settles only once the process is gone, so hanging ones do not pile up. */
-export function runOnPlace(job: PlaceJob, { signal, onProgress }: Call): Promise<DumpListing> {
+export function runOnPlace(job: PlaceJob, { signal, onProgress }: Call): Promise<PlaceListing> {
   const { task, settings } = job;
   const cancelled = new BackupError(
     'storage-away',

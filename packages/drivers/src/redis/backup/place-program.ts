@@ -83,6 +83,10 @@ async function change(repository: Repository, listing: DumpListing, task: Extrac
 async function run({ task, settings }: PlaceJob): Promise<PlaceMessage> {
   try {
     const repository = { storage: await openStorage(settings), ...(await readKeyFiles(settings)) };
+    if (task.kind === 'list-folders') {
+      const folders = (await repository.storage.list(signal)).map(({ name }) => name.split('/', 1)[0]!);
+      return { kind: 'done', listing: { place: undefined, origin: undefined, dumps: [], parts: [], folders } };
+    }
     const listing = await listDumps(repository, signal);
     if (task.kind === 'fetch') await fetchDump(repository, task);
     else if (task.kind !== 'list') await change(repository, listing, task);

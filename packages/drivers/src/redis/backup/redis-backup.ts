@@ -6,8 +6,11 @@ import { attempt, isoTime, shellWord } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
 import {
   type BackupDriver,
+  type BackupReader,
   type Call,
   generationOf,
+  historyOf,
+  MAIN_HISTORY,
   originOf,
   type Peer,
   type Restored,
@@ -16,6 +19,7 @@ import {
   withGeneration,
 } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, makeDirectory } from '../../files/guarded-fs.js';
+import { historiesIn, laterHistoriesAmong, placeOfHistory } from '../../kinds/backup-histories.js';
 import type { ReplicatedInstance } from '../../kinds/replicated-kind.js';
 import type { Login } from '../connection.js';
 import { type DataDirectory, SNAPSHOT } from '../data-directory.js';
@@ -25,18 +29,21 @@ import { keyOf, makeKnownWrite, NO_TOKEN } from './known-write.js';
 import { type PlaceTask, runOnPlace } from './place-job.js';
 import { loadAndFind, type Scratch, serverCommand, whyNoMemory } from './scratch-server.js';
 
-interface Site {
+export interface Site {
   readonly instance: ReplicatedInstance<RedisSettings>;
   directory(): DataDirectory;
   logins(): AsyncIterable<Login>;
 }
 
-export class RedisBackup implements BackupDriver {
+export class RedisBackup implements BackupDriver, BackupReader {
   readonly settings: DatabaseBackupSettings;
   readonly isContinuous = false;
   readonly #site: Site;
+  /** It is set for a `BackupReader`. */
+  readonly #historyToRead: string | undefined;
 
-  constructor(settings: DatabaseBackupSettings, site: Site) {
+  constructor(settings: DatabaseBackupSettings, site: Site, historyToRead?: string) {
+    this.#historyToRead = historyToRead;
     this.settings = settings;
     this.#site = site;
   }
@@ -48,6 +55,7 @@ export class RedisBackup implements BackupDriver {
     return {
       place,
       origin,
+      generation: newest && dumps.reduce((highest, { generation }) => Math.max(highest, generation), 0),
       backups: dumps.map(({ name, time, bytes, changedAt = 0 }) => ({
         id: name,
         kind: 'full',
@@ -61,6 +69,11 @@ export class RedisBackup implements BackupDriver {
     };
   }
 
+  async laterHistories(call: Call): Promise<readonly string[]> {
+    const settings = { ...this.settings, to: historiesIn(this.settings.to) };
+    return laterHistoriesAmong((await runOnPlace({ task: { kind: 'list-folders' }, settings }, call)).folders ?? []);
+  }
+
   /** Refuses a changed place or key that cannot be used, so that the working one stays declared. It writes nothing. */
   async checkChange(previous: DatabaseBackupSettings | undefined, call: Call): Promise<void> {
     const accessOf = (settings: object | undefined): object => ({ ...settings, everyMs: 0, keepMs: 0, verifyEveryMs: 0 });
@@ -70,6 +83,7 @@ export class RedisBackup implements BackupDriver {
   }
 
   async prepare(call: Call): Promise<void> {
+    await this.#site.directory().noteHome(this.#site.instance.launch().ids);
     await this.#run({ kind: 'claim', ...(await this.#owner()) }, call);
   }
 
@@ -122,7 +136,9 @@ export class RedisBackup implements BackupDriver {
     if (dump === undefined)
       throw new BackupError('out-of-range', `${this.settings.to} has no snapshot of that time: choose a later one`);
     try {
-      return await ('into' in target ? this.#copy(dump, target.into, call) : this.#stage(dump, target.generation, call));
+      if ('into' in target) return await this.#copy(dump, target.into, call);
+      const history = target.history ?? (await this.#history());
+      return await this.#stage(dump, withGeneration(dump.origin, target.generation, history), call);
     } catch (error) {
       if (!isFileFault(error)) throw error;
       const cure =
@@ -131,10 +147,8 @@ export class RedisBackup implements BackupDriver {
     }
   }
 
-  async discard(what: 'scratch' | 'replaced'): Promise<void> {
-    const directory = this.#site.directory();
-    if (what === 'replaced') return await directory.discardReplaced(persistenceOf(this.#site.instance.settings));
-    for (const path of await directory.scratches()) await removeScratch(path);
+  discard(what: 'scratch' | 'replaced'): Promise<void> {
+    return discard(this.#site, what);
   }
 
   async #copy(dump: Dump, into: string, call: Call): Promise<Restored> {
@@ -152,8 +166,7 @@ export class RedisBackup implements BackupDriver {
   }
 
   /** If the memory allows it, a snapshot that this server cannot load is found out while the database still serves. */
-  async #stage(dump: Dump, generation: number, call: Call): Promise<Restored> {
-    const dataset = withGeneration(dump.origin, generation);
+  async #stage(dump: Dump, dataset: string, call: Call): Promise<Restored> {
     const directory = this.#site.directory().scratchFor(dataset);
     try {
       await this.#fetchToScratch(dump, directory, call);
@@ -198,15 +211,27 @@ export class RedisBackup implements BackupDriver {
     return { directory, settings, launch: launch() };
   }
 
-  async #owner(): Promise<Pick<DumpLabel, 'origin' | 'generation'>> {
+  async #owner(): Promise<Pick<DumpLabel, 'origin' | 'generation'> & { readonly history: string }> {
     const { dataset } = (await this.#site.directory().label()) ?? {};
     if (dataset === undefined) throw new Error(`${this.#site.instance.self.subject} has no copy of the database`);
-    return { origin: originOf(dataset), generation: generationOf(dataset) };
+    return { origin: originOf(dataset), generation: generationOf(dataset), history: historyOf(dataset) };
   }
 
-  #run(task: PlaceTask, call: Call): Promise<DumpListing> {
-    return runOnPlace({ task, settings: this.settings }, call);
+  async #history(): Promise<string> {
+    return this.#historyToRead ?? (await this.#owner().catch(() => undefined))?.history ?? MAIN_HISTORY;
   }
+
+  /** A task that writes brings the history of its owner. */
+  async #run(task: PlaceTask & { readonly history?: string }, call: Call): Promise<DumpListing> {
+    const to = placeOfHistory(this.settings.to, task.history ?? (await this.#history()));
+    return await runOnPlace({ task, settings: { ...this.settings, to } }, call);
+  }
+}
+
+export async function discard(site: Site, what: 'scratch' | 'replaced'): Promise<void> {
+  const directory = site.directory();
+  if (what === 'replaced') return await directory.discardReplaced(persistenceOf(site.instance.settings));
+  for (const path of await directory.scratches()) await removeScratch(path);
 }
 
 /** An agent that was killed leaves its scratch server behind. A link could lead to the directory of a real one. */

@@ -11,6 +11,7 @@ export const BACKUP_MEMORY: v.GenericSchema<BackupMemory> = v.object({
   version: v.pipe(v.number(), v.safeInteger()),
   to: v.string(),
   origin: v.string(),
+  history: prose,
   place: prose,
   newest: v.optional(v.object({ id: v.string(), stamp: prose })),
   verified: v.optional(v.object({ backup: v.string(), stamp: prose, dataset: v.string(), at: time, tookMs: time })),

@@ -87,6 +87,7 @@ export class RoleInstance {
     return new InstanceBackup({
       ...{ clock: host.defects.clockOf(subject), component, name, role: this.role, memory: options.recallBackup?.(key) },
       driver: () => options.driverOf(subject, this.#process !== undefined).backup,
+      database: () => options.driverOf(subject, this.#process !== undefined),
       replication: () => this.settings,
       others: () => options.others(this).reports,
       isParked: () => this.#view().isParked,
