@@ -12,7 +12,7 @@ export function readResults(folder) {
 
 export const sumOf = (files, field) => files.reduce((total, file) => total + (file[field] ?? 0), 0);
 
-/** A file costs a worker for its wall time or the processors for its CPU time. Files in virtual time wait only for a processor. */
+/** A file costs a worker for its wall time or the processors for its CPU time. Simulations wait only for a processor. */
 export const costOf = ({ seconds = 0, cpuSeconds = 0, group }) =>
   group === 'pure' || group === 'virtual' ? cpuSeconds : Math.max(seconds, cpuSeconds);
 
