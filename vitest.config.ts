@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { tierOf } from './scripts/testing/tiers.mjs';
-import { COMPILER_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
+import { SHORT_RUN_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
 import { LongestFirst } from './tests/support/longest-first.js';
@@ -54,7 +54,7 @@ const SIMULATED: TestProjectInlineConfiguration['test'] = {
 /** All groups share one queue, except `alone`, which follows it. */
 const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = {
   pure: { ...SIMULATED, isolate: false },
-  virtual: SIMULATED,
+  virtual: { ...SIMULATED, execArgv: [...SIMULATION_FLAGS, ...SHORT_RUN_FLAGS] },
   mocked: {},
   isolated: {},
   unit: { isolate: false },
@@ -92,7 +92,7 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
       // This defers to the root, which alone gets --maxWorkers.
       maxWorkers: 0,
-      execArgv: COMPILER_FLAGS,
+      execArgv: SHORT_RUN_FLAGS,
       ...options,
     },
   }));

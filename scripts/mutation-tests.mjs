@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
-import { SIMULATION_FLAGS } from './testing/v8-flags.mjs';
+import { SHORT_RUN_FLAGS, SIMULATION_FLAGS } from './testing/v8-flags.mjs';
 
 const USAGE = `npm run test:mutation -- [--quick | --sample | --rest | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
 
@@ -27,7 +27,7 @@ Examples
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const home = join(root, 'tmp/mutation');
-const WORKER_OPTIONS = [...SIMULATION_FLAGS, '--enable-source-maps'];
+const WORKER_OPTIONS = [...SIMULATION_FLAGS, ...SHORT_RUN_FLAGS, '--enable-source-maps'];
 /** Workers report every few seconds. A seed that takes this long is in an endless loop, even on the slowest machine. */
 const SILENCE_MS_MAX = 300_000;
 
