@@ -260,7 +260,7 @@ function lastingMode({ subject, incident, view }: WhyNotQuestion): EffectiveMode
   const global = markOf(EVERYTHING);
   const fault = classOf(incident?.diagnosis?.verdict)?.mode;
   const effective = effectiveMode({ at: view.at, declared: view.policy.mode, own: markOf(subject), global, fault });
-  return { ...effective, next: global?.mode === effective.mode ? 'reknit mode declared' : `reknit mode active ${subject}` };
+  return { next: global?.mode === effective.mode ? 'reknit mode declared' : `reknit mode active ${subject}`, ...effective };
 }
 
 function observe(_action: Intent, question: WhyNotQuestion): readonly Reason[] {

@@ -256,7 +256,7 @@ function note(step: Step, input: Input): void {
   assert(sent !== undefined, 'an answer belongs to a command', () => input);
   self.busy.delete(input.lane);
   // The executor answers each kind of command with the result that `Results` names for it.
-  const answer = { ...sent.command, sentAt: sent.sentAt, outcome: input.outcome } as Answered;
+  const answer = { sentAt: sent.sentAt, ...sent.command, outcome: input.outcome } as Answered;
   if (input.lane === 'driver' && answer.kind !== 'observe') noteCall(step, answer);
   answered(step, answer);
 }

@@ -2,7 +2,6 @@ import type { Clock, Timer } from '@reknit/runtime';
 
 interface Waiting {
   readonly at: number;
-  readonly order: number;
   readonly callback: () => void;
   cancelled: boolean;
 }
@@ -10,8 +9,8 @@ interface Waiting {
 /** Virtual time. `advance` runs timers in order and lets every promise settle in between. */
 export class ManualClock implements Clock {
   #now = 1000;
-  #order = 0;
-  #waiting: Waiting[] = [];
+  /** The next one is last. Timers of one moment run in the order in which they were set. */
+  readonly #waiting: Waiting[] = [];
 
   now(): number {
     return this.#now;
@@ -22,8 +21,8 @@ export class ManualClock implements Clock {
   }
 
   after(delay: number, callback: () => void): Timer {
-    const waiting = { at: this.#now + Math.max(0, delay), order: this.#order++, callback, cancelled: false };
-    this.#waiting.push(waiting);
+    const waiting = { at: this.#now + Math.max(0, delay), callback, cancelled: false };
+    this.#waiting.splice(this.#countAfter(waiting.at), 0, waiting);
     return { cancel: () => void (waiting.cancelled = true) };
   }
 
@@ -70,16 +69,25 @@ export class ManualClock implements Clock {
     }
   }
 
+  #countAfter(at: number): number {
+    let low = 0;
+    for (let high = this.#waiting.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#waiting[middle]!.at > at) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   #due(end: number): Waiting | undefined {
-    this.#waiting = this.#waiting.filter((waiting) => !waiting.cancelled).sort((a, b) => a.at - b.at || a.order - b.order);
-    const next = this.#waiting[0];
-    if (next === undefined || next.at > end) return undefined;
-    this.#waiting.shift();
-    return next;
+    while (this.#waiting.at(-1)?.cancelled) this.#waiting.pop();
+    const next = this.#waiting.at(-1);
+    return next === undefined || next.at > end ? undefined : this.#waiting.pop();
   }
 }
 
-/** More turns than any chain of promises in the engine is long. */
+/** Node runs a tick that a microtask has queued only when no microtask is left. */
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < 60; turn++) await Promise.resolve();
+  await Promise.resolve();
+  await new Promise((resolve) => process.nextTick(resolve));
 }

@@ -70,7 +70,8 @@ export class MemoryDisk implements Disk {
       },
       sync: () => {
         this.syncs++;
-        entry.synced = entry.bytes.slice();
+        if (entry.synced.length === entry.bytes.length) entry.synced.set(entry.bytes);
+        else entry.synced = entry.bytes.slice();
       },
       writeAndSync: () => {
         throw new Error('not used by the journal');

@@ -44,7 +44,7 @@ export const POLICY: Policy = { mode: 'active', dependsOn: [], maxConcurrent: 1,
 
 function policyOf(given: ReturnType<NonNullable<Skills['policy']>> = {}): Policy {
   const { voters, ...policy } = { ...POLICY, ...given };
-  return voters === undefined ? policy : { ...policy, voters };
+  return voters === undefined ? policy : { voters, ...policy };
 }
 
 export function skilled(given: Skills, { effect, answer }: Hands): Partial<Driver> {

@@ -47,12 +47,12 @@ export function createInvariantObserver({
       for (const entry of entries) {
         // In Paxos the preceding slot says nothing about this one.
         const follows = entry.ballot === undefined ? previous : undefined;
-        invariants.onStored({ ...event(group, entry, epoch), previousRound: follows });
+        invariants.onStored({ previousRound: follows, ...event(group, entry, epoch) });
         previous = entry.round;
       }
     },
     decided: (group, entry) => {
-      invariants.onCommitted({ ...event(group, entry), endsStage: entry.kind === 'stop-sign' });
+      invariants.onCommitted({ endsStage: entry.kind === 'stop-sign', ...event(group, entry) });
       onDecided(group, entry);
     },
     applied: (group, entry) => void invariants.onApplied(event(group, entry)),

@@ -295,7 +295,7 @@ export class Gossip implements FleetLink {
     const { name, host, owns, runtime } = this.#options;
     const { clock } = runtime;
     const { reports } = this.#view;
-    for (const report of reports) this.#votes.note({ ...report, observer: name, host }, clock.now());
+    for (const report of reports) this.#votes.note({ observer: name, host, ...report }, clock.now());
     const present = this.members.filter(isPresent);
     const names = present.map((member) => member.name);
     const report = present.length === 0 ? undefined : this.#options.report?.();

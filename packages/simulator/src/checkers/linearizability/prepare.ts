@@ -136,8 +136,8 @@ class ProblemBuilder {
     if (outcome.kind !== 'ok') return;
     const { seen } = outcome;
     this.#required.push({
-      ...this.#common(operation),
       wrote: outcome.wrote,
+      ...this.#common(operation),
       optional: false,
       seenValue: seen.kind === 'value' ? this.#intern(seen.value) : seen.kind === 'absent' ? ABSENT_VALUE : UNSEEN,
       seenMod: seen.kind === 'value' && this.#evidence.hasRevisions ? seen.modRevision : 0,
@@ -151,8 +151,8 @@ class ProblemBuilder {
   #addSeen(operation: Operation): void {
     const sighting = this.#sightingOf(operation);
     this.#required.push({
-      ...this.#common(operation),
       wrote: true,
+      ...this.#common(operation),
       optional: false,
       seenValue: UNSEEN,
       seenMod: 0,
@@ -166,7 +166,7 @@ class ProblemBuilder {
     const common = this.#common(operation);
     const kin = this.#internKin(`${operation.kind} ${common.value} ${operation.expected}`);
     const unseen = { seenValue: UNSEEN, seenMod: 0, position: 0 };
-    this.#optional.push({ ...common, ...unseen, wrote: true, optional: true, returns: Infinity, kin });
+    this.#optional.push({ wrote: true, ...common, ...unseen, optional: true, returns: Infinity, kin });
   }
 
   #common(operation: Operation): Pick<RegisterOp, 'source' | 'kind' | 'value' | 'expected' | 'advance' | 'invoke'> {
