@@ -8,7 +8,7 @@ import { freePorts } from './ports.js';
 const NOBODY = 65_534;
 const STEP = /^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```$)?/gms;
 /** A reader takes some seconds before typing these, so the test repeats them until the agent has done its work. */
-const ONLY_READS = /^(?:(?:curl -s \S+|npx reknit (?:status|logs|incidents).*)\n)+$/;
+const ONLY_READS = /^(?:(?:curl -s \S+|npx reknit (?:status|why|logs|incidents).*)\n)+$/;
 
 /** `…` stands for any text, and columns may have any width. */
 const patternOf = (shown: string): RegExp =>
