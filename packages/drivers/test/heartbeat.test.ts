@@ -74,3 +74,21 @@ test('a probe that a detector asks is not asked again for the pulse, until the d
   while ((await pulse()).health === 'good') expect(clock.now() - stallsAt).toBeLessThan(1100);
   expect(asked).toBe(2);
 });
+
+test.each([
+  ['bad', 22],
+  ['refused', 1000],
+] as const)('a start whose answer is %s is probed %i times in 20 s, and the next start at once', async (outcome, expected) => {
+  const world = createWorld({ seed: 'start' });
+  const paced = { ...(http as PacedProbe), everyMs: 10_000 };
+  let count = 0;
+  const heartbeat = new Heartbeat(world.machine('a').boot().clock, { ask: async () => ({ outcome, detail: `${++count}` }) });
+  for (let look = 0; look < 1000; look++) {
+    expect(await heartbeat.askAnew('web', paced)).toMatchObject({ outcome });
+    world.run(world.now + 20);
+  }
+  expect(count).toBe(expected);
+  heartbeat.forget('web');
+  await heartbeat.askAnew('web', paced);
+  expect(count).toBe(expected + 1);
+});

@@ -57,11 +57,16 @@ export class Heartbeat {
     this.#backOffs.delete(subject);
   }
 
+  hasAnsweredBadly(subject: string): boolean {
+    return this.#backOffs.get(subject)?.isFailing === true;
+  }
+
   /** No earlier good answer counts. The probe of a database is never paced, because a failover may be waiting for it. */
   async askAnew(subject: string, { probe, everyMs, timeoutMs }: PacedProbe): Promise<ProbeAnswer> {
+    if (probe.kind === 'driver') return await this.#instruments.ask(probe, timeoutMs);
     const backOff = this.#backOffs.get(subject) ?? new ProbeBackOff(this.#clock);
     this.#backOffs.set(subject, backOff);
-    const recent = probe.kind === 'driver' ? undefined : backOff.recent(everyMs);
+    const recent = backOff.recent(everyMs);
     if (recent !== undefined) return recent;
     const answer = await this.#instruments.ask(probe, timeoutMs);
     backOff.note(answer);

@@ -27,6 +27,10 @@ export class ProbeBackOff {
     return this.#clock.now() - at < Math.min(everyMs, Math.max(PAUSE_MS_MIN, (at - since) * PAUSE_SHARE)) ? answer : undefined;
   }
 
+  get isFailing(): boolean {
+    return this.#failure !== undefined;
+  }
+
   note(answer: ProbeAnswer): void {
     const at = this.#clock.now();
     this.#failure = answer.outcome === 'bad' ? { since: this.#failure?.since ?? at, at, answer } : undefined;

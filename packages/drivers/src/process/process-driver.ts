@@ -288,6 +288,8 @@ export class ProcessDriver implements Driver {
     const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (state === 'gone' || heartbeat === undefined) return Promise.resolve(withoutProbe(state));
     if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
+    // A process that an earlier agent has left failing never gives the good answer that starts its detectors.
+    if (incarnation !== undefined && this.#heartbeat.hasAnsweredBadly(subject)) this.#detect(subject, incarnation);
     return this.#heartbeat.ask(subject, heartbeat, () => this.#detectors?.goodAt(subject, heartbeat.probe));
   }
 
