@@ -80,7 +80,7 @@ test('what was given up can still be stopped from another command, and is tried 
   await first.said(/escalated +app-1/);
   await first.kill();
   const second = bench.start(...words);
-  await second.said(/app-1 cannot start: crash loop[\s\S]*Ctrl-C stops everything on this host/);
+  await second.said(/app-1 cannot start: .*crash loop[\s\S]*Ctrl-C stops everything on this host/);
   await second.kill();
   for (const agent of bench.processes('agent')) process.kill(agent, 'SIGKILL');
   await expect.poll(() => bench.processes('agent'), PATIENT).toEqual([]);

@@ -277,6 +277,10 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
   // A plan asks for a decision, which is news beside the page of the outage.
   if (/(waits for|needs) an approval/.test(page.text) && (deserved.length > 0 || deservesPage(timeline, 'store', at))) return [];
   const { pages } = timeline.history;
+  // A cause that was found after the page is news, once.
+  const same = pages.slice(0, pages.indexOf(page)).filter(({ incident }) => incident === page.incident);
+  const isLateCause = page.rootCause !== undefined && same.every(({ rootCause }) => rootCause?.name !== page.rootCause?.name);
+  if (isLateCause && same.length > 0 && deserved.length > 0) return [];
   // An outage is news beside the page of something that was only degraded.
   const was = (state: string, time: number): boolean =>
     deserved.every(

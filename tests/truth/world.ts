@@ -260,6 +260,7 @@ export interface ReceivedPage {
   readonly resolved?: boolean;
   readonly outage?: boolean;
   readonly conditions?: readonly string[];
+  readonly rootCause?: { readonly name: string };
 }
 
 /** A deployment that was started. Calls overlap: `look` and `write` go on during every other call. */

@@ -50,7 +50,7 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
   const rows = shown.map(({ moments, subject, phase, times, id }, at) => [
     dateTime(moments.onset),
     paint.bold(subject),
-    causeOf(shown[at]!) ?? '–',
+    causeOf(shown[at]!) ?? shown[at]!.rootCause?.name ?? '–',
     paintPhase(paint, phase.kind),
     formatElapsed(times.mttd),
     formatElapsed(times.mtta),

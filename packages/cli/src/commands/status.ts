@@ -146,7 +146,8 @@ function show(terminal: Terminal, report: ClusterStatus): void {
   }
   if (plan !== undefined) terminal.line(`  ${paint.yellow('under way')}  ${planSentence(plan)}`);
   if (upgrade?.waitsFor.length === 0) terminal.line(`  ${paint.yellow('upgrade')}  ${UPGRADED}`);
-  const asked = { cluster, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
+  const underWay = conditions.flatMap(({ loss }) => loss?.underWay ?? []);
+  const asked = { cluster, underWay, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
   const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
   for (const line of [...ofStore, ...databaseBackupLines(paint, conditions)]) terminal.line(line);

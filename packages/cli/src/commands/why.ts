@@ -76,6 +76,6 @@ const decisionRow = ({ at, subject, text }: Decision): Row => ({
 
 function incidentRow(incident: Incident): Row {
   const { moments, subject, phase, id, rootCause } = incident;
-  const text = `${isPlannedChange(incident) ? 'change' : 'incident'} ${id}: ${causeOf(incident) ?? 'not yet diagnosed'}, ${phase.kind}`;
+  const text = `${isPlannedChange(incident) ? 'change' : 'incident'} ${id}: ${causeOf(incident) ?? rootCause?.name ?? 'not yet diagnosed'}, ${phase.kind}`;
   return { at: moments.onset, subject, text: rootCause === undefined ? text : `${text}; ${describeRootCause(rootCause)}` };
 }

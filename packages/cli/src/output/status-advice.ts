@@ -15,6 +15,8 @@ export interface Asked {
   readonly agent: AgentStatus | undefined;
   /** All conditions are ok, so an incident that is still open waits only for that to last. */
   readonly isHealthy?: boolean;
+  /** The repairs that follow the loss of a host, and are not finished. */
+  readonly underWay?: readonly string[];
 }
 
 /** Gives the reason why each member is unreachable, if no agent can say more. */
@@ -39,7 +41,8 @@ const MEANS: readonly (readonly [RegExp, string])[] = [
 
 const BEGINS: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['new', 'looking', 'launching', 'starting']);
 
-export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealthy }: Asked, now: number): string {
+export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealthy, underWay = [] }: Asked, now: number): string {
+  if (underWay.length > 0) return `Under way: ${underWay.join('; ')}.`;
   if (isHealthy === true && agent?.open.some(isClosed))
     return 'The problem is gone. Its incident will close if it does not recur.';
   if (agent !== undefined) return ofAgent(agent, members, now);

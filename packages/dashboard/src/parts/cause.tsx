@@ -12,11 +12,11 @@ export function CauseDetails({ evidence, nextStep }: Pick<RootCause, 'evidence'>
   return (
     <dl class="cause">
       {evidence.map(({ source, text }, index) => (
-        <Fact key={index} name={capitalised(source)}>
+        <Fact key={index} name={source}>
           {source === 'log' ? <code>{text}</code> : text}
         </Fact>
       ))}
-      {nextStep !== undefined && <Fact name={t('To fix')}>{capitalised(nextStep)}</Fact>}
+      {nextStep !== undefined && <Fact name={t('to fix')}>{nextStep}</Fact>}
     </dl>
   );
 }
@@ -24,7 +24,7 @@ export function CauseDetails({ evidence, nextStep }: Pick<RootCause, 'evidence'>
 export function CauseSummary({ summary, confidence }: RootCause): JSX.Element {
   return (
     <>
-      <strong>{summary}</strong> <span class="tag plain">{t(confidence === 'confirmed' ? 'confirmed' : 'likely')}</span>
+      <b>{capitalised(summary)}</b> <span class="tag plain">{t(confidence === 'confirmed' ? 'confirmed' : 'likely')}</span>
     </>
   );
 }

@@ -8,7 +8,7 @@ import { t } from '../text/translate.js';
 type Sample = NonNullable<Incident['examination']>['samples'][number];
 
 const MEASURES: readonly Measure<Exclude<keyof Sample, 'at'>>[] = [
-  { field: 'memoryBytes', title: 'Memory', format: size },
+  { field: 'memoryBytes', title: 'Private memory', format: size },
   { field: 'descriptors', title: 'Open files', format: rounded },
   { field: 'cpuPercent', title: 'CPU', format: (value) => `${rounded(value)} %` },
   { field: 'probeMs', title: 'Latency of the probe', format: duration },

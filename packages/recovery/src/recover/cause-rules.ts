@@ -40,7 +40,7 @@ export function whyLeftRunning(
   const until = Math.min(since + WITHHELD_MS_MAX, (goneAt ?? Number.POSITIVE_INFINITY) + RECOVERY_MS);
   if (at >= until || hasFaultOfItsOwn(rootCause, incident)) return undefined;
   if (goneAt !== undefined) return { text: 'the cause is gone, and it is restarted unless it recovers by itself', until };
-  return { text: 'a restart would not remove the cause, so it is left running and examined again every few seconds', until };
+  return { text: 'a restart would not remove the cause, so it is left running', until };
 }
 
 /** A silent process may be waiting for its dependency. No other outside cause explains a silence, a spin or a declared limit. */

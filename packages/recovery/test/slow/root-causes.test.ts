@@ -1,7 +1,8 @@
 // What the engine does with a root cause: which repair it chooses, what it never delays, and what the pages say.
 import { describe, expect, it } from 'vitest';
 import type { Examination, Page, Policy, RootCause, SubjectNotice } from '../../src/index.js';
-import { components } from '../support/components.js';
+import { components, failing } from '../support/components.js';
+import { fleet, hostsOf, stored } from '../support/fleet.js';
 
 const DISK: RootCause = {
   name: 'disk-full',
@@ -134,6 +135,24 @@ describe('a confirmed cause outside the process', () => {
     expect(restarted()).toEqual([]);
     await Promise.all([next.engine.restart('n1', { by: 'test', force: false }), pass(5)]);
     expect(restarted()).toEqual(['n1']);
+  });
+
+  it.each([
+    ['host', ['relocate']],
+    ['dependency', []],
+  ] as const)('in the %s leads to %j for an instance that may move', async (location, actions) => {
+    let isIll = (_subject: string): boolean => false;
+    const { world } = await fleet(
+      {},
+      {
+        signals: (subject) => (isIll(subject) ? [failing(world.clock.wall())] : []),
+        examine: async () => ({ at: 0, unavailable: [], history: [], rootCause: { ...DISK, location } }),
+      },
+    );
+    isIll = (subject) => subject === 'n1' && hostsOf(world, subject).includes('a');
+    await world.clock.advance(30_000);
+    expect(stored(world).flatMap(({ runs }) => runs.map(({ action }) => action))).toEqual(actions);
+    expect(hostsOf(world, 'n1')).toEqual([location === 'host' ? expect.stringMatching(/[bc]/) : 'a']);
   });
 
   it('does not protect a process that hangs', async () => {

@@ -3,6 +3,7 @@ import {
   type Action,
   type ActOutcome,
   type Check,
+  type Driver,
   INCIDENT_PREFIX,
   type Incident,
   type Policy,
@@ -21,6 +22,7 @@ export interface Fleet {
 interface Trials extends WorldOptions {
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
+  readonly examine?: Driver['examine'];
   /** What comes of it at the same address. */
   readonly replace?: ActOutcome['kind'];
   readonly actions?: readonly Action[];
@@ -35,6 +37,7 @@ export async function fleet(
     replace = 'done',
     actions = ['replace'],
     signals = () => [],
+    examine,
     ...options
   }: Trials = {},
 ): Promise<Fleet> {
@@ -47,6 +50,7 @@ export async function fleet(
       outcome: () => replace,
       checks,
       signals,
+      examine,
       policy: (subject) => ({
         group: 'web',
         voters: undefined,

@@ -7,7 +7,7 @@ import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
 import { type Incident, isFence } from '../../incidents/incident.js';
 import { EVERYTHING } from '../../journal/entries.js';
-import { commandAfterStop } from '../../recover/why-not.js';
+import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
 import { DEFECT_NEXT } from '../defects.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { HostContext } from '../host-context.js';
@@ -104,7 +104,8 @@ function whileLiving(sources: SubjectSources, state: Living): Finding {
   const signals = host.signals(subject).filter(({ at }) => at >= since);
   const needs = view.policy.dependsOn;
   const failing = signals.find(isFailingProbe);
-  if (failing !== undefined) return { activity: 'failing', problem: advised(sources, describeSignal(failing)), needs };
+  if (failing !== undefined)
+    return { activity: 'failing', problem: advised(sources, `${describeSignal(failing)}${whyLeftRunning(sources)}`), needs };
   const silence = view.silence();
   if (silence !== undefined)
     return { activity: 'failing', problem: advised(sources, `it has not answered for ${formatSeconds(silence.ms)}`), needs };
@@ -142,6 +143,11 @@ function whileAnswering(sources: SubjectSources, { since, isUnwell }: Living, si
   if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
   const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
   return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
+}
+
+function whyLeftRunning({ supervisor, view }: SubjectSources): string {
+  const reason = supervisor.incident?.rootCause && reasonOf(supervisor.heldBy(view), 'outside-cause');
+  return reason === undefined ? '' : `; ${reason.text}`;
 }
 
 const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string | undefined =>
