@@ -151,7 +151,7 @@ test('no sources import each other in a cycle, not even for types', () => {
 
 test('drivers open and change the files of other users only through guarded-fs.ts', () => {
   // These work in /proc, in /sys, or on files of the agent itself.
-  const ofAgent = /\/(cgroup-limits|cgroups|command-output|listeners|proc-table|module-main)\.ts$/;
+  const ofAgent = /\/(cgroup-limits|cgroups|command-output|listeners|proc-table|module-main|descriptors|examiner)\.ts$/;
   const harmless = /^(type \w+|constants|(access|exists|f?stat|statfs|readlink|close|read|ftruncate)(Sync)?)$/;
   const namesFrom = (text: string, module: string): readonly string[] =>
     [...text.matchAll(new RegExp(`^import (?!type)([^;]+) from '${module}'`, 'gm'))].flatMap(
@@ -160,7 +160,7 @@ test('drivers open and change the files of other users only through guarded-fs.t
   const raw = sources
     .filter(
       ({ path }) =>
-        /drivers\/src\/(postgres|redis|process|probes|kinds)\/|\/(logs\/log-file|bundle\/collection)\.ts/.test(path) &&
+        /drivers\/src\/(postgres|redis|process|probes|kinds|examine)\/|\/(logs\/log-file|bundle\/collection)\.ts/.test(path) &&
         !ofAgent.test(path),
     )
     .flatMap(({ path, text }) => {

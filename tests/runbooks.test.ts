@@ -1,12 +1,14 @@
 // Every fault class has a runbook, and the generated part of each runbook matches the catalogue.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createNodeDriver } from '@reknit/drivers';
 import { ACTIONS, CATALOGUE } from '@reknit/recovery';
+import { CAUSES } from '@reknit/recovery/causes';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
 import { PROBLEM_KINDS } from '../packages/recovery/src/database-backup/problem-kinds.js';
-import { renderClass } from '../scripts/runbooks.mjs';
+import { renderCauses, renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
@@ -29,6 +31,10 @@ describe.each(CATALOGUE)('the runbook of $name', (fault) => {
 
 it.each([...OF_DATABASES, 'shard-lost.md'])('%s tells a human what to do, how to verify it, and how to drill it', (page) => {
   for (const part of PARTS) expect(read(`docs/runbooks/${page}`)).toContain(`\n${part}`);
+});
+
+it('the runbook of root causes says what the sources say (else: npm run docs)', () => {
+  expect(read('docs/runbooks/root-causes.md')).toBe(renderCauses(CAUSES));
 });
 
 it('the runbook of the backup has a cure for every kind of problem', () => {
@@ -56,7 +62,7 @@ it('the index names for each action of the ladders who can do it', () => {
 it('there is no runbook of a class that is no more, and the index names all', () => {
   const pages = readdirSync(join(root, 'docs/runbooks')).filter((file) => file !== 'README.md');
   expect(pages.sort()).toEqual(
-    [...CATALOGUE.map(({ name }) => `${name}.md`), 'backup.md', 'shard-lost.md', ...OF_DATABASES].sort(),
+    [...CATALOGUE.map(({ name }) => `${name}.md`), 'backup.md', 'root-causes.md', 'shard-lost.md', ...OF_DATABASES].sort(),
   );
   const index = read('docs/runbooks/README.md');
   for (const page of pages) expect(index).toContain(`](${page})`);

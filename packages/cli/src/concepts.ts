@@ -16,6 +16,7 @@ export {
   parseThreshold,
   planFor,
 } from '@reknit/recovery';
+export { ErrorHistory, errorBlocksIn } from '@reknit/recovery/causes';
 export { createWorld } from '@reknit/runtime/simulated';
 export {
   availabilityOf,

@@ -36,6 +36,18 @@ export const DECOYS: readonly Fault[] = [
     inject: 'on',
   },
   {
+    name: 'optional-peer',
+    decoy: 'dependency-down',
+    expected: ['new-error'],
+    outside: python({}),
+    program: node({
+      top: 'setInterval(() => fetch(process.env.METRICS).catch(console.error), 500);',
+      work: "if (on) throw new Error('the cache is inconsistent');",
+      fields: { env: { METRICS: 'http://127.0.0.1:%PEER%' } },
+    }),
+    inject: 'crash $PEER; (sleep 14; on) &',
+  },
+  {
     name: 'unused-full-disk',
     decoy: 'disk-full',
     expected: ['busy-loop'],
@@ -59,7 +71,7 @@ export const DECOYS: readonly Fault[] = [
     inject: 'touch off; on',
   },
   {
-    name: 'scanner-404',
+    name: 'path-scanner',
     decoy: 'missing-file',
     expected: ['dependency-down'],
     program: nginx('root www; location /health { proxy_pass http://127.0.0.1:%PEER%; }'),

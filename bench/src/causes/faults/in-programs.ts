@@ -10,8 +10,8 @@ export const IN_PROGRAMS: readonly Fault[] = [
     expected: ['descriptors-exhausted'],
     report: 'https://github.com/NebulousLabs/Sia/issues/269',
     program: go({
-      top: 'var kept []*os.File',
-      work: 'for i := 0; on && i < 10; i++ { file, _ := os.Open("app.go"); kept = append(kept, file) }',
+      imports: ['time'],
+      top: 'var kept []*os.File; go func() { for range time.Tick(20 * time.Millisecond) { if on { file, _ := os.Open("app.go"); kept = append(kept, file) } } }()',
       fields: { limits: { files: 40 } },
     }),
     inject: 'on',

@@ -1,4 +1,5 @@
 // One examination. It reads the errors first, and then runs the other collectors side by side under one deadline.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
 import type { ExaminationRequest } from '@reknit/recovery';
@@ -18,7 +19,8 @@ import {
 import { resolveAccount } from '../process/accounts.js';
 import { digestOf } from '../process/change-history.js';
 import { probedPort } from '../process/heartbeat.js';
-import { declaredAddresses, redactorForAnalysis } from './declared.js';
+import { startObstacle } from '../process/start-obstacle.js';
+import { configuredAmong, declaredAddresses, redactorForAnalysis } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope } from './file-facts.js';
@@ -90,7 +92,7 @@ export class FactCollection {
     await Promise.all([
       process,
       this.#step('its files and disks', this.#collectFiles(mounts)),
-      this.#step('its connections', this.#collectNetwork(descriptors)),
+      this.#step('its connections', this.#collectNetwork(descriptors, mounts)),
     ]);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
     for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
@@ -139,7 +141,9 @@ export class FactCollection {
     });
     const whole = (line: string): ErrorBlock => ({ headline: line, lines: [line], severity: 'error', linesAfter: 0 });
     if (this.#request.startError !== undefined)
-      return this.#add({ errors: [once('system', whole(redact(this.#request.startError)))] });
+      return this.#add({
+        errors: [once('system', whole(redact(startObstacle(view.managed.instance) ?? this.#request.startError)))],
+      });
     await logs.read(view, stamp, state === 'exited' ? 'sample' : 'backlog');
     const final = state === 'exited' ? await logs.finalErrors(view, this.#run, since) : undefined;
     const logged = final
@@ -197,7 +201,7 @@ export class FactCollection {
     this.#add({ changes: [...(isRedeclared ? [{ what: 'its declaration', at: startedAt }] : []), ...files] });
   }
 
-  async #collectNetwork(descriptors: readonly Descriptor[]): Promise<void> {
+  async #collectNetwork(descriptors: readonly Descriptor[], mounts: readonly Mount[]): Promise<void> {
     const { view, recorder, neighbours, stamp } = this.#of;
     const { managed } = view;
     const { errors, state } = this.#facts;
@@ -212,7 +216,8 @@ export class FactCollection {
     const ports = [...new Set(listening.map(({ localPort }) => localPort))];
     if (probed !== undefined && descriptors.length > 0) this.#add({ ports: { probed, listening: ports } });
     const isOwn = (address: string): boolean => /^(?:127|0)\./.test(address) && [...own, ...ports].includes(portOf(address));
-    const declared = declaredAddresses(managed, view.secrets()).filter((address) => !isOwn(address));
+    const configured = await configuredAmong(errors.flatMap(addressesIn), managed, mounts);
+    const declared = [...declaredAddresses(managed, view.secrets()), ...configured].filter((address) => !isOwn(address));
     const components = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each.view.managed));
     const calls = {
       addresses: [...seen, ...declared, ...errors.flatMap(addressesIn)],

@@ -1,12 +1,15 @@
 // The paths and addresses that an instance's declaration names. Unlike those in its log, they come from the operator.
+
 import { resolve } from 'node:path';
 import { createRedactor } from '@reknit/base';
 import { addressesIn, canonicalAddress } from '@reknit/recovery/causes';
+import { guardedFs as fs } from '../files/guarded-fs.js';
 import type { Declaration } from '../process/managed-instance.js';
-import { isKernelPath } from './mounts.js';
+import { isKernelPath, type Mount, onMountOf } from './mounts.js';
 
 const PATHS_MAX = 32;
 const WORD_CHARACTERS_MAX = 1000;
+const CONFIG_BYTES_MAX: number = 128 * 1024;
 
 export function declaredPaths({ instance, component }: Declaration): readonly string[] {
   const { command, args, env, cwd, target, envFiles = [] } = instance;
@@ -24,6 +27,27 @@ export function declaredAddresses({ instance }: Declaration, values: readonly st
   return [...instance.args, ...values]
     .map((word) => word.slice(0, WORD_CHARACTERS_MAX))
     .flatMap((word) => (/^[a-z][\w.-]*:\d{2,5}$/.test(word) ? [canonicalAddress(word)] : addressesIn({ lines: [word] })));
+}
+
+/** Returns those of the addresses that stand in a configuration file which the declaration names. */
+export async function configuredAmong(
+  addresses: readonly string[],
+  declaration: Declaration,
+  mounts: readonly Mount[],
+): Promise<readonly string[]> {
+  if (addresses.length === 0) return [];
+  const files = declaredPaths(declaration).filter(
+    (path) => declaration.component.config.includes(path) || /\.(?:conf|cfg|ini|toml|ya?ml|properties)$/.test(path),
+  );
+  const read = async (path: string): Promise<string> =>
+    (await fs.promises.stat(path)).size > CONFIG_BYTES_MAX ? '' : fs.promises.readFile(path, 'utf8');
+  const texts = await Promise.all(files.map((path) => onMountOf(path, mounts, () => read(path))));
+  const words = texts
+    .join('\n')
+    .replace(/#.*/g, '')
+    .split(/[^\w.:[\]-]+/)
+    .map(canonicalAddress);
+  return addresses.filter((address) => words.includes(address));
 }
 
 /**

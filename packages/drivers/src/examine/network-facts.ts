@@ -38,7 +38,12 @@ export function collectPeers(
   const mentioned = errors.flatMap((error) => [...addressesIn(error), hostNameIn(error)]);
   const isMentioned = (address: string): boolean => mentioned.includes(address) || mentioned.includes(hostOf(address));
   const wantsCertificate = errors.some((error) => says(error, certificateExpired.clue!));
-  const addresses = [...new Set([...seen, ...declared])].sort((a, b) => Number(isMentioned(b)) - Number(isMentioned(a)));
+  // A variable may hold an address that the program never calls.
+  const lacksAddress = errors.some(
+    (error) => says(error, /connect|certificate|time|resol|name or service/i) && addressesIn(error).length === 0,
+  );
+  const called = declared.filter((address) => lacksAddress || isMentioned(address));
+  const addresses = [...new Set([...seen, ...called])].sort((a, b) => Number(isMentioned(b)) - Number(isMentioned(a)));
   return Promise.all(
     addresses.map(async (address, at) => {
       const count = (state: TcpSocket['state']): number =>

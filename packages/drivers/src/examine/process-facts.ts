@@ -118,12 +118,15 @@ export async function collectProcess(
 ): Promise<ProcessFacts> {
   const waits = waitsOf(pids);
   const isHung = probe === 'silent' && waits.stopped === undefined;
+  const load = isHung ? await loadOf(pids) : { runningShare: 0, runnableShare: 0, isThrottled: false };
+  // Any thread waits for a disk or a page now and then.
+  const lasting = isHung && waits.disk !== undefined ? waitsOf(pids) : waits;
   return {
     descriptors: descriptorUsage(pids, descriptors),
     memory: memoryOf(pids[0]!),
     tasks: tasksOf(pids),
-    waits,
+    waits: lasting,
     awaitedLock: awaitedLockOf(pids, descriptors),
-    ...(isHung ? await loadOf(pids) : { runningShare: 0, runnableShare: 0, isThrottled: false }),
+    ...load,
   };
 }

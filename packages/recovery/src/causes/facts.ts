@@ -11,6 +11,8 @@ export interface LoggedError extends ErrorBlock {
   readonly count: number;
   /** How often it was written in the last half hour while the program was well. */
   readonly countBefore: number;
+  /** The program went on being well for a while after this error had begun. */
+  readonly wasTolerated?: boolean;
   readonly firstAt: number;
   readonly lastAt: number;
 }

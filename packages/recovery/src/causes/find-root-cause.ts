@@ -4,6 +4,7 @@ import { describeExit } from '../detect/facts.js';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
 import {
   badConfiguration,
+  isBug,
   missingFile,
   missingLibrary,
   missingModule,
@@ -93,7 +94,7 @@ interface Candidate {
 /** Returns undefined if the cause is unknown. */
 export function findRootCause(facts: CauseFacts): RootCause | undefined {
   const all = CAUSES.flatMap((entry) => candidatesOf(entry, facts));
-  const [best] = all.map((each) => inViewOf(all, each)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts));
+  const [best] = all.map((each) => inViewOf(all, each, facts)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts));
   const { reported } = facts;
   if (reported !== undefined && (reported.confidence === 'confirmed' || best?.finding.support !== 'confirmed'))
     return fromDriver(reported);
@@ -113,8 +114,12 @@ function candidatesOf(entry: CauseEntry, facts: CauseFacts): readonly Candidate[
   return facts.state === 'well' ? candidates.filter(({ finding }) => finding.support === 'confirmed') : candidates;
 }
 
-/** A process that is seen to hang by itself needs its restart, whatever else is wrong around it. */
-function inViewOf(all: readonly Candidate[], candidate: Candidate): Candidate {
+/** The probe passed in spite of this error, so it probably fails for another reason. */
+const wasTolerated = (error: LoggedError | undefined, { probe }: CauseFacts): boolean =>
+  error?.wasTolerated === true && probe !== undefined && probe.outcome !== 'good';
+
+/** That something outside is broken does not prove that the program fails because of it. */
+function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
   const { entry, finding, error } = candidate;
   if (finding.support !== 'confirmed' || (finding.location ?? entry.location) === 'process') return candidate;
   const hangs = all.some((each) => (each.entry === busyLoop || each.entry === deadlock) && each.finding.support === 'observed');
@@ -124,13 +129,16 @@ function inViewOf(all: readonly Candidate[], candidate: Candidate): Candidate {
     (entry === dependencyDown || entry === dependencySlow) &&
     all.some((each) => each.finding.support === 'said' && each.entry.location !== 'dependency' && each.entry !== poolExhausted);
   if (isCoincidence) return { ...candidate, finding: { ...finding, support: 'guessed' } };
-  return hangs ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
+  const hasBug = entry.location === 'dependency' && facts.errors.some((each) => each !== error && isBug(each));
+  return hangs || hasBug || wasTolerated(error, facts) ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
 }
 
 /** An error counts for less if it is a warning, if it has ceased while others go on, or if the program ended with another one. */
-function rankOf({ finding, error }: Candidate, { errors, state }: CauseFacts): number {
+function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number {
+  const { errors, state } = facts;
   const rank = RANKS[finding.support];
   if (error === undefined || finding.support === 'confirmed') return rank;
+  if (wasTolerated(error, facts)) return RANKS.guessed - (entry === newError ? 2 : 1);
   const isOutlived = errors.some((other) =>
     state === 'exited'
       ? other.severity === 'trace' && other.linesAfter < error.linesAfter

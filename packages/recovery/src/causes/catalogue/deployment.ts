@@ -170,6 +170,7 @@ export const missingFile: CauseEntry = {
   clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
   fromError(error, facts) {
     const paths = pathsOf(error, facts);
+    if ([missingLibrary, missingModule, missingProgram].some(({ clue }) => says(error, clue!))) return undefined;
     const file = paths.find(({ exists }) => !exists);
     // Any client can ask a web server for a file that does not exist.
     const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
@@ -221,7 +222,7 @@ const BUG =
   /\b(?:Type|Reference|Range|Syntax|Name|Attribute|Key|Index|ZeroDivision|Assertion|Recursion|StackOverflow|Indentation|NoMethod)Error\b|NullPointer|OutOfBounds|ClassCast|Arithmetic|runtime error|stack overflow|nil map|concurrent map/;
 
 /** True if the innermost cause is a mistake in the program's own code. */
-export const isBug = ({ headline }: LoggedError): boolean => BUG.test(headline);
+export const isBug = ({ headline }: LoggedError): boolean => BUG.test(headline) && !headline.includes('fetch failed');
 
 /** Returns words such as "TypeError in orders.js:88", or the headline if the error has no type. */
 export function nameOfError({ headline, place }: LoggedError): string {

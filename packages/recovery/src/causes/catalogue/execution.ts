@@ -62,7 +62,7 @@ export const signalled: CauseEntry = {
 };
 
 const percent = (share: number): string => `${Math.min(100, Math.round(share * 100))} %`;
-const isBusy = ({ runnableShare }: ProcessFacts): boolean => runnableShare > 0.7;
+const isBusy = ({ runnableShare }: ProcessFacts): boolean => runnableShare > 0.9;
 const hungProcess = (facts: CauseFacts): ProcessFacts | undefined => (isSilent(facts) ? facts.process : undefined);
 const moreThanUsual = ({ waits, usualWaits = waits }: ProcessFacts, wait: ThreadWait): number =>
   (waits[wait] ?? 0) - (usualWaits[wait] ?? 0);

@@ -51,7 +51,11 @@ export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (call
   const all = [...othersOf(facts).map(componentCallee), ...facts.peers.map(({ address }) => calleeAt(address, facts))];
   const only = (callees: readonly Callee[]): Callee | undefined =>
     new Set(callees.map(({ words }) => words)).size === 1 ? callees.at(-1) : undefined;
-  return only(all.filter(isSuspect)) ?? only(all) ?? { words: 'a dependency' };
+  const isWeb = says(error, /http|fetch|url|status/i);
+  return (
+    only(all.filter(isSuspect)) ??
+    only(all.filter(({ dependency }) => !(isWeb && dependency?.database))) ?? { words: 'a dependency' }
+  );
 }
 
 export const nameNotResolved: CauseEntry = {

@@ -31,7 +31,7 @@ const FRAME = /^\s+(?:at |from \S+:\d|File "|\.\.\. \d+ |\/\S+:\d+|\d+: )|^#?\d+
 const GO_FRAME = /^(?:goroutine \d|created by |runtime stack:|[\w./*()[\]-]{1,200}\(.*\)$|exit status \d)/;
 const CAUSE = /^\s*(?:Caused by:|\[cause\]:|cause:) */;
 const CHAINED = /^(?:During handling of the above|The above exception was)/;
-const CONTINUED = /^(?:\s|[}\]]+,?$|Caused by:|\[signal |Require stack:|- \/|Stack trace:|>>> |Node\.js v)/;
+const CONTINUED = /^(?:\s|[}\]]+,?$|Caused by:|\[signal |Emitted 'error' event|Require stack:|- \/|Stack trace:|>>> |Node\.js v)/;
 const CARET = /^\s*[~^]+$/;
 const PLACE = /[/( \t"]([\w.-]{1,80}\.[a-z]{1,5})(?::|", line )(\d+)/;
 const LIBRARY =
@@ -97,7 +97,8 @@ class OpenBlock {
     const text = line.replace(CAUSE, '').trim();
     const key = /^['[]?([a-z_]\w*|[A-Z_]+_ERR)['\]]?: /.exec(text)?.[1];
     if (CAUSE.test(line) && text !== 'undefined') this.headline = text;
-    else if ((key !== undefined && key !== 'error' && !isKeptProperty(key)) || /^(?:\W*$|- \/|Node\.js v)/.test(text)) return;
+    else if ((key !== undefined && key !== 'error' && !isKeptProperty(key)) || /^(?:\W*$|Emitted |- \/|Node\.js v)/.test(text))
+      return;
     this.#add(text);
   }
 

@@ -104,6 +104,7 @@ export class ErrorHistory {
       const expected = (countBefore / Math.max(1, wellMs)) * (this.#periods.at(-1)!.to - first.from);
       if (count < Math.max(REPEATS_MIN, RATE_FACTOR * expected)) return undefined;
     }
-    return { ...block, source: 'log', count, countBefore, firstAt: first.to, lastAt };
+    const wasTolerated = recent.filter(({ period }) => period.wasWell).length > 1;
+    return { ...block, source: 'log', wasTolerated, count, countBefore, firstAt: first.to, lastAt };
   }
 }

@@ -1,0 +1,32 @@
+// Replays the facts that real runs of the benchmark of root causes have recorded.
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { CAUSES, type CauseFacts, findRootCause } from '@reknit/recovery/causes';
+import { expect, test } from 'vitest';
+import { SETS } from '../src/causes/sets.js';
+
+const DIRECTORY = new URL('../results/causes/', import.meta.url);
+const FAULTS = Object.values(SETS).flat();
+const RECORDINGS: readonly { name: string; confidence?: string; facts: CauseFacts }[] = readdirSync(DIRECTORY).map((file) => ({
+  name: basename(file, '.json'),
+  ...JSON.parse(readFileSync(new URL(file, DIRECTORY), 'utf8')),
+}));
+
+test.each(RECORDINGS)('the facts of $name lead to its cause', ({ name, confidence, facts }) => {
+  const cause = findRootCause(facts);
+  expect(FAULTS.find((fault) => fault.name === name)?.expected).toContain(cause?.name ?? 'unknown');
+  expect(cause?.confidence).toBe(confidence);
+});
+
+test('no recorded error is confirmed on a system on which nothing is wrong', () => {
+  const sound = RECORDINGS.find(({ name }) => name === 'error-in-url')!.facts;
+  for (const { name, facts } of RECORDINGS) {
+    const errors = facts.errors.map((error) => ({ ...error, source: 'log' as const, lastAt: sound.at }));
+    expect(findRootCause({ ...sound, errors })?.confidence, name).not.toBe('confirmed');
+  }
+});
+
+test('the guide to adding a fault lists every cause', () => {
+  const guide = readFileSync(new URL('../src/causes/README.md', import.meta.url), 'utf8');
+  for (const { name } of CAUSES) expect(guide).toContain(`\`${name}\``);
+});

@@ -1,0 +1,98 @@
+// Examines real processes. The benchmark of root causes covers the catalogue; these tests cover what a collector must not do.
+import { appendFileSync, rmSync, truncateSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { Lane } from '../src/examine/lanes.js';
+import type { ProcessComponent } from '../src/index.js';
+import { callKind } from '../src/kinds/run-kind.js';
+import { tellingLine } from '../src/process/last-output.js';
+import { DriverBench, SUBJECT } from './support/driver-bench.js';
+
+function running(declared: Partial<ProcessComponent> = {}) {
+  const bench = new DriverBench();
+  const driver = bench.driver(declared);
+  bench.start(driver);
+  const log = bench.path(`agent/${SUBJECT}.log`);
+  const causeAfter = async (output: string | Buffer) => {
+    appendFileSync(log, output);
+    return (await driver.examine(SUBJECT, { onset: 0 }))?.rootCause;
+  };
+  return { log, causeAfter };
+}
+
+test('an address is contacted only if it is declared, and the cause ends when it accepts again', async () => {
+  const server = createServer((socket) => socket.destroy());
+  const listen = (port: number) => new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  await listen(0);
+  const { port } = server.address() as AddressInfo;
+  const error = `Error: connect ECONNREFUSED 127.0.0.1:${port}\n`;
+  let contacts = 0;
+  server.on('connection', () => contacts++);
+  expect(await running().causeAfter(error)).toMatchObject({ name: 'dependency-down', confidence: 'likely' });
+  await new Promise((resolve) => server.close(resolve));
+  expect(contacts).toBe(0);
+  const { causeAfter } = running({ env: { API: `http://localhost:${port}/v1` } });
+  expect(await causeAfter(error)).toMatchObject({ confidence: 'confirmed', blamed: { name: `127.0.0.1:${port}` } });
+  await listen(port);
+  expect((await causeAfter(''))?.name).not.toBe('dependency-down');
+});
+
+test('an error is found after a line of 100 MB and binary output', async () => {
+  const { log, causeAfter } = running();
+  truncateSync(log, 100e6);
+  appendFileSync(log, Buffer.from(Array.from({ length: 50_000 }, (_, at) => (at * 31) % 256)));
+  expect((await causeAfter("\nError: Cannot find module 'prices'\n"))?.summary).toBe('the module prices is missing');
+});
+
+test('no part of a secret is shown, even if it looks like a path', async () => {
+  const { causeAfter } = running({ env: { KEY: 'first/half+second/half', PLACE: '/hidden/place' } });
+  const cause = await causeAfter('error: first/half+second/half /hidden/place: no such file, password=opensesame\n');
+  expect(cause?.name).toBe('missing-file');
+  expect(JSON.stringify(cause)).not.toMatch(/half|hidden|sesame/);
+});
+
+test('an exit is explained by the output of that process, while the next one runs', async () => {
+  const bench = new DriverBench();
+  const driver = bench.driver({
+    command: ['sh', '-c', '[ -f bad ] && exec absent-tool; echo "error: out of memory"; exec sleep 600'],
+  });
+  bench.write('bad');
+  const { exit } = await bench.start(driver).ended;
+  rmSync(bench.path('bad'));
+  const before = driver.examine(SUBJECT, { exit });
+  bench.start(driver);
+  for (const examination of await Promise.all([before, driver.examine(SUBJECT, { exit })]))
+    expect(examination?.rootCause).toMatchObject({ summary: 'the program absent-tool is missing', confidence: 'confirmed' });
+});
+
+test('a call that hangs is given up, and no other one begins beside it', async () => {
+  const lane = new Lane();
+  let release = (): void => undefined;
+  let calls = 0;
+  const hung = new Promise<void>((resolve) => (release = resolve));
+  expect(await Promise.all([lane.run('/nfs', () => hung), lane.run('/other', async () => ++calls)])).toEqual([
+    undefined,
+    undefined,
+  ]);
+  await expect.poll(() => lane.stuckOn).toBe('/nfs');
+  release();
+  await expect.poll(() => lane.run('/other', async () => ++calls)).toBe(1);
+});
+
+test("a kind's probe may name a cause, and a malformed one does not hide the failure", async () => {
+  const target = { driver: 'x', subject: SUBJECT, settings: {}, cwd: '/', env: {} };
+  const ask = (name: string) =>
+    callKind(
+      { fields: {}, process: () => ({}), probe: () => ({ ok: false, cause: { name, summary: 's', nextStep: 'n' } }) },
+      { call: 'probe', target, timeoutMs: 60_000 },
+    );
+  expect((await ask('license-expired')).cause).toMatchObject({ name: 'license-expired', confidence: 'likely' });
+  expect(await ask('No Name')).toEqual({ outcome: 'bad', detail: expect.stringContaining('its cause is ignored') });
+});
+
+test.each([
+  [['[Error: ENOSPC: no space left] {', ...Array(20).fill('  detail: undefined,'), '}', 'Node.js v20.0.0'], 0],
+  [['nginx: [emerg] bind() failed (98: Address already in use)', 'nginx: [emerg] still could not bind()'], 0],
+  [['starting', 'no licence', '}', 'Node.js v20.0.0'], 1],
+])('the quoted line gives the reason (%#)', (lines, at) => expect(tellingLine(lines)).toBe(lines[at]));
