@@ -94,7 +94,7 @@ describe('new errors', () => {
       history.noteWell(0, at);
       if (history.trackSurges(at - 60_000, at).length > 0) surging.push(at);
     }
-    expect([surging[0], surging.at(-1), surging.length]).toEqual([105_000, 3_060_000, 592]);
+    expect([surging[0], surging.at(-1), surging.length]).toEqual([105_000, 3_055_000, 591]);
   });
 });
 

@@ -31,7 +31,7 @@ type Notice = Omit<SubjectNotice, 'subject'>;
 
 /** A trend is extrapolated to this many times the span over which it was seen. */
 const HORIZON = 20;
-/** Far from any limit, growth counts if it is by half and by this much. Runtimes grow by less while they warm up. */
+/** Far from any limit, growth counts if it is by a quarter and by this much. Runtimes grow by less while they warm up. */
 const MEMORY_GROWTH_MIN: number = 64 * 2 ** 20;
 const DESCRIPTOR_GROWTH_MIN = 100;
 
@@ -43,7 +43,7 @@ function describeGrowth(
   for (const { since, spanMs, from, to } of growths) {
     const leftMs: Millis = (Math.max(0, limit - to) / (to - from)) * spanMs;
     const isNear = leftMs < HORIZON * spanMs;
-    if (!isNear && to - from < Math.max(growthMin, from / 2)) continue;
+    if (!isNear && to - from < Math.max(growthMin, from / 4)) continue;
     return {
       since,
       outlook: isNear ? `; at this rate the limit of ${show(limit)} is reached in ${describeSpan(leftMs)}` : '',

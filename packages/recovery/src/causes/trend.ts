@@ -19,7 +19,7 @@ export class Trend {
     for (const [scale, points] of this.#scales.entries()) {
       const last = points.at(-1);
       // A timer may come a little early.
-      if (last !== undefined && at - last.at < 0.9 * PERIODS_MS[scale]!) last.value = Math.min(last.value, value);
+      if (last !== undefined && at - last.at < PERIODS_MS[scale]! - 500) last.value = Math.min(last.value, value);
       else if (points.push({ at, value }) > POINTS) points.shift();
     }
   }

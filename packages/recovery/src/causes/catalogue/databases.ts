@@ -78,7 +78,9 @@ function withoutConnections(dependency: DependencyFacts, support: Finding['suppo
     summary: `${dependency.name} has reached its connection limit (${connections.setting})${isOwnLeak ? ', and this program holds most of them' : ''}`,
     support,
     ...(isOwnLeak ? { location: 'process' } : { blamed: blameComponent(dependency) }),
-    evidence: [seen(`${connections.used} of ${connections.limit} connections are in use${clients.join('')}`)],
+    evidence: [
+      seen(`${connections.used} connections are in use, and ordinary clients may have ${connections.limit}${clients.join('')}`),
+    ],
   };
 }
 

@@ -65,10 +65,7 @@ function descriptorFinding(facts: CauseFacts, support: Finding['support']): Find
   return {
     summary: `it has run out of file descriptors${open === undefined ? '' : ` (limit ${open.limit})`}`,
     support,
-    evidence: [
-      open && system(`${open.used} of ${open.limit} are open, most of them ${open.commonest}`),
-      growthOf(facts, 'descriptors'),
-    ],
+    evidence: [open && system(`${open.used} are open, most of them ${open.commonest}`), growthOf(facts, 'descriptors')],
   };
 }
 

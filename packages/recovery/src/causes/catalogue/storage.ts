@@ -180,10 +180,14 @@ export const permissionDenied: CauseEntry = {
     }
     const { path, to, user, owner, mode, changedAt } = closed.denied;
     const isNew = isCertain || facts.state === 'starting' || changedAt >= facts.since;
+    if (!closed.isOwn && !isNew) return undefined;
     return {
       summary: `it has no permission to ${to} ${path}`,
       // Many files are meant to be only read, so that mode proves something only while the error recurs.
-      support: isNew ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts))) : 'guessed',
+      support:
+        isNew && (closed.isOwn || isCertain)
+          ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts)))
+          : 'guessed',
       evidence: [system(`${path} has mode ${mode} and belongs to uid ${owner}; the program runs as uid ${user}`)],
       nextStep: `let uid ${user} ${to} ${path}, with chown or chmod`,
     };

@@ -65,7 +65,9 @@ export function withoutClientText(line: string): string {
   const request = REQUEST.exec(line);
   if (request === null) return line.replace(CLIENT_FIELDS, '');
   const [before, after] = [line.slice(0, request.index), line.slice(request.index + request[0].length)];
-  const isMessage = ERROR_LEVEL.test(before) || /^ (?:failed|error)\b/.test(after) || request[0].endsWith(':');
+  const isAccessLine = / HTTP\/\d| [1-5]\d\d$/.test(after);
+  const hasReason = request[0].endsWith(':') || /^ (?:(?:-> )?5\d\d:? )?(?:failed|[\w.]{0,60}(?:error|exception))\b/i.test(after);
+  const isMessage = ERROR_LEVEL.test(before) || (hasReason && !isAccessLine);
   if (isMessage) return line.replace(CLIENT_FIELDS, '').replace(REQUEST, 'a request');
   const status = (STATUS.exec(after) ?? STATUS.exec(before))?.[1];
   return status?.startsWith('5') ? `${SERVER_ERROR} ${status}` : '';
