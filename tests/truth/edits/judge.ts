@@ -71,8 +71,8 @@ function* lostData({ edit, during, settled }: Made): Iterable<string> {
     yield 'harm: no instance of db has the data any more';
 }
 
-function* renamedInstances({ edit, during, settled }: Made): Iterable<string> {
-  if (edit.file.fleet === undefined) return;
+function* renamedInstances({ present, during, settled }: Made): Iterable<string> {
+  if (present.fleet === undefined) return;
   for (const name of ['db', 'db-proxy', 'db-sentinel']) {
     const all = servingIn(settled, name);
     if (new Set(all.map(({ subject }) => subject)).size < all.length) yield `harm: two instances of ${name} have one name`;
