@@ -163,7 +163,7 @@ export class RemoteShell {
   }
 
   #spawn(script: string): ChildProcessWithoutNullStreams {
-    const command = `${this.#sudo} sh -ec ${shellWord(`echo; echo ${BEGIN}; cd /; umask 077\n${script}`)}`;
+    const command = `${this.#sudo} ${inAnyShell(`echo; echo ${BEGIN}; cd /; umask 077\n${script}`)}`;
     const child = spawn('ssh', [...this.#words, command]);
     // A script that exits without reading its input reports by its exit code.
     child.stdin.on('error', () => undefined);
@@ -191,6 +191,15 @@ export class RemoteShell {
       `make  ${loginCommand(this.#words)}  work, and run this again`,
     );
   }
+}
+
+/**
+ * sshd hands a command to the user's login shell. Within single quotes fish reads backslashes, and tcsh exclamation marks and the ends
+ * of lines. Those travel in octal, which leaves the script readable in the log of sudo.
+ */
+export function inAnyShell(script: string): string {
+  const escaped = script.replace(/[\\'!\n]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(4, '0')}`);
+  return `sh -ec 'eval "$(printf %b "$1")"' sh '${escaped}'`;
 }
 
 /** The same login as an operator would type it. */
