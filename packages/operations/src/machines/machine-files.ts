@@ -43,6 +43,7 @@ export const reknitYaml = (settings: InitSettings, machines: readonly Machine[])
     'cluster:',
     '  nodes: per-host',
     `  clientPort: ${settings.clientPort}`,
+    '  autoCompaction: 24h',
     '',
   ].join('\n');
 
