@@ -112,7 +112,7 @@ describe.concurrent('a declaration', () => {
   });
 
   test('is scaled, healed and stopped after up was killed', async ({ site, expect }) => {
-    site.declare({ web: site.web('v1', { ports: { from: site.port, spare: 2 } }) });
+    site.declare({ web: site.web('v1', { ports: [0, 1, 3, 2].map((at) => site.port + at) }) });
     await (await site.begin()).kill();
     const before = await site.served();
     expectFailure(

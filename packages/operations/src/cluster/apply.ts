@@ -30,6 +30,7 @@ import { componentsOn, type FleetHost, isFixed, type NamedFile } from './fleet-h
 import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
+import { portsFor } from './more-ports.js';
 import { addressOf, inUse, isListenedOn } from './ports.js';
 import { onPresentHosts } from './present-hosts.js';
 import { queryAgent } from './query-agent.js';
@@ -165,8 +166,9 @@ export async function scaleComponent(name: string, instances: number, options: C
     const cure = names === '' ? 'the nodes of the store are changed with  reknit member' : `there are ${names}`;
     throw new OperationError(`there is no component "${name}" in ${dataDir}`, cure, 'invalid');
   }
-  requireScalable(component, instances);
-  const scaled = components.map((each) => (each === component ? { ...each, instances } : each));
+  const ports = portsFor(component, instances, components);
+  requireScalable({ ...component, ports }, instances);
+  const scaled = components.map((each) => (each === component ? { ...each, instances, ports } : each));
   return await change(
     dataDir,
     { declaration: { components: scaled, pages, backup }, scope: 'instances', basedOn: revision },

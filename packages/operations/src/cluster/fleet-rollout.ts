@@ -21,6 +21,7 @@ import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
 import { componentsOn, hostIn, type NamedFile } from './fleet-host.js';
 import { withStore } from './layout.js';
+import { portsFor } from './more-ports.js';
 import { onPresentHosts } from './present-hosts.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, requestRollout } from './rollout-client.js';
@@ -86,10 +87,11 @@ export async function scaleFleet(name: string, instances: number, options: Chang
       `no host that answers has a component "${name}"`,
       `there are ${all.map((each) => each.name).join(', ') || 'none'}`,
     );
-  requireScalable(component, instances);
+  const withPorts = (each: ProcessComponent): ProcessComponent => ({ ...each, ports: portsFor(each, instances, all) });
+  requireScalable(withPorts(component), instances);
   const scaled = present.shares.map((share) => ({
     ...share,
-    components: share.components.map((each) => (each.name === name ? { ...each, instances } : each)),
+    components: share.components.map((each) => (each.name === name ? { ...withPorts(each), instances } : each)),
   }));
   const shares = withUnknownHosts(scaled, present);
   return await change(dataDir, { shares, scope: 'instances', readsLinks: false, basedOn: present.revision }, options);
