@@ -1,5 +1,5 @@
 // A start waits for a job on another host, with production agents in virtual time. The migration runs on c.
-import { restartInFleet } from '@reknit/operations/fleet-rollout';
+import { applyToFleet, restartInFleet } from '@reknit/operations/fleet-rollout';
 import { expect, test } from 'vitest';
 import { inFleet, migrated, type VirtualFleet } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
@@ -84,3 +84,37 @@ test('a job can be restarted again once the file from before its failure has bee
     expect((await fleet.apply(migrated('v1'))).rollout?.phase).toBe('applied');
     expect((await restart()).rollout?.phase).toBe('applied');
   }));
+
+test('a second deploy waits for the migration of the first, and says whose it is', () =>
+  inFleet(migrated('v1'), async (fleet) => {
+    const { world } = fleet;
+    world.machineOn('c').jobMs = 8000;
+    const first = fleet.apply(migrated('v2')).catch(() => undefined);
+    await fleet.until(() => world.machineOn('c').runs('migrate-1'));
+    const waits: string[] = [];
+    const onProgress = (_, { waitingFor }) => waits.push(waitingFor);
+    const file = fleet.write('later.yaml', migrated('v3'));
+    const second = await fleet.run(() => applyToFleet(file, { ...OPERATOR, by: 'colleague', onProgress }), 'b');
+    await first;
+    expect([second.rollout.phase, world.machineOn('c').migrated, [...fleet.early]]).toEqual(['applied', ['v1', 'v2', 'v3'], []]);
+    expect(waits.join()).toContain('the run that operator has started to finish');
+  }));
+
+test.each([
+  ['v2', 'applied', ['v2']],
+  ['crash', 'restored', []],
+])('after the deploy of %s was %s, a failover runs these versions of the job: %j', (version, phase, runs) => {
+  const components = (each: string) => {
+    const { migrate, web } = migrated(each);
+    return { migrate: { ...migrate, hosts: ['b', 'c'] }, web: { ...web, hosts: ['b', 'c'] } };
+  };
+  return inFleet(components('v1'), async (fleet) => {
+    expect((await fleet.apply(components(version))).rollout.phase).toBe(phase);
+    await fleet.world.apply({ kind: 'lose-hosts', hosts: ['b'] });
+    await untilServing(fleet);
+    await fleet.world.wait(10_000);
+    expect(fleet.world.machineOn('c').migrated).toEqual(runs);
+    const { conditions } = await fleet.world.status('c');
+    expect(conditions.filter(({ state }) => state !== 'ok').map(({ id }) => id)).toEqual(['host/b']);
+  });
+});

@@ -102,6 +102,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         routes?.declare(components);
       },
     },
+    isUndoneJob: (name) => specification.isUndoneJob(name),
     onDefect: (subject, error) =>
       log.log('error', 'internal error', { subject, stack: error instanceof Error ? (error.stack ?? '') : String(error) }),
     onEvent: (event) => {

@@ -1,35 +1,25 @@
 // A failed rollout restores the previous declaration of a job, but not what its new version has done. Running the older one after
 // that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
 import { subjectsOf } from '@reknit/drivers';
-import { agentConfigPath, type Revision, readHistory } from '@reknit/host/agent';
+import { agentConfigPath, readHistory, undoneRevisionOf } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import type { Running } from './database-warnings.js';
 import { queryAgent } from './query-agent.js';
-import { areSameComponents } from './same-components.js';
 
 /** @param target the name of a component or of an instance @throws OperationError */
 export async function refuseUndoneJob(dataDir: string | undefined, target: string, fleet?: Running): Promise<void> {
   const components = fleet?.components ?? (dataDir === undefined ? undefined : readAgentConfig(dataDir)?.components) ?? [];
   const job = components.find((each) => each.name === target || subjectsOf(each).includes(target));
   if (dataDir === undefined || job?.policy.oneShot !== true) return;
-  const history = readHistory(agentConfigPath(dataDir));
-  const declaresOtherwise = (revision: Revision): boolean =>
-    [revision, ...(revision.fleet?.shares ?? [])]
-      .flatMap((each) => each.components)
-      .some((each) => each.name === job.name && !areSameComponents([each], [job]));
-  const other = history.findLast(declaresOtherwise);
-  if (other === undefined || !history.some(({ undoes }) => undoes === other.revision)) return;
-  const runsJob = ({ outcome, changes }: Revision): boolean =>
-    outcome === 'applied' && changes.some(({ kind, component }) => kind === 'restarted' && component === job.name);
-  // The operator has applied the earlier version again since.
-  if (history.some((each) => each.revision > other.revision && each.undoes === undefined && runsJob(each))) return;
+  const undone = undoneRevisionOf(job, readHistory(agentConfigPath(dataDir)));
+  if (undone === undefined) return;
   const named = target === job.name ? subjectsOf(job) : [target];
   const status = fleet ?? (await queryAgent(dataDir, (agent) => agent.status())).answer;
   const instance = named.find((name) => !status?.subjects.some(({ subject, isPendingJob }) => subject === name && isPendingJob));
   if (instance === undefined) return;
   throw new OperationError(
-    `revision ${other.revision} changed ${job.name} and was undone, so this would run the earlier version of the job`,
+    `revision ${undone} changed ${job.name} and was undone, so this would run the earlier version of the job`,
     `run the new version with  reknit apply -f FILE${fleet === undefined ? '' : ' --fleet'} , or the earlier one with  reknit restart ${instance} --force`,
   );
 }

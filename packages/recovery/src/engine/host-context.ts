@@ -77,6 +77,7 @@ export class HostContext {
   readonly settings: EngineSettings;
   readonly stamp: () => number;
   readonly supersededDigests: EngineOptions['supersededDigests'];
+  readonly isUndoneJob: EngineOptions['isUndoneJob'];
   readonly supervisors: Map<string, Supervisor> = new Map();
   readonly restraints: Restraints;
   readonly killSwitch: KillSwitch | undefined;
@@ -117,6 +118,7 @@ export class HostContext {
     this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
     this.stamp = steadyStamp(clock);
     this.supersededDigests = options.supersededDigests;
+    this.isUndoneJob = options.isUndoneJob;
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
     this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());

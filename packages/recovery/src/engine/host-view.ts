@@ -181,6 +181,10 @@ export class LiveView implements SubjectView {
     return this.#monitor.lastHeardAt(this.#subject);
   }
 
+  isUndoneJob(): boolean {
+    return this.#host.isUndoneJob?.(this.policy.group) === true;
+  }
+
   awaitedExamination(): 'first' | 'newer' | undefined {
     return this.#host.examinations?.awaited(this.#subject);
   }

@@ -41,6 +41,8 @@ export interface EngineOptions {
   readonly leash?: FencingWatchdog;
   /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
   readonly supersededDigests?: () => readonly string[];
+  /** Whether a later version of this job has been deployed and undone. A failover then does not run it. */
+  readonly isUndoneJob?: (component: string) => boolean;
   /** With this, `host` and `health`, instances also move for a drain, a rebalance and a stop of the host. */
   readonly moves?: MoveOptions;
   /** The endpoints of the members that other agents supervise. */

@@ -356,6 +356,7 @@ export class Attempt {
       precedesRemoval: this.#context.rollout.steps?.some((each) => each.outcome === undefined && isRemoval(each)),
       unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
       isJob: policy.oneShot === true,
+      startedBy: policy.oneShot && view.status().open.find(({ id }) => id === own.incident)?.request?.by,
       isOutdated,
       update: this.#needsRestart ? 'restart' : drift?.update,
       isOrdered,

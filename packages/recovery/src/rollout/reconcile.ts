@@ -20,6 +20,8 @@ export interface StepView {
   readonly precedesRemoval?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob: boolean;
+  /** Who has asked for its present start. */
+  readonly startedBy?: string | undefined;
   /** Its process has yet to take up the declaration or the files. */
   readonly isOutdated: boolean;
   /** How it takes up its outdated fields, if it has any. */
@@ -71,7 +73,21 @@ const seconds = (ms: Millis): string => `${Math.round(ms / 100) / 10} s`;
 
 export function reconcile(step: Step, view: StepView): Decision {
   if (view.restraint !== undefined) return { kind: 'wait', restraint: view.restraint };
-  if (isRemoval(step)) return remove(step, view);
+  if (awaitsEarlierRun(step, view))
+    return view.ageMs <= view.limitMs ? WAIT : failed(`its earlier run has not finished within ${seconds(view.limitMs)}`);
+  return isRemoval(step) ? remove(step, view) : bringUpToDate(step, view);
+}
+
+/** A migration that is cut off may leave half a schema. An operator's restart and the way back do not wait. */
+const awaitsEarlierRun = (step: Step, { isJob, state, isOutdated, isOrdered }: StepView): boolean =>
+  isJob &&
+  state === 'starting' &&
+  (isOutdated || isRemoval(step)) &&
+  !isOrdered &&
+  !step.isRestoring &&
+  step.replaces === undefined;
+
+function bringUpToDate(step: Step, view: StepView): Decision {
   // Running the earlier version of a job, a migration for example, would not undo what the new one has done.
   if (view.isJob && step.isRestoring === true) return skipped('a job is not run again on the way back');
   if (view.failure !== undefined) return failed(view.failure);
@@ -148,8 +164,14 @@ const whyFailing = ({ state, probes, reason }: StepView): string =>
 
 /** Completes the words "waiting for". The text changes only when the cause does. */
 export function describeWait(step: Step, view: StepView): string | undefined {
-  const { state, reason, isOrdered, isOutdated } = view;
   if (view.restraint !== undefined) return undefined;
+  if (!awaitsEarlierRun(step, view)) return describeOwnWait(step, view);
+  const run = view.startedBy === undefined ? 'its earlier run' : `the run that ${view.startedBy} has started`;
+  return `${run} to finish; to cut that off:  reknit ${isRemoval(step) ? 'stop' : 'restart'} ${step.subject}`;
+}
+
+function describeOwnWait(step: Step, view: StepView): string | undefined {
+  const { state, reason, isOrdered, isOutdated } = view;
   if (isRemoval(step) || state === 'stopping') return 'its process to exit';
   if (view.joining !== undefined && !isOutdated && view.hasSoaked) return `it to catch up: ${view.joining.text}`;
   if (state === 'held' || state === 'parked') return `its start, which is held back: ${reason}`;

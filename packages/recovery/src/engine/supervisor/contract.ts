@@ -325,6 +325,8 @@ export interface SubjectView {
   lastHeardAt(): number;
   isIll(): boolean;
   silence(): Silence | undefined;
+  /** A later version of this job has been deployed and undone. */
+  isUndoneJob(): boolean;
   /** Says whether the `first` examination of this failure is under way, or a `newer` one for its incident. */
   awaitedExamination(): 'first' | 'newer' | undefined;
 

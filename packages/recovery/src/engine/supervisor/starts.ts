@@ -43,13 +43,23 @@ export function launchAfter(step: Step, delayMs: Millis): void {
 
 /** While a start is not allowed, the subject stays down until it is. */
 export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?: Mender; asker?: Asker } = {}): void {
-  if (leaveIfMisplaced(step)) return;
+  if (leaveIfMisplaced(step) || skipUndoneJob(step)) return;
   // The caller has waited out the back-off, by a timer that may fire a moment early.
   const reasons = step.whyNot('start', { retryAt: undefined }, asker);
   if (reasons.length > 0) return holdBack(step, reasons);
   const mayEnd = mayEndUnready(step);
   step.enter({ kind: 'launching', token: writeIntent(step), by, asker, mayEnd });
   prepare(step);
+}
+
+/** An old migration fails on a newer schema, and would keep its dependants down after a failover. */
+function skipUndoneJob(step: Step): boolean {
+  const { policy, open, view } = step;
+  if (policy.oneShot !== true || open === undefined || open.id !== view.movedFor() || !view.isUndoneJob()) return false;
+  const reason = 'it is not run after its move, because a later version has been deployed and undone';
+  record.expire(step, reason);
+  halt(step, { at: step.now, reason, isFinished: true });
+  return true;
 }
 
 /** Called again when the after-stop hook of the last process has ended. */
