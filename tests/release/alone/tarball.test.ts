@@ -4,12 +4,14 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, symlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
-import { registryEnvironment } from '../support/environment.js';
-import { installOneHost } from '../support/machines/one-host.js';
-import { freePortBlock } from '../support/ports.js';
-import { killQuietly, type Running, useBench } from '../support/reknit-command.js';
+import { registryEnvironment } from '../../support/environment.js';
+import { installOneHost } from '../../support/machines/one-host.js';
+import { freePortBlock } from '../../support/ports.js';
+import { killQuietly, type Running, useBench } from '../../support/reknit-command.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+/** The build downloads and compresses Node.js, which has taken over five minutes on a busy machine. */
+const BUILT_WITHIN_MS = 1_200_000;
 const bench = useBench();
 const image = bench.path('image');
 const PATH = `${image}/usr/local/bin`;
@@ -34,7 +36,7 @@ beforeAll(async () => {
   const settings = ['--client-port', `${port}`, '--agent-port', `${port + 2}`, '--data', step('WORKDIR')];
   expect(reknit('init', '--hosts', 'a=127.0.0.1', '--program', `${PATH}/reknit`, ...settings)).toMatchObject({ status: 0 });
   cpSync(`${image}/fleet/machines/a`, `${image}/etc/reknit`, { recursive: true });
-});
+}, BUILT_WITHIN_MS);
 
 test('it carries the units, the monitoring files, completion and the licences', () => {
   const home = `${image}/opt/reknit`;
@@ -61,6 +63,9 @@ async function startContainer(): Promise<Running> {
   return container;
 }
 
+const initOfContainer = (): number =>
+  bench.processes('tini --').find((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'tini\n')!;
+
 function etcdctl(...words: string[]) {
   const certs = `${image}/fleet/clients/root`;
   const tls = [`--cacert=${certs}/ca.pem`, `--cert=${certs}/cert.pem`, `--key=${certs}/key.pem`];
@@ -79,13 +84,14 @@ test("the container's command reaps orphans, comes back among reused pids, and s
   killQuietly(member!);
   // A zombie would stay in /proc.
   await expect.poll(() => existsSync(`/proc/${member}`)).toBe(false);
-  await first.kill();
-  await expect.poll(() => bench.processes()).toEqual([]);
+  // A dying process loses its command line before its ports and locks. The init exits only after all others, and unshare after it.
+  killQuietly(initOfContainer());
+  await first.ended();
+  expect(bench.processes()).toEqual([]);
 
   const second = await startContainer();
   expect(await etcdctl('get', 'kept', '--print-value-only')).toMatchObject({ output: 'yes\n' });
-  const init = bench.processes('tini --').find((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'tini\n');
-  process.kill(init!, 'SIGTERM');
+  process.kill(initOfContainer(), 'SIGTERM');
   expect(await second.ended()).toMatchObject({ code: 0, errors: '', output: expect.stringContaining('Stopped.') });
 });
 
