@@ -32,6 +32,9 @@ const PURE =
 const CHANGES_PROCESS =
   /\bvi\s*\.(spyOn|useFakeTimers|setSystemTime|stub\w+|resetModules)\(|\bprocess\.(chdir|umask|env\S+ =)[( ]|setFlagsFromString/;
 
+/** So does one that measures time, because the garbage of other files would cause longer pauses. */
+const MEASURES_TIME = /\bperformance\.now\(/;
+
 function groupOf(path: string): Group {
   if (contains(path, /\bvi\.(mock|doMock)\(/)) return 'mocked';
   if (/^tests\/(smoke|.+\/alone)\//.test(path)) return 'alone';
@@ -39,7 +42,7 @@ function groupOf(path: string): Group {
   if (/^tests\/(?!slow\/).+\//.test(path)) return 'real';
   if (path.startsWith('tests/slow/') && contains(path, /\/(truth\/virtual\/|(virtual|moving)-fleet\.js)/)) return 'virtual';
   // A slow file would gain little from a shared process, and may leave much behind in it.
-  return path.includes('/slow/') || contains(path, CHANGES_PROCESS) ? 'isolated' : 'unit';
+  return path.includes('/slow/') || contains(path, CHANGES_PROCESS) || contains(path, MEASURES_TIME) ? 'isolated' : 'unit';
 }
 
 /** The gate runs the pure tests with the lowest priority, so they may get a small share of a processor for minutes. */

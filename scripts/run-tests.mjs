@@ -25,13 +25,13 @@ class Recorder {
     const { state, errors } = test.result();
     if (state !== 'failed') return;
     const [error] = errors;
-    console.log(`✗ ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${error?.stack ?? error?.message}`);
+    console.log(`✗ ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${detailsOf(error)}`);
   }
 
   onTestModuleEnd(module) {
     const { path, outcome, seconds, cpuSeconds } = summaryOf(module.moduleId, module, false);
     for (const error of [module, ...module.children.allSuites()].flatMap((part) => part.errors()))
-      console.log(`✗ ${path} fails outside its tests:\n${error.stack ?? error.message}`);
+      console.log(`✗ ${path} fails outside its tests:\n${detailsOf(error)}`);
     const progress = `${++this.#ended}/${this.#planned.length}`;
     console.log(`[${progress}] ${outcome} ${path} (${seconds} s, CPU ${cpuSeconds?.toFixed(1) ?? '-'} s)`);
   }
@@ -72,6 +72,12 @@ function summaryOf(path, module, blamed) {
       ...(module?.errors() ?? []).map((error) => describe('outside its tests', error)),
     ][0],
   };
+}
+
+/** The stack of a time-out lacks the message, and the frames of vitest say nothing. */
+function detailsOf({ message, diff, stack = '' } = {}) {
+  const frames = stack.split('\n').filter((line) => /^\s+at (?!.*(node_modules|node:|<anonymous>\)))/.test(line));
+  return [message, diff ?? [], frames].flat().join('\n');
 }
 
 const describe = (where, error) => `${where}: ${error?.message.split('\n')[0]}`.slice(0, 400);
