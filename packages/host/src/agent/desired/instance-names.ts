@@ -38,7 +38,7 @@ function readNames(dataDir: string): RememberedNames {
   return { isUpgraded, names };
 }
 
-export function namesIn(components: readonly Component[]): readonly InstanceName[] {
+function namesIn(components: readonly Component[]): readonly InstanceName[] {
   return components.flatMap(({ name: component, firstInstance, replication, policy }): readonly InstanceName[] => {
     if (firstInstance === undefined) return [];
     if (replication === undefined) return (policy.hosts ?? []).map((host) => ({ component, host, number: firstInstance }));
