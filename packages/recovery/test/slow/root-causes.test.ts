@@ -226,6 +226,19 @@ describe('of instances that all fail alike', () => {
     expect(restarted().sort()).toEqual([...ALL, ...ALL].sort());
   });
 
+  it('none is restarted while they still serve, and all once they do not', async () => {
+    const { world, skills, fail, pass, restarted } = await site({ policy: ONE_PROGRAM });
+    const { signals } = skills;
+    const logged = { kind: 'log', name: 'errors', line: 'pool is low', count: 9, alarming: true };
+    Object.assign(skills, { signals: () => [{ ...logged, at: world.clock.wall() }] });
+    await pass(20);
+    expect(restarted()).toEqual([]);
+    Object.assign(skills, { signals });
+    for (const subject of ALL) fail(subject);
+    await pass(20);
+    expect(restarted().sort()).toEqual(ALL);
+  });
+
   it.each([2, 3])('only one of %i is restarted if that does not help', async (count) => {
     const instances = ALL.slice(0, count);
     const { fail, pass, restarted } = await site({

@@ -98,8 +98,11 @@ function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): voi
     (underWay(incident) === undefined && isAnotherGroupFull(incident.diagnosis, facts.signals));
   if (isNew) record.diagnosed(step, diagnosis);
   // An earlier agent may have died between its diagnosis and its plan.
-  if (isNew || incident.phase.kind === 'diagnosed' || incident.plan === undefined || hasBetterPlan(step, verdict))
+  if (isNew || incident.phase.kind === 'diagnosed' || incident.plan === undefined) repair.plan(step, diagnosis);
+  else if (hasBetterPlan(step, verdict)) {
+    record.endRun(step, 'interrupted', 'there is a better plan');
     repair.plan(step, diagnosis);
+  }
 }
 
 function wellAgain(step: Step, { boot }: Living): void {

@@ -66,10 +66,12 @@ function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
   return blamesChange ? [['wait'], ['roll-back'], ['restart'], ['page']] : [['restart'], ['page']];
 }
 
-/** While no step has begun, a cause that is found late, or a host that has come back, still changes the plan. */
+/** While it has only waited, a cause that is found late, or the failure of the last serving instance, still changes the plan. */
 export function hasBetterPlan(step: Step, verdict: Verdict): boolean {
-  const { plan, phase } = step.incident;
-  if (phase.kind !== 'planned' || ladderByCause(step, verdict)?.[0]?.[0] !== 'relocate') return false;
+  const { plan, phase, runs } = step.incident;
+  const hasOnlyWaited =
+    (phase.kind === 'planned' || phase.kind === 'recovering') && runs.every(({ action }) => action === 'wait');
+  if (!hasOnlyWaited || ladderByCause(step, verdict) === undefined) return false;
   return planAgainst(step, verdict).steps[0]?.action !== plan?.steps[0]?.action;
 }
 
