@@ -248,6 +248,13 @@ describe('pages', () => {
     expect(kindsOf({ ...BROKEN, pages: [...BROKEN.pages!, { ...BROKEN.pages![0]!, receivedAt: 130_000 }] })).toEqual([]);
   });
 
+  test('a root cause may follow its page, but only once', () => {
+    const [first, ...end] = BROKEN.pages!;
+    const late = (key: string): ReceivedPage => ({ ...first!, key, receivedAt: 130_000, rootCause: { name: 'disk-full' } });
+    expect(kindsOf({ ...BROKEN, pages: [first!, late('one'), ...end] })).toEqual([]);
+    expect(kindsOf({ ...BROKEN, pages: [first!, late('one'), late('two'), ...end] })).toEqual(['duplicate-page']);
+  });
+
   test('a program that is still broken when the store is back needs a page of its own', () => {
     const steps = { ...STORE_LOST.steps, 150: BROKEN.steps![100]!, 300: BROKEN.steps![200]! };
     const story = { steps, down: { store: [100, 201], 'orders-1': [110, 302] } } as const;

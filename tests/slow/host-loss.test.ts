@@ -25,7 +25,9 @@ it('a move is under way and then done, and only the machine is left to a person'
     async (fleet) => {
       const seen = await lose(fleet, 'a');
       expect(seen[0]?.loss?.underWay).toContain('orders-1 is moving to another host');
-      expect(new Set(seen.flatMap(({ loss }) => loss?.left))).toEqual(new Set(['bring host a back, or replace the machine']));
+      expect(new Set(seen.flatMap(({ loss }) => loss?.left))).toEqual(
+        new Set(['bring host a back, or see  reknit host replace --help']),
+      );
       expect(fleet.world.pages().at(-1)?.text).toMatch(/^host a is down: .* Done: .*orders-1 has moved to [bc].* Left to you: /);
     },
     { workload: 'programs' },

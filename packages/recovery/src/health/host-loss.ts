@@ -38,7 +38,7 @@ function lossOf(host: string, last: HostReport, present: Present): HostLoss {
     affected: affected.map(nameOf),
     done: texts('done'),
     underWay: texts('underWay'),
-    left: [...texts('left'), `bring host ${host} back${waiting}, or replace the machine`],
+    left: [...texts('left'), `bring host ${host} back${waiting}, or see  reknit host replace --help`],
   };
 }
 
