@@ -22,6 +22,7 @@ test('a dead host is replaced without a restart on the others, and stops when it
   expect(['a', 'b'].map((host) => fleet.pidsOn(host))).toEqual(pids);
   expect(await fleet.members('b')).toEqual(['a@127.0.0.1 voter', 'b@127.0.0.2 voter', 'd@127.0.0.4 voter']);
   await fleet.untilHealthy('b');
+  await fleet.succeed('a', 'apply -f a.yaml --fleet');
   await fleet.succeed('a', 'switchover db --to d');
   await expect.poll(() => fleet.connect('b').getset('key', 'after'), PATIENCE).toBe('after');
 

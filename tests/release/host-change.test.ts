@@ -84,7 +84,7 @@ test('the last copies on a dead host are given up only on request', LONG, async 
 });
 
 test('numbered members keep their names when hosts are reordered and replaced', LONG, async () => {
-  const fleet = await ChangingFleet.open({ cluster: { nodes: 3, replaceAfter: '5s' } });
+  const fleet = await ChangingFleet.open({ cluster: { nodes: 3 } });
   const file = parse(fleet.read('a.yaml'));
   file.fleet.hosts = Object.fromEntries(Object.entries(file.fleet.hosts).reverse());
   fleet.write('a.yaml', file);
@@ -92,14 +92,14 @@ test('numbered members keep their names when hosts are reordered and replaced', 
   await fleet.succeed('a', 'apply -f a.yaml --fleet');
   await fleet.change('a', 'host replace b d=127.0.0.4', 'd');
   await fleet.untilHealthy('a');
-  await fleet.lose('c');
-  await fleet.untilSilent('c');
-  await fleet.change('a', 'host replace c e=127.0.0.5 --confirm-off', 'e');
+  await fleet.lose('d');
+  await fleet.untilSilent('d');
+  await fleet.change('a', 'host replace d e=127.0.0.5 --confirm-off', 'e');
   expect(fleet.pidsOn('a')).toEqual(pids);
-  await fleet.succeed('d', 'down');
-  await fleet.boot('d', 'a').said(/Ctrl-C stops/);
-  await fleet.untilHealthy('d');
+  await fleet.succeed('e', 'down');
+  await fleet.boot('e', 'a').said(/Ctrl-C stops/);
+  await fleet.untilHealthy('e');
   await expect
     .poll(() => fleet.members('e'), PATIENCE)
-    .toEqual(['n1@127.0.0.1 voter', 'n2@127.0.0.4 voter', 'n3@127.0.0.5 voter']);
+    .toEqual(['n1@127.0.0.1 voter', 'n2@127.0.0.5 voter', 'n3@127.0.0.3 voter']);
 });

@@ -106,7 +106,7 @@ test('pages change something only through an action, peers also through the roll
     Object.entries(COMMANDS).flatMap(([kind, { callers }]) => (callers.includes(caller) ? kind : []));
   expect([openTo('page'), openTo('peer'), openTo('viewer')]).toEqual([
     ['act', 'operation'],
-    ['fleet-change', 'fleet-order', 'log-lines', 'act', 'operation'],
+    ['fleet-change', 'fleet-order', 'log-lines', 'act', 'operation', 'roster'],
     ['operation'],
   ]);
 });

@@ -22,7 +22,7 @@ import { fileWarnings } from './file-warnings.js';
 import { componentsOn, hostIn, type NamedFile } from './fleet-host.js';
 import { withStore } from './layout.js';
 import { portsFor } from './more-ports.js';
-import { onPresentHosts } from './present-hosts.js';
+import { hostsOf, onPresentHosts } from './present-hosts.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, requestRollout } from './rollout-client.js';
 import { warningsOfRestarts } from './rollout-warnings.js';
@@ -99,12 +99,12 @@ export async function scaleFleet(name: string, instances: number, options: Chang
 
 /** Gives each host the components that it had in an earlier revision of the fleet. `pages` and `backup` stay as they are. */
 export async function rollBackFleet(wanted: number | undefined, options: ChangeOptions): Promise<FleetOutcome> {
-  const { dataDir } = deploymentIn(nearestDirectory(options.data));
+  const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
   const present = await ask(dataDir, { kind: 'read' });
   if ('loop' in present) return present;
   const restored = ({ shares }: Earlier): readonly Share[] =>
     present.shares.map((share) => {
-      if (hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)))
+      if (config.roster !== undefined && hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)))
         return { ...share, components: componentsToRestore(acrossHostChange(shares, share, present.shares), share.components) };
       const then = shares.find(({ host, isPartial }) => host === share.host && !isPartial)?.components;
       const alike = share.components.map((now) => sharedIn(shares, share.host).find(({ name }) => name === now.name) ?? now);
@@ -153,11 +153,9 @@ export async function restartInFleet(name: string, options: ChangeOptions & { re
   return { ...result, behind: [...behind.values()] };
 }
 
+/** A host that has just been removed has no share, but the others' components still name it. */
 const hostsIn = (shares: readonly Share[]): string =>
-  shares
-    .map(({ host }) => host)
-    .sort()
-    .join();
+  [...new Set(shares.flatMap(({ host, components }) => [host, ...components.flatMap(hostsOf)]))].sort().join();
 
 /** Returns what a host is to run of a revision from before the hosts of the fleet changed. */
 function acrossHostChange(earlier: readonly Share[], own: Share, present: readonly Share[]): readonly ProcessComponent[] {

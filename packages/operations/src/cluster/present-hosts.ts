@@ -1,6 +1,9 @@
 // A rollback restores programs and settings. It does not bring a removed host back, nor take a new one's instances away.
 import { isFront, type ProcessComponent } from '@reknit/drivers';
 
+export const hostsOf = ({ replication, policy }: ProcessComponent): readonly string[] =>
+  replication?.peers.map(({ name }) => name) ?? policy.hosts ?? [];
+
 /** Returns the earlier version of a component, on the hosts of the present one. */
 export function onPresentHosts(earlier: ProcessComponent, present: ProcessComponent): ProcessComponent {
   if (isFront(present)) return present;

@@ -1,4 +1,5 @@
 // Carries out the steps of a change of hosts. Each can be repeated, and ends only on fresh evidence.
+
 import { frontsOf } from '@reknit/config';
 import { AgentError, peerAt, type RosterHost } from '@reknit/host/agent';
 import { askAgent } from '../cluster/agent-request.js';
@@ -7,15 +8,16 @@ import { clusterIn } from '../cluster/find-cluster.js';
 import { hostIn } from '../cluster/fleet-host.js';
 import { peerUrl } from '../cluster/layout.js';
 import { drainHost } from '../cluster/moves.js';
+import { hostsOf } from '../cluster/present-hosts.js';
 import { reconfigure } from '../cluster/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep, uptimeMs } from '../common/sleep.js';
 import { drainMember } from '../keyspaces/drain.js';
 import { whyChanging, whyNotCopied, whyNotRebuilt, whyNotServing, whyNotStarted } from './obstacles.js';
-import { type HostPlan, lastCopiesOn, type Situation, type StepKind } from './plan.js';
+import { type HostPlan, lastCopiesOn, type Situation, type StepKind, whyNoMajorityWithout } from './plan.js';
 import type { StagedFile } from './staged-file.js';
-import { hostsOf, memberOn, primaryOf, reportOf, type Survey, survey } from './survey.js';
+import { memberOn, primaryOf, reportOf, type Survey, survey } from './survey.js';
 
 export interface ExecuteOptions {
   readonly by: string;
@@ -60,7 +62,7 @@ export class Executor {
       copy: () => this.#awaitCopies(added),
       drain: () => this.#drain(old),
       'move-shards': () => drainMember(old.name, { timeout, onStep }),
-      'move-member': () => this.#moveMember(old),
+      'move-member': () => this.#waitFor('long', (seen) => memberOn(seen, old) && 'no spare has taken over the member'),
       'remove-member': () => this.#removeMember(old),
       remove: () => this.#remove(old),
       shrink: () => this.#shrink(old),
@@ -112,24 +114,6 @@ export class Executor {
     });
   }
 
-  /** The controller replaces the member of a dead host by itself. */
-  async #moveMember(old: RosterHost): Promise<void> {
-    const { situation, plan } = this.#work;
-    const { id, name } = memberOn(situation.seen, old)!;
-    if (!plan.isUnreachable)
-      await this.#waitFor('short', async (seen) => {
-        if (reportOf(seen, old.name)?.subjects.some(({ subject, activity }) => subject === name && activity === 'elsewhere'))
-          return undefined;
-        const said: string[] = [];
-        const command = { words: ['replace', name, '--no-wait'], origin: { by: this.#options.by } };
-        const code = await this.#peer(old).run({ ...command, onOutput: (_, text) => said.push(text) });
-        return code === 0 ? undefined : said.join('').trim();
-      });
-    await this.#waitFor('long', ({ members }) =>
-      members.some((each) => each.id === id) ? `no spare has taken over ${name}` : undefined,
-    );
-  }
-
   #awaitCopies({ name: host }: RosterHost): Promise<void> {
     const databases = this.#expected().filter((each) => each.replication !== undefined && hostsOf(each).includes(host));
     return this.#waitFor('long', (seen) => databases.map(({ name }) => whyNotCopied(seen, name, host)).find(Boolean));
@@ -165,6 +149,8 @@ export class Executor {
     const { situation, plan } = this.#work;
     const report = reportOf(seen, old.name);
     if ((report === undefined) !== plan.isUnreachable) return `host ${old.name} ${report ? 'has come back' : 'does not report'}`;
+    const lack = report && whyNoMajorityWithout({ ...situation, seen }, old);
+    if (lack !== undefined) return lack;
     const primary = report?.replicas?.find(({ term }) => term !== undefined);
     if (primary !== undefined) return `${primary.subject} is the primary again`;
     const isGivenUp = (name: string): boolean => plan.lastCopies.some((each) => each.name === name && each.isLost);

@@ -2,13 +2,15 @@
 //
 // The new host joins beside the old one, which leaves only then. A living host waits until its data are copied. A dead one has nothing
 // to give, so its member goes first, and the copies are awaited last.
+
 import type { ProcessComponent } from '@reknit/drivers';
 import type { RosterHost } from '@reknit/host/agent';
 import { lacksMajority } from '@reknit/recovery';
+import { hostsOf } from '../cluster/present-hosts.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import type { HostChange } from './request.js';
-import { hostsOf, isListed, memberOn, primaryOf, reportOf, rolesOf, type Survey, shardsOn } from './survey.js';
+import { isListed, memberOn, primaryOf, reportOf, rolesOf, type Survey, shardsOn } from './survey.js';
 
 export type StepKind =
   | 'join'
@@ -57,13 +59,13 @@ const ORDER: Readonly<Record<'living' | 'dead', readonly StepKind[]>> = {
     'copy',
     'move-shards',
     'drain',
-    'move-member',
     'remove-member',
     'remove',
     'shrink',
+    'move-member',
     'verify',
   ],
-  dead: ['remove-member', 'join', 'add-member', 'extend', 'start', 'move-member', 'remove', 'shrink', 'copy', 'verify'],
+  dead: ['remove-member', 'join', 'add-member', 'extend', 'start', 'remove', 'shrink', 'move-member', 'copy', 'verify'],
 };
 
 type Texts = Partial<Record<StepKind, string | false>>;
@@ -78,10 +80,12 @@ export function planChange(situation: Situation, final: readonly ProcessComponen
   const { seen, old, added } = situation;
   const leaving = old !== undefined && isListed(seen, old) ? old : undefined;
   const isLiving = old === undefined || reportOf(seen, old.name) !== undefined;
+  const numbered = old === undefined || situation.isPerHost ? undefined : memberOn(seen, old);
   const texts: Texts = {
     ...(added && stepsOfAdded({ ...situation, components: final }, added)),
     ...(leaving && stepsOfOld(situation, leaving)),
     ...(old && { shrink: `take ${old.name} out of reknit.yaml, and of all databases, proxies and programs` }),
+    ...(numbered && { 'move-member': `replace the member ${numbered.name} on a spare` }),
     verify: 'check that programs serve, and that shards have their replicas',
   };
   const isUnreachable = leaving !== undefined && !isLiving;
@@ -120,14 +124,10 @@ function stepsOfOld({ seen, isPerHost }: Situation, old: RosterHost): Texts {
   const [member, report] = [memberOn(seen, old), reportOf(seen, name)];
   const shards = shardsOn(seen, member).length;
   const primaries = (report?.replicas ?? []).flatMap(({ term, component }) => (term === undefined ? [] : component));
-  const [rebuilds, once] =
-    report === undefined
-      ? [shards > 0 ? `, which rebuilds ${plural(shards, 'shard')}` : '', ', once cluster.replaceAfter has passed']
-      : ['', ''];
+  const rebuilds = report === undefined && shards > 0 ? `, which rebuilds ${plural(shards, 'shard')}` : '';
   return {
     drain: `move the programs off ${name}${primaries.length === 0 ? '' : `, and switch ${primaries.join(', ')} over, which ends open connections`}`,
     'move-shards': isPerHost && shards > 0 && `move ${plural(shards, 'shard')} off ${name}`,
-    'move-member': !isPerHost && member !== undefined && `replace the member ${member.name} on a spare${once}`,
     'remove-member': isPerHost && member !== undefined && `remove the member ${name} from the store${rebuilds}`,
     remove: `remove ${name} from the fleet; it stops everything${report === undefined ? ' if it returns' : ', and keeps its files'}`,
   };
@@ -182,6 +182,16 @@ function warningsOf(situation: Situation, old: RosterHost | undefined): readonly
   ];
 }
 
+/** A numbered member stops with its host, and its successor copies from the others. The store itself guards the removal of any other. */
+export function whyNoMajorityWithout({ seen, isPerHost }: Situation, old: RosterHost): string | undefined {
+  const member = isPerHost ? undefined : memberOn(seen, old);
+  const reports = seen.roster.hosts.flatMap(({ name }) => (name === old.name ? [] : (reportOf(seen, name)?.subjects ?? [])));
+  const voters = seen.members.filter(({ role }) => role === 'voter');
+  const left = voters.filter(({ name }) => reports.some(({ subject, activity }) => subject === name && activity === 'serving'));
+  if (member === undefined || 2 * left.length > voters.length) return undefined;
+  return `without ${member.name}, only ${left.length} of ${plural(voters.length, 'member')} would serve`;
+}
+
 /** Refuses what no flag allows. @throws OperationError */
 export function refuseImpossible(situation: Situation): void {
   const { seen, old, added, isPerHost } = situation;
@@ -195,6 +205,9 @@ export function refuseImpossible(situation: Situation): void {
     );
   if (reportOf(seen, old.name) === undefined) return;
   const shards = shardsOn(seen, memberOn(seen, old));
+  const lack = whyNoMajorityWithout(situation, old);
+  if (lack !== undefined)
+    throw new OperationError(lack, 'a numbered member moves only while a majority of others runs; see  reknit status');
   const tight = shards.find(({ replicas }) => isPerHost && added === undefined && replicas >= seen.members.length);
   if (tight !== undefined) throw new OperationError(`shard ${tight.name} needs ${plural(tight.replicas, 'member')}`, replace);
   const unled = on(situation, old).find((each) => isDatabase(each) && primaryOf(seen, each.name) === undefined);

@@ -11,10 +11,10 @@ import { deploymentIn } from '../cluster/deployment.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/fixed-settings.js';
 import { applyReadFile, type FleetResult } from '../cluster/fleet-rollout.js';
 import { withRecordedNames } from '../cluster/instance-names.js';
+import { hostsOf } from '../cluster/present-hosts.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { areEquivalent } from '../install/fleet-folder.js';
 import { type HostChange, stagesOf } from './request.js';
-import { hostsOf } from './survey.js';
 
 type Stage = keyof ReturnType<typeof stagesOf>;
 

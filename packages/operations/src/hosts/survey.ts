@@ -1,6 +1,6 @@
 // Asks the agent and the members what a change of hosts depends on, and answers questions about that.
 import type { ConfiguredMember } from '@reknit/client';
-import { type ProcessComponent, readShardLayout } from '@reknit/drivers';
+import { readShardLayout } from '@reknit/drivers';
 import { addressIn, type Roster, type RosterHost } from '@reknit/host/agent';
 import { type HostEvidence, type HostReport, isReporting, type PlacedShard, type RoleReport, shardsIn } from '@reknit/recovery';
 import { askAgent } from '../cluster/agent-request.js';
@@ -53,9 +53,6 @@ export const rolesOf = ({ hosts }: Survey, database: string): readonly RoleRepor
 
 export const primaryOf = (seen: Survey, database: string): RoleReport | undefined =>
   rolesOf(seen, database).find(({ term }) => term?.serves === true);
-
-export const hostsOf = ({ replication, policy }: ProcessComponent): readonly string[] =>
-  replication?.peers.map(({ name }) => name) ?? policy.hosts ?? [];
 
 /** Several hosts may share an address, so a member that another one reports does not count. */
 export function memberOn({ members, hosts }: Survey, host: RosterHost): ConfiguredMember | undefined {

@@ -101,7 +101,10 @@ export class MoveRequests {
     const where = { kind: 'given-up', from: host, since: this.#mover.parts.context.stamp() } as const;
     for (const place of fleet.places().filter((each) => ownerOf(each) === host)) {
       const decisions = lastingDecisions(place.subject, host, fleet.restraints);
-      await this.#put({ ...place, where, refused: [host], order: undefined, decisions }, fleet, [fleet.unchanged(hostKey(host))]);
+      // A member must be announced to the store, so the controller replaces it like a lost one, but at once.
+      const release =
+        place.moveAfterMs === undefined ? { where, refused: [host], order: undefined, decisions } : { moveAfterMs: 0 };
+      await this.#put({ ...place, ...release }, fleet, [fleet.unchanged(hostKey(host))]);
     }
     const isOwn = (key: string): boolean =>
       [hostKey(host), drainKey(host), availabilityKey(host)].includes(key) || key.startsWith(`${RESTRAINTS_PREFIX}${host}/`);

@@ -419,6 +419,8 @@ export class HostPlacement implements PlacementControl {
     const { record, unchanged } = await this.#book.hostRecord(from);
     const mayLive = record !== undefined && record.left?.includes(place.subject) !== false;
     if (mayLive) return;
+    // Only the controller's replacement of a lost member announces its successor to the store.
+    if (movable.moveAfterMs !== undefined) return await this.promises.abandon(from, this.#book.records);
     const where: Whereabouts = { kind: 'given-up', from, since: this.#options.stamp() };
     await this.#book.write(this.#declared({ ...place, where }, movable), modRevision, { when: [unchanged] });
   }

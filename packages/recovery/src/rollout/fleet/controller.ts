@@ -270,6 +270,7 @@ export class FleetController {
     const { rules, host: own } = this.#options;
     const record = this.#record;
     const known = this.#options.hosts();
+    for (const host of this.#reasons.keys()) if (known.every(({ name }) => name !== host)) this.#reasons.delete(host);
     const ask = async ({ name, isHeard, report }: KnownHost): Promise<readonly HostSurvey[]> => {
       try {
         // A host that has only just started is worth a call before a revision is made without it.
