@@ -108,7 +108,7 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
   const recording = join(directory, 'facts.jsonl');
   const env = { PATH: process.env.PATH, HOME: directory, NODE_PATH: join(ROOT, 'node_modules'), REKNIT_RECORD_FACTS: recording };
   const reknit = (...args: string[]): Promise<{ readonly stdout: string; readonly stderr: string; readonly code?: number }> =>
-    promisify(execFile)(process.execPath, [join(ROOT, 'packages/cli/bin/reknit.mjs'), ...args], {
+    promisify(execFile)(process.execPath, [join(ROOT, 'packages/cli/dist/main.js'), ...args], {
       cwd: directory,
       env,
       maxBuffer: 2 ** 26,

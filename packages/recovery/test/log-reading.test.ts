@@ -117,7 +117,8 @@ describe('notices', () => {
     ['GET / 200', '', undefined],
   ])('after %j comes only %j, so the stalled message is %j', (before, after, stalled) => {
     const rhythms = new Rhythms();
-    for (let at = 0; at <= 120_000; at += 5000) rhythms.add([at < 60_000 ? before : after], at, 'all');
+    for (let at = 0; at <= 120_000; at += 5000)
+      rhythms.add([at < 60_000 ? before : after, ...Array(200).fill('  at frame')], at, 'all');
     expect(rhythms.stalled(120_000)?.line).toBe(stalled);
   });
 });

@@ -41,7 +41,7 @@ const CHANGE_MS: Millis = 15 * 60_000;
 export interface Examined {
   readonly view: SubjectView;
   readonly recorder: Recorder;
-  readonly neighbours: readonly Neighbour[];
+  readonly neighbours: () => readonly Neighbour[];
   readonly disks: NoticeFacts['disks'];
   readonly stamp: () => number;
 }
@@ -202,7 +202,8 @@ export class FactCollection {
   }
 
   async #collectNetwork(descriptors: readonly Descriptor[], mounts: readonly Mount[]): Promise<void> {
-    const { view, recorder, neighbours, stamp } = this.#of;
+    const { view, recorder, stamp } = this.#of;
+    const neighbours = this.#of.neighbours();
     const { managed } = view;
     const { errors, state } = this.#facts;
     const sockets = await readSockets();

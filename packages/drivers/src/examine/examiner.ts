@@ -1,16 +1,17 @@
 // The process driver's ability to find root causes: it samples all instances on one timer, and examines one on request.
+
 import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, createRedactor, type Millis, messageOf } from '@reknit/base';
 import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
 import { type DatabaseActivity, findRootCause, presentable } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
-import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { isLiving, readText } from '../process/proc-table.js';
 import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
 import { FactCollection } from './collect-facts.js';
+import type { Neighbour } from './dependency-facts.js';
 import { DiskTrends } from './disk-trends.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -27,7 +28,7 @@ export interface ExaminerOptions {
   readonly bySubject: ReadonlyMap<string, ManagedInstance>;
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
   readonly trees: ProcessTrees | undefined;
-  readonly logs: Logs;
+  readonly logs: { fileOf(instance: ManagedInstance['instance']): string };
   readonly secrets: Secrets;
 }
 
@@ -61,11 +62,12 @@ export class Examiner {
   async examine(subject: string, request: ExaminationRequest): Promise<Examination> {
     try {
       const view = this.#viewOf(subject);
-      const neighbours = [...this.#options.bySubject.keys()].map((name) => ({
-        view: this.#viewOf(name),
-        recorder: this.#recorders.get(name),
-        activity: this.databases.get(name),
-      }));
+      const neighbours = (): readonly Neighbour[] =>
+        [...this.#options.bySubject.keys()].map((name) => ({
+          view: this.#viewOf(name),
+          recorder: this.#recorders.get(name),
+          activity: this.databases.get(name),
+        }));
       const collection = new FactCollection(
         { view, recorder: this.#recorderOf(subject), neighbours, disks: this.#disks.disks, stamp: this.#stamp },
         request,

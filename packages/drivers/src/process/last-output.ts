@@ -6,6 +6,8 @@ import { CAUSES, type ErrorBlock, finalErrorsIn } from '@reknit/recovery/causes'
 export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */
 const LINES_MAX = 12;
+/** A line that only has the word "failed" somewhere explains an exit if it is among so many last ones. */
+const CLOSING_LINES = 4;
 const LINE_CHARACTERS_MAX = 240;
 const TOO_LONG = `(a line of more than ${LAST_BYTES_MAX / 1024} KiB, which  reknit logs  shows)`;
 const STACK_FRAME = /^\s+at /;
@@ -33,7 +35,10 @@ export function shownLines(lines: readonly string[]): readonly string[] {
 
 /** Returns the line that says why the program ended, or else the last line. */
 export function tellingLine(lines: readonly string[]): string | undefined {
-  const errors = finalErrorsIn(lines).filter(({ severity }) => severity !== 'remark');
+  const errors = finalErrorsIn(lines).filter(
+    ({ severity, headline, linesAfter }) =>
+      severity !== 'remark' && linesAfter < (TELLS_WHY.test(headline) ? LINES_MAX : CLOSING_LINES),
+  );
   const hasClue = ({ headline }: ErrorBlock): boolean =>
     CAUSES.some(({ name, clue }) => name !== 'new-error' && clue?.test(headline));
   const error = errors.find((each) => each.severity === 'trace' || hasClue(each) || TELLS_WHY.test(each.headline)) ?? errors[0];

@@ -191,6 +191,19 @@ it('neither the start after a crash nor the fence of a stopped process waits for
   expect(restarted()).toEqual(['n1', 'n2']);
 });
 
+it('a kill is no longer the cause once the next process exits by itself', async () => {
+  const { world, crash, pass, causes, agent } = await site({ policy: () => ({ soakMs: 30_000 }) });
+  const named = () => agent.engine.incidents().map(({ rootCause }) => rootCause?.name);
+  causes.set('n1', { ...LEAK, name: 'signalled' });
+  crash();
+  await pass(2);
+  expect(named()).toEqual(['signalled']);
+  causes.clear();
+  world.end(world.living('n1')!.identity.pid, { code: 3 });
+  await pass(2);
+  expect(named()).toEqual([undefined]);
+});
+
 it('a cause that is found after the page follows it, once', async () => {
   const { fail, pass, pages, causes } = await site({ restartCures: false });
   fail('n1');

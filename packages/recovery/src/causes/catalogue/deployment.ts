@@ -227,7 +227,7 @@ export const isBug = ({ headline }: LoggedError): boolean => BUG.test(headline) 
 /** Returns words such as "TypeError in orders.js:88", or the headline if the error has no type. */
 export function nameOfError({ headline, place }: LoggedError): string {
   const type = /\b[A-Z]\w{1,60}(?:Error|Exception)\b/.exec(headline)?.[0];
-  return `${type ?? `"${headline.replace(/^[\d\s:.,/TZ+-]{8,}/, '')}"`}${place === undefined ? '' : ` in ${place}`}`;
+  return `${type ?? `"${headline.replace(/^[\d\s:.,/TZ+-]{8,}(?:[A-Z]{3,4} \[\d+\] )?/, '')}"`}${place === undefined ? '' : ` in ${place}`}`;
 }
 
 export const newError: CauseEntry = {

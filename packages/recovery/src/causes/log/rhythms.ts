@@ -28,7 +28,8 @@ export class Rhythms {
   readonly #rhythms: Map<string, Rhythm> = new Map();
   #incompleteAt = 0;
 
-  add(lines: readonly string[], at: number, read: 'all' | 'part'): void {
+  add(output: readonly string[], at: number, read: 'all' | 'part'): void {
+    const lines = output.filter((line) => /^[\w[{]/.test(line) && requestIn(line) === undefined);
     if (read === 'part' || lines.length > LINES_MAX) this.#incompleteAt = at;
     for (const line of lines.slice(-LINES_MAX).flatMap(unpack)) {
       if (!/^[\w[]/.test(line) || requestIn(line) !== undefined || /\brequest\b/i.test(line) || mayHoldErrors(line)) continue;

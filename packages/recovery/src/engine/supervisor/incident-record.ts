@@ -126,7 +126,12 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
   const incident = step.open ?? step.handedOver;
   if (incident?.id !== id || (isPlannedChange(incident) && step.memory.exits.length === 0)) return;
   if (incident.examination === undefined) change(step, { examination: { samples: history, unavailable } });
-  const known = incident.rootCause;
+  const { rootCause: known, ...withoutCause } = step.incident;
+  // A signal explains one exit, but not why the next processes exit by themselves.
+  if (rootCause === undefined && known?.name === 'signalled' && step.memory.exits.at(-1)?.exit?.code !== undefined) {
+    step.self.incident = withoutCause;
+    return change(step, {}, 'the cause of its later exits is unknown');
+  }
   if (rootCause === undefined || (known?.confidence === 'confirmed' && rootCause.confidence === 'likely')) return;
   if (known?.name !== rootCause.name || known.confidence !== rootCause.confidence)
     change(step, { rootCause }, `root cause: ${describeRootCause(rootCause)}`);
