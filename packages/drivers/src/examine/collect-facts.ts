@@ -1,5 +1,6 @@
 // One examination. It reads the errors first, and then runs the other collectors side by side under one deadline.
 
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
 import type { ExaminationRequest } from '@reknit/recovery';
@@ -10,6 +11,7 @@ import {
   errorBlocksIn,
   type LoggedError,
   type NoticeFacts,
+  PARSING,
   portOf,
   portsIn,
   says,
@@ -23,7 +25,7 @@ import { startObstacle } from '../process/start-obstacle.js';
 import { configuredAmong, declaredAddresses, redactorForAnalysis } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
-import { collectChanges, collectDisks, collectPaths, type FileScope } from './file-facts.js';
+import { collectChanges, collectDisks, collectPaths, type FileScope, isForOtherProcessor } from './file-facts.js';
 import { LOCAL, REMOTE, within } from './lanes.js';
 import { type Mount, readMounts } from './mounts.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
@@ -88,7 +90,7 @@ export class FactCollection {
     recorder.logs.follow(recorder.habits.logFiles(view), mounts);
     this.#noteProbe();
     const process = this.#step('its processes', this.#collectProcess(descriptors));
-    await this.#step('its log', this.#collectErrors());
+    await this.#step('its log', this.#collectErrors(mounts));
     await Promise.all([
       process,
       this.#step('its files and disks', this.#collectFiles(mounts)),
@@ -126,7 +128,7 @@ export class FactCollection {
     this.#add({ probe: { outcome: answer.outcome, detail, path }, reported: answer.cause });
   }
 
-  async #collectErrors(): Promise<void> {
+  async #collectErrors(mounts: readonly Mount[]): Promise<void> {
     const { view, recorder, stamp } = this.#of;
     const { logs } = recorder;
     const { at, since, state, probe } = this.#facts;
@@ -144,6 +146,10 @@ export class FactCollection {
       return this.#add({
         errors: [once('system', whole(redact(startObstacle(view.managed.instance) ?? this.#request.startError)))],
       });
+    const program = resolve(view.managed.instance.cwd, view.managed.instance.command);
+    const isShellFailure = this.#facts.failedAtStart && [2, 126, 127].includes(this.#request.exit?.code ?? 0);
+    if (isShellFailure && (await isForOtherProcessor(program, mounts)))
+      return this.#add({ errors: [once('system', whole(`exec format error: ${program} is built for another processor`))] });
     await logs.read(view, stamp, state === 'exited' ? 'sample' : 'backlog');
     const final = state === 'exited' ? await logs.finalErrors(view, this.#run, since) : undefined;
     const logged = final
@@ -187,7 +193,8 @@ export class FactCollection {
     const { errors, since, at, failedAtStart } = this.#facts;
     const user = attempt(() => resolveAccount(view.managed.instance).ids) ?? { uid: habits.uid ?? process.geteuid?.() ?? 0 };
     const fullWhileWell = this.#of.disks.filter(({ fullSince = at }) => fullSince <= since).map(({ mount }) => mount);
-    const scope: FileScope = { view, habits, mounts, user, fullWhileWell, skewMs: Date.now() - stamp() };
+    const suspectsData = failedAtStart && errors.some((error) => says(error, PARSING));
+    const scope: FileScope = { view, habits, mounts, user, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
     const paths = await collectPaths(errors, scope);
     this.#add({ paths });
     this.#add({ disks: await collectDisks(paths, scope) });

@@ -6,6 +6,7 @@ import { attempt, createRedactor, type Millis, messageOf } from '@reknit/base';
 import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
 import { type DatabaseActivity, findRootCause, presentable } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
+import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { isLiving, readText } from '../process/proc-table.js';
 import type { ProcessTrees } from '../process/process-trees.js';
@@ -28,7 +29,7 @@ export interface ExaminerOptions {
   readonly bySubject: ReadonlyMap<string, ManagedInstance>;
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
   readonly trees: ProcessTrees | undefined;
-  readonly logs: { fileOf(instance: ManagedInstance['instance']): string };
+  readonly logs: Logs;
   readonly secrets: Secrets;
 }
 

@@ -42,6 +42,8 @@ export interface FileScope {
   readonly user: { readonly uid: number; readonly gid?: number | undefined };
   /** The mounts that were nearly full before its failure. */
   readonly fullWhileWell: readonly string[];
+  /** Data change all the time, so their changes count only if it cannot parse something at its start. */
+  readonly suspectsData: boolean;
   /** How far the times of files are ahead of stamps. */
   readonly skewMs: number;
 }
@@ -218,7 +220,8 @@ export async function collectChanges(
 ): Promise<CauseFacts['changes']> {
   const { managed } = scope.view;
   const { cwd, command, envFiles = [] } = managed.instance;
-  const beside = await Promise.all([cwd, join(cwd, 'config')].map((directory) => filesIn(directory, DEPLOYED_FILE, scope)));
+  const directories = ['.', 'config', ...(scope.suspectsData ? ['data', 'state', 'var', 'db', 'cache'] : [])];
+  const beside = await Promise.all(directories.map((directory) => filesIn(join(cwd, directory), DEPLOYED_FILE, scope)));
   const guessed = [
     ...declaredPaths(managed),
     ...paths.flatMap(({ path, isOwn }) => (isOwn ? [path] : [])),
@@ -230,4 +233,16 @@ export async function collectChanges(
     return { what, at: stats?.isFile() ? stats.mtimeMs - scope.skewMs : 0 };
   });
   return (await Promise.all(written)).filter(({ at }) => at > since).sort((a, b) => b.at - a.at);
+}
+
+/** The kernel refuses such a file, and the C library then hands it to a shell, whose syntax error says nothing of the reason. */
+export async function isForOtherProcessor(program: string, mounts: readonly Mount[]): Promise<boolean> {
+  const machineOf = (path: string): Promise<number | undefined> =>
+    onMountOf(path, mounts, async () => {
+      const file = await fs.promises.open(path);
+      const { buffer } = await file.read(Buffer.alloc(20), 0, 20, 0).finally(() => file.close());
+      return buffer.toString('latin1', 1, 4) === 'ELF' ? buffer.readUInt16LE(18) : undefined;
+    });
+  const [theirs, ours] = await Promise.all([program, process.execPath].map(machineOf));
+  return theirs !== undefined && ours !== undefined && theirs !== ours;
 }

@@ -35,7 +35,7 @@ import type {
 import { sameProcess } from '@reknit/recovery';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
-import type { Examiner } from '../examine/examiner.js';
+import { Examiner } from '../examine/examiner.js';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
 import type { ProcessComponent, ProcessRollout } from './component.js';
@@ -126,7 +126,7 @@ export class ProcessDriver implements Driver {
     this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf, instruments });
     this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf });
     this.#spawner = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets: this.#secrets };
-    this.examiner = this.#platform.examiner?.({ ...this.#spawner, instruments, bySubject, processOf });
+    if (this.#platform.hasProc) this.examiner = new Examiner({ ...this.#spawner, instruments, bySubject, processOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }
 

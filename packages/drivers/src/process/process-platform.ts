@@ -6,7 +6,6 @@ import { statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
-import { Examiner, type ExaminerOptions } from '../examine/examiner.js';
 import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import type { ProcessInstance } from './instantiate.js';
@@ -22,8 +21,8 @@ export interface ProcessPlatform {
   readonly groups: ProcessGroups;
   /** Without this method, processes are found by their group and their environment only. */
   trees?(runtime: TreesRuntime, directory: string): ProcessTrees;
-  /** Without it, no root cause is found and no history is kept. */
-  examiner?(options: ExaminerOptions): Examiner;
+  /** Its processes are those of /proc. Only then is a history kept, and a root cause looked for. */
+  readonly hasProc?: boolean;
   /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
   listenersOn?(port: number): readonly string[];
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
@@ -51,7 +50,7 @@ const DIGESTED_BYTES_MAX = 4 * 1024 * 1024;
 export const createProcessPlatform = (processes: Processes): ProcessPlatform => ({
   groups: createProcessGroups(processes),
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
-  examiner: (options) => new Examiner(options),
+  hasProc: true,
   listenersOn,
   holdsSocket,
   startObstacle,

@@ -1,5 +1,5 @@
 // What the collectors of a driver need to find a root cause.
-export { variablesIn } from './catalogue/deployment.js';
+export { PARSING, variablesIn } from './catalogue/deployment.js';
 export { wasKilled } from './catalogue/execution.js';
 export { certificateExpired, isSlowerThanUsual } from './catalogue/network.js';
 export { isFull, staleLockFile } from './catalogue/storage.js';

@@ -14,7 +14,7 @@ import {
 } from '../cause-entry.js';
 import type { CauseFacts, LoggedError } from '../facts.js';
 import { SERVER_ERROR } from '../log/lines.js';
-import { portsIn } from '../log/mentions.js';
+import { pathsIn, portsIn } from '../log/mentions.js';
 
 const missing = (kind: string, name: string | undefined): string =>
   name === undefined ? `a ${kind} that it needs is missing` : `the ${kind} ${name} is missing`;
@@ -106,17 +106,23 @@ const PROGRAM = anyOf(
   /there is no program "?([^\s";]+)|the interpreter "([^"]+)"|failed to execute (\S+): no such/,
 );
 
+const programIn = (error: LoggedError): string | undefined => (error.isFromSpawn ? pathsIn(error)[0] : captured(error, PROGRAM));
+
 export const missingProgram: CauseEntry = {
   name: 'missing-program',
   location: 'deployment',
   meaning: 'The command, its interpreter, or a program that it runs is not installed.',
   confirmedBy: 'Reknit does not find it either, or the exit code is 127',
   nextStep: 'install it, or correct PATH, the command or the first line of the script',
-  clue: PROGRAM,
-  fromError: (error, { exit }) => ({
-    summary: missing(says(error, /interpreter|\benv: /) ? 'interpreter' : 'program', captured(error, PROGRAM)),
-    support: confirmedIf(error.source === 'system' || exit?.code === 127),
-  }),
+  clue: anyOf(PROGRAM, /no such file/),
+  fromError(error, { exit }) {
+    const name = programIn(error);
+    if (name === undefined) return undefined;
+    return {
+      summary: missing(says(error, /interpreter|\benv: /) ? 'interpreter' : 'program', name),
+      support: confirmedIf(error.source === 'system' || exit?.code === 127),
+    };
+  },
   fromState: ({ exit }) => (exit?.code === 127 ? { summary: missing('program', undefined), support: 'guessed' } : undefined),
 };
 
@@ -170,7 +176,8 @@ export const missingFile: CauseEntry = {
   clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
   fromError(error, facts) {
     const paths = pathsOf(error, facts);
-    if ([missingLibrary, missingModule, missingProgram].some(({ clue }) => says(error, clue!))) return undefined;
+    if (programIn(error) !== undefined || [missingLibrary, missingModule].some(({ clue }) => says(error, clue!)))
+      return undefined;
     const file = paths.find(({ exists }) => !exists);
     // Any client can ask a web server for a file that does not exist.
     const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
@@ -190,7 +197,7 @@ const SETTING = anyOf(
   /(?:error|fail\w{0,3}|cannot|can't|unable|could not)\b.{0,40}\b(?:config|configuration|settings)\b|config(?:uration|parser)?[ .]?(?:file )?\w{0,24}(?:error|exception|invalid)/,
   /\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties)\b["']?(?::|,? line:? )\d|flag provided but not defined|ImproperlyConfigured|cannot assign requested address|EADDRNOTAVAIL/,
 );
-const PARSING = anyOf(
+export const PARSING: RegExp = anyOf(
   /JSON(?:Decode|Parse|Syntax)|(?:in|of|valid|after) JSON|\byaml[.:]|YAML(?:Exception|Parse)|\btoml(?:lib|Decode|:)|SAXParse|invalid character '|cannot unmarshal/,
   /NumberFormatException|invalid literal for|strconv\.\w+: parsing|invalid (?:URL|port|value|duration)|ERR_SOCKET_BAD_PORT|validation ?error|\bpars(?:e|ing) ?error|^usage: /,
 );
@@ -212,7 +219,10 @@ export const badConfiguration: CauseEntry = {
     // This entry knows least about why a file was rejected, so it must not outrank one that names the reason.
     const hasReason = says(error, /not found|no such|denied|resolve|cannot open|certificate|in use|not set/i);
     return {
-      summary: `it has an invalid configuration${file === undefined ? '' : ` in ${file}`}`,
+      summary:
+        file === undefined && !says(error, SETTING)
+          ? 'it cannot parse a setting or a file that it reads at its start'
+          : `it has an invalid configuration${file === undefined ? '' : ` in ${file}`}`,
       support: confirmedIf(named !== undefined && changed !== undefined && !hasReason && isFatal(error, facts)),
     };
   },

@@ -1,4 +1,5 @@
 // Causes in disks, mounts and the files on them.
+
 import { shellWord } from '@reknit/base';
 import { formatBytes } from '../../replication/step.js';
 import {
@@ -17,6 +18,7 @@ import {
   system,
 } from '../cause-entry.js';
 import type { CauseFacts, DiskFacts, LoggedError } from '../facts.js';
+import { PARSING } from './deployment.js';
 
 /** File systems refuse writes a little before the last block is used. */
 export const isFull = ({ bytes, state }: DiskFacts): boolean =>
@@ -261,16 +263,26 @@ export const staleLockFile: CauseEntry = {
   },
 };
 
+const DAMAGE = anyOf(
+  /corrupt|image is malformed|file is not a database|(?:checksum|crc) (?:mismatch|error|failed)|(?:wrong|bad|invalid|incorrect) (?:\w+ )?(?:checksum|magic)/,
+  /bad file format|wrong signature|short read|unexpected (?:EOF|end of file) reading|can't handle \w+ format|files are incompatible|Unpickling|ZipException|BadZipFile/,
+);
+const DATA_FILE = /\/(?:data|state|var|db|cache)(?:\/(?!config|settings)[^/]+)?\.(?:json|xml|ya?ml)$/;
+
 export const corruptData: CauseEntry = {
   name: 'corrupt-data',
   location: 'deployment',
   meaning: 'A data file is damaged, or has a format that this version cannot read.',
   nextStep: "keep a copy of the file, then repair it with the program's own tool or restore a backup",
-  clue: anyOf(
-    /corrupt|image is malformed|file is not a database|(?:checksum|crc) (?:mismatch|error|failed)|(?:wrong|bad|invalid|incorrect) (?:\w+ )?(?:checksum|magic)/,
-    /bad file format|wrong signature|short read|unexpected (?:EOF|end of file) reading|can't handle \w+ format|files are incompatible|Unpickling|ZipException|BadZipFile/,
-  ),
+  clue: anyOf(DAMAGE, PARSING),
   fromError(error, facts) {
+    if (!says(error, DAMAGE)) {
+      // A parser does not say whether it read data or settings, but the files that were written last do.
+      const isOfData = facts.failedAtStart && facts.changes.length > 0 && facts.changes.every(({ what }) => DATA_FILE.test(what));
+      return isOfData
+        ? { summary: `it cannot parse its data, probably in ${facts.changes[0]?.what}`, support: 'said' }
+        : undefined;
+    }
     if (says(error, /malloc|free\(\)|double free|double-linked/)) return undefined;
     return {
       summary: `${pathsOf(error, facts).find(({ exists }) => exists)?.path ?? 'one of its data files'} is corrupt`,

@@ -12,6 +12,8 @@ export interface ErrorBlock {
   readonly place?: string | undefined;
   /** The path of the HTTP request during which it happened. */
   readonly request?: string | undefined;
+  /** It was raised while another program was being started. */
+  readonly isFromSpawn?: true | undefined;
   /** The number of lines of output that follow it. */
   readonly linesAfter: number;
 }
@@ -51,6 +53,7 @@ class OpenBlock {
   headline: string;
   severity: ErrorBlock['severity'];
   place: string | undefined;
+  isFromSpawn: true | undefined;
   end: number;
   readonly lines: string[];
   readonly request: string | undefined;
@@ -81,6 +84,7 @@ class OpenBlock {
 
   #takeFrame(line: string): void {
     this.severity = 'trace';
+    if (/in [`']?(?:_execute_child|_execvpe|spawn)\b/.test(line)) this.isFromSpawn = true;
     if (this.place !== undefined && this.#mode !== 'python-frames') return;
     const found = LIBRARY.test(line) ? null : PLACE.exec(line);
     if (found !== null) this.place = `${found[1]}:${found[2]}`;
@@ -126,8 +130,8 @@ export function errorBlocksIn(output: readonly string[]): readonly ErrorBlock[] 
   }
   return blocks
     .filter((block) => block.lines.length > 0)
-    .map(({ headline, lines: kept, severity, place, request, end }) => {
-      return { headline, lines: kept, severity, place, request, linesAfter: lines.length - 1 - end };
+    .map(({ headline, lines: kept, severity, place, request, isFromSpawn, end }) => {
+      return { headline, lines: kept, severity, place, request, isFromSpawn, linesAfter: lines.length - 1 - end };
     });
 }
 

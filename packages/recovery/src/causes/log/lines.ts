@@ -68,7 +68,11 @@ export function withoutClientText(line: string): string {
   const isAccessLine = / HTTP\/\d| [1-5]\d\d$/.test(after);
   const hasReason = request[0].endsWith(':') || /^ (?:(?:-> )?5\d\d:? )?(?:failed|[\w.]{0,60}(?:error|exception))\b/i.test(after);
   const isMessage = ERROR_LEVEL.test(before) || (hasReason && !isAccessLine);
-  if (isMessage) return line.replace(CLIENT_FIELDS, '').replace(REQUEST, 'a request');
+  if (isMessage)
+    return line
+      .replace(CLIENT_FIELDS, '')
+      .replace(/(upstream: "\w+:\/\/(?!unix:)[^/"]*)[^"]*/, '$1')
+      .replace(REQUEST, 'a request');
   const status = (STATUS.exec(after) ?? STATUS.exec(before))?.[1];
   return status?.startsWith('5') ? `${SERVER_ERROR} ${status}` : '';
 }
