@@ -1,6 +1,8 @@
 // Chooses the hosts and the members' homes with which `reknit up -f FILE` starts, where the fleet knows better than the file.
+
 import { digestOfSource, ownRemoval, possibleClientUrls, removalOf, rosterIn } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
+import { orElse } from '../common/files.js';
 import { invalidError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
@@ -35,7 +37,9 @@ export async function withRunningHomes(plan: UpPlan, { fleet, tls }: ReknitFile)
   if (host === undefined || fleet === undefined || !isSpread(layout) || isPerHost(layout) || readLayout(dataDir)) return plan;
   const seats = hostAddressesOf(fleet);
   const access = { endpoints: [...new Set(possibleClientUrls(layout.nodes, seats))], tls, secretFile: host.secretFile };
-  await using client = connectTo(access);
+  // The checks of the start report a secret or a certificate that cannot be used.
+  await using client = orElse(() => connectTo(access), undefined);
+  if (client === undefined) return plan;
   const endpoint = (await readMembers(client, access)).find(isLed)?.endpoint;
   if (endpoint === undefined) return plan;
   const { members = [] } =

@@ -182,11 +182,11 @@ function warningsOf(situation: Situation, old: RosterHost | undefined): readonly
   ];
 }
 
-/** A numbered member stops with its host, and its successor copies from the others. The store itself guards the removal of any other. */
-export function whyNoMajorityWithout({ seen, isPerHost }: Situation, old: RosterHost): string | undefined {
-  const member = isPerHost ? undefined : memberOn(seen, old);
+/** A numbered member stops with its host, and its successor copies from the others. Any other is removed first. */
+export function whyNoMajorityWithout({ seen, added, isPerHost }: Situation, old: RosterHost): string | undefined {
+  const member = isPerHost && added !== undefined ? undefined : memberOn(seen, old);
   const reports = seen.roster.hosts.flatMap(({ name }) => (name === old.name ? [] : (reportOf(seen, name)?.subjects ?? [])));
-  const voters = seen.members.filter(({ role }) => role === 'voter');
+  const voters = seen.members.filter(({ role, id }) => role === 'voter' && !(isPerHost && id === member?.id));
   const left = voters.filter(({ name }) => reports.some(({ subject, activity }) => subject === name && activity === 'serving'));
   if (member === undefined || 2 * left.length > voters.length) return undefined;
   return `without ${member.name}, only ${left.length} of ${plural(voters.length, 'member')} would serve`;
@@ -207,7 +207,7 @@ export function refuseImpossible(situation: Situation): void {
   const shards = shardsOn(seen, memberOn(seen, old));
   const lack = whyNoMajorityWithout(situation, old);
   if (lack !== undefined)
-    throw new OperationError(lack, 'a numbered member moves only while a majority of others runs; see  reknit status');
+    throw new OperationError(lack, 'the store needs a majority, so first start or replace the hosts that are down');
   const tight = shards.find(({ replicas }) => isPerHost && added === undefined && replicas >= seen.members.length);
   if (tight !== undefined) throw new OperationError(`shard ${tight.name} needs ${plural(tight.replicas, 'member')}`, replace);
   const unled = on(situation, old).find((each) => isDatabase(each) && primaryOf(seen, each.name) === undefined);

@@ -84,7 +84,11 @@ export class StagedFile {
       !running.some((each) => each.name === component && isFront(each)) &&
       !(kind === 'refreshed' && causes.every((cause) => OF_HOSTS.test(cause)));
     const foreign = (await this.#apply(stage, { dryRun: true })).changes.find(isForeign);
-    if (foreign !== undefined) throw this.#differs(`${foreign.component ?? foreign.causes.join()} would be ${foreign.kind}`);
+    if (foreign !== undefined) {
+      const { component = 'a setting', kind, causes } = foreign;
+      const hint = causes.includes('cwd') ? ', and relative paths need the file in the same folder on all hosts' : '';
+      throw this.#differs(`${component} would be ${kind}${causes.length === 0 ? '' : ` for ${causes.join(', ')}`}${hint}`);
+    }
     writing(this.path, (real) => accessSync(dirname(real), constants.W_OK));
   }
 

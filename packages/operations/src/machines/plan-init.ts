@@ -43,8 +43,10 @@ export function planInit(dir: string, machines: readonly Machine[], given: Parti
     throw invalidError('--client-port and --agent-port overlap', 'each also takes the next port, so leave a gap');
   const fresh = machines.filter(({ name }) => !existsSync(yamlPath(dir, name)));
   for (const machine of machines) if (!fresh.includes(machine)) refuseOtherAddress(dir, settings, machine);
-  const isFounding = isDeepStrictEqual(agentsOf(settings, machines), agentsOf(settings, founders));
   const latest = latestYaml(dir, settings) ?? reknitYaml(settings, founders);
+  // A founder that was removed comes back as a new machine.
+  const isListed = ({ name }: Machine): boolean => Object.hasOwn(parsed(latest, settings).fleet?.hosts ?? {}, name);
+  const isFounding = fresh.every(isListed) && isDeepStrictEqual(agentsOf(settings, machines), agentsOf(settings, founders));
   const yaml = isFounding ? latest : withChangedHosts(latest, agentsOf(settings, machines));
   const file = parsed(yaml, settings);
   const secret = secretOf(dir);
