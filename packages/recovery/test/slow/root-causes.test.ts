@@ -275,6 +275,17 @@ describe('of instances that all fail alike', () => {
   });
 });
 
+it('of programs that fail together for different causes, the one that a restart cures is restarted', async () => {
+  const { fail, pass, restarted, agent } = await site();
+  fail('n1', DISK);
+  fail('n2', DISK);
+  await pass(2);
+  fail('n3', LEAK);
+  await pass(5);
+  expect(agent.engine.incidents().at(-1)).toMatchObject({ subject: 'n3', diagnosis: { verdict: 'correlated' } });
+  expect(restarted()).toEqual(['n3']);
+});
+
 it('repairs that only wait leave their slots to the dependency that they wait for', async () => {
   const { agent, fail, pass, restarted } = await site({ policy: (name) => ({ dependsOn: name === 'n3' ? [] : ['n3'] }) });
   agent.engine.pause({ subject: 'n3', forMs: 45_000, by: 'test' });

@@ -60,7 +60,9 @@ function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
   const { outsideCause, trial } = view.hostView(state, step.memory);
   const isOfHost = outsideCause?.rootCause.location === 'host' && outsideCause.goneAt === undefined;
   if (isOfHost && view.canMove(open?.id, 'controller')) return [['relocate'], ['restart'], ['page']];
-  if (verdict !== 'correlated' || (trial ?? outsideCause) === undefined) return undefined;
+  // A cause in its own process is not shared, however many others fail at that time.
+  const isOwn = open?.rootCause?.restartCures === true && policy.state !== 'volatile';
+  if (verdict !== 'correlated' || ((trial ?? outsideCause) === undefined && !isOwn)) return undefined;
   const facts = open?.diagnosis?.facts;
   const blamesChange = facts !== undefined && justChanged(facts) && view.driverCan('roll-back') && outsideCause === undefined;
   return blamesChange ? [['wait'], ['roll-back'], ['restart'], ['page']] : [['restart'], ['page']];
