@@ -1,5 +1,6 @@
 // The part that `up` and `run` share: they run everything under one agent in the foreground and print its events, until a signal
 // stops all of it in order.
+
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
 import { restoreLimits } from '@reknit/drivers';
@@ -25,6 +26,7 @@ import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { findWrappers } from '../invocation.js';
+import { causeLines } from '../output/causes.js';
 import { instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
@@ -102,7 +104,7 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
-      const code = await exitCodeOfStart(cluster, hasKeyspaces);
+      const code = await concludeStart(cluster, hasKeyspaces, terminal);
       // Repeating the command must not leave one more process behind each time.
       if (agent === 'attached') {
         cluster.close();
@@ -145,12 +147,19 @@ async function warnOfEtcd(dataDir: string, { isDetached }: Foreground, tell: (te
   if (isDetached === true) for (const text of await warningsOfEtcd(dataDir)) tell(text);
 }
 
-async function exitCodeOfStart(cluster: SupervisedCluster, hasKeyspaces: Promise<boolean>): Promise<number> {
+/** Returns the exit code. Each failure is printed last, because its events may have scrolled away. */
+async function concludeStart(cluster: SupervisedCluster, hasKeyspaces: Promise<boolean>, terminal: Terminal): Promise<number> {
   if (!(await hasKeyspaces)) return EXIT.failed;
   const status = await cluster.agentStatus().catch(() => undefined);
   const hasFailed = ({ state, incident, escalated }: SubjectStatus): boolean =>
     state === 'halted' || state === 'waiting' || escalated !== undefined || (state !== 'living' && incident !== undefined);
-  return status === undefined || status.subjects.some(hasFailed) ? EXIT.failed : EXIT.ok;
+  const failed = status?.subjects.filter(hasFailed) ?? [];
+  for (const { subject, rootCause, state, reason = state } of failed) {
+    const about = `${subject} has failed`;
+    for (const line of ['', ...(rootCause ? causeLines(terminal.paint, about, rootCause) : [`  ${about}: ${reason}`])])
+      terminal.line(line);
+  }
+  return status === undefined || failed.length > 0 ? EXIT.failed : EXIT.ok;
 }
 
 /** Returns whether they are as declared. A failure is only told, because the members and components that run must not be stopped for it. */

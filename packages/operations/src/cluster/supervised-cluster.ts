@@ -322,7 +322,7 @@ export class SupervisedCluster {
       const failure = failures[at];
       if (failure === undefined || told.has(subject)) continue;
       told.add(subject);
-      tell(`${failure.message}. ${subjects.length > 1 ? 'Everything else is running; it' : 'It'} will be retried.`);
+      tell(`${failure.message}. It will be retried.`);
     }
   }
 
