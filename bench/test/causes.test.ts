@@ -26,6 +26,14 @@ test('no recorded error is confirmed on a system on which nothing is wrong', () 
   }
 });
 
+test("another program's pid file is not blamed for a locked database", () => {
+  const { facts } = RECORDINGS.find(({ name }) => name === 'py-sqlite-lock')!;
+  const paths = [
+    { named: 'a.pid', path: '/srv/a.pid', isOwn: true, exists: true, mount: '/', holder: { pid: 7, name: 'nginx' } },
+  ];
+  expect(findRootCause({ ...facts, paths })?.summary).toBe('its database file is locked');
+});
+
 test('the guide to adding a fault lists every cause', () => {
   const guide = readFileSync(new URL('../src/causes/README.md', import.meta.url), 'utf8');
   for (const { name } of CAUSES) expect(guide).toContain(`\`${name}\``);

@@ -15,6 +15,7 @@ const MARKED: readonly RegExp[] = [
   /(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g,
   /(\b\w+:\/\/[^\s:/@]*:)[^\s/@]+(?=@)/g,
   /(\b(?:authorization|proxy-authorization|cookie|set-cookie)["']?\s*[:=]\s*["']?)[^\r\n"']+/gi,
+  /((?<![\w-])(?:-u|--user)["', =]{1,4}[a-z][\w.@-]{0,64}:)(?:\(left out\)|(?!\/\/)[^\s"'\\]+)/g,
   /(\bbearer\s+)[\w.~+/-]+=*/gi,
 ];
 

@@ -47,7 +47,9 @@ test('an error is found after a line of 100 MB and binary output', async () => {
 
 test('no part of a secret is shown, even if it looks like a path', async () => {
   const { causeAfter } = running({ env: { KEY: 'first/half+second/half', PLACE: '/hidden/place' } });
-  const cause = await causeAfter('error: first/half+second/half /hidden/place: no such file, password=opensesame\n');
+  const cause = await causeAfter(
+    'error: first/half+second/half /hidden/place: no such file, password=opensesame, -u admin:sesame2\n',
+  );
   expect(cause?.name).toBe('missing-file');
   expect(JSON.stringify(cause)).not.toMatch(/half|hidden|sesame/);
 });
@@ -64,6 +66,23 @@ test('an exit is explained by the output of that process, while the next one run
   bench.start(driver);
   for (const examination of await Promise.all([before, driver.examine(SUBJECT, { exit })]))
     expect(examination?.rootCause).toMatchObject({ summary: 'the program absent-tool is missing', confidence: 'confirmed' });
+});
+
+test('a kill is a cause only if the agent did not send it', async () => {
+  const bench = new DriverBench();
+  const driver = bench.driver({});
+  const fenced = bench.start(driver);
+  await driver.fence(SUBJECT, fenced.process, 60_000);
+  expect((await driver.examine(SUBJECT, await fenced.ended))?.rootCause).toBeUndefined();
+  const killed = bench.start(driver);
+  process.kill(killed.process.pid, 'SIGKILL');
+  expect((await driver.examine(SUBJECT, await killed.ended))?.rootCause?.name).toBe('signalled');
+});
+
+test('a program that turns itself into a daemon is told to stay in the foreground', async () => {
+  const bench = new DriverBench();
+  const driver = bench.driver({ command: ['sh', '-c', 'sleep 600 &'] });
+  expect((await driver.examine(SUBJECT, await bench.start(driver).ended))?.rootCause?.nextStep).toContain('foreground');
 });
 
 test('a call that hangs is given up, and no other one begins beside it', async () => {

@@ -60,6 +60,11 @@ describe('error blocks', () => {
     ['http: panic serving 10.0.0.9:51234: in main.go:12', []],
   ])('the addresses in %j', (line, addresses) => expect(addressesIn({ lines: [line] })).toEqual(addresses));
 
+  test("npm's hints belong to its first line", () => {
+    const blocks = blocksOf('npm error Missing script\nnpm error\nnpm error   npm stars');
+    expect(blocks).toMatchObject([{ headline: 'npm error Missing script' }]);
+  });
+
   test('a date is no path', () => {
     expect(pathsIn({ lines: ['2025/01/02 cannot use /srv/a.db.'] })).toEqual(['/srv/a.db']);
   });

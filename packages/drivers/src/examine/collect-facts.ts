@@ -53,7 +53,7 @@ export class FactCollection {
   readonly #of: Examined;
   readonly #request: ExaminationRequest;
   readonly #deadline: Millis = performance.now() + EXAMINATION_MS_MAX;
-  readonly #run: Run;
+  readonly run: Run;
   readonly #pids: readonly number[];
   readonly #probe: AskedProbe | undefined;
   #facts: CauseFacts;
@@ -66,16 +66,17 @@ export class FactCollection {
     const probe = recorder.checkProbes(view, living.length > 0);
     this.#of = examined;
     this.#request = request;
-    this.#run = exit !== undefined && living.length > 0 ? (recorder.previous ?? recorder.run) : recorder.run;
+    this.run = exit !== undefined && living.length > 0 ? (recorder.previous ?? recorder.run) : recorder.run;
     this.#pids = exit === undefined && startError === undefined ? living : [];
     this.#probe = this.#pids.length > 0 ? probe : undefined;
     this.#facts = {
       subject: view.managed.instance.subject,
       at: stamp(),
       state: this.#state(),
-      since: hasServed(this.#run) ? suspectSince(this.#run, onset) : this.#run.startedAt,
+      since: hasServed(this.run) ? suspectSince(this.run, onset) : this.run.startedAt,
       exit: startError === undefined ? exit : undefined,
-      failedAtStart: !hasServed(this.#run),
+      hasDaemonised: exit?.code === 0 && view.managed.hasDaemonised === true,
+      failedAtStart: !hasServed(this.run),
       history: recorder.historyUntilNow(this.#pids, this.#probe),
       ...{ errors: [], disks: [], paths: [], takenPorts: [], peers: [], dependencies: [], setVariables: [], changes: [] },
     };
@@ -104,7 +105,7 @@ export class FactCollection {
   #state(): CauseFacts['state'] {
     const { exit, onset, startError } = this.#request;
     if (this.#pids.length === 0) return (exit ?? onset ?? startError) === undefined ? 'well' : 'exited';
-    if (this.#run.well === undefined) return 'starting';
+    if (this.run.well === undefined) return 'starting';
     return onset !== undefined || (this.#probe?.answer.outcome ?? 'good') !== 'good' ? 'failing' : 'well';
   }
 
@@ -151,9 +152,9 @@ export class FactCollection {
     if (isShellFailure && (await isForOtherProcessor(program, mounts)))
       return this.#add({ errors: [once('system', whole(`exec format error: ${program} is built for another processor`))] });
     await logs.read(view, stamp, state === 'exited' ? 'sample' : 'backlog');
-    const final = state === 'exited' ? await logs.finalErrors(view, this.#run, since) : undefined;
+    const final = state === 'exited' ? await logs.finalErrors(view, this.run, since) : undefined;
     const logged = final
-      ?.filter((block) => !hasServed(this.#run) || !logs.errors.isUsual(block, since))
+      ?.filter((block) => !hasServed(this.run) || !logs.errors.isUsual(block, since))
       .map((block) => once('log', block));
     // A health page names its checks as it likes, so it is read as plain text.
     const body = redact(this.#probe?.answer.body ?? '')
@@ -184,7 +185,7 @@ export class FactCollection {
   }
 
   #usual(): ReturnType<Recorder['habits']['usualBefore']> {
-    return this.#of.recorder.habits.usualBefore(this.#run.well?.to ?? this.#run.startedAt);
+    return this.#of.recorder.habits.usualBefore(this.run.well?.to ?? this.run.startedAt);
   }
 
   async #collectFiles(mounts: readonly Mount[]): Promise<void> {
@@ -199,8 +200,8 @@ export class FactCollection {
     this.#add({ paths });
     this.#add({ disks: await collectDisks(paths, scope) });
     if (errors.length === 0) return;
-    const { startedAt, component } = this.#run;
-    const lastGood = failedAtStart || at - startedAt < CHANGE_MS ? this.#run.lastGood : undefined;
+    const { startedAt, component } = this.run;
+    const lastGood = failedAtStart || at - startedAt < CHANGE_MS ? this.run.lastGood : undefined;
     const isRedeclared =
       lastGood !== undefined &&
       (digestOf(lastGood.component) !== digestOf(component) || lastGood.component.release !== component.release);

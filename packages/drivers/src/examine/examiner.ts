@@ -56,6 +56,12 @@ export class Examiner {
     this.#plan();
   }
 
+  /** The agent is about to stop or kill this process. */
+  noteEnding(subject: string, { pid }: ProcessIdentity): void {
+    const recorder = this.#recorders.get(subject);
+    if (recorder !== undefined && this.#options.processOf(subject)?.pid === pid) recorder.run.isEndedByAgent = true;
+  }
+
   notices(subject: string): readonly SubjectNotice[] {
     return this.#recorders.get(subject)?.notices ?? [];
   }
@@ -76,7 +82,9 @@ export class Examiner {
       const facts = await collection.collect();
       const recording = process.env.REKNIT_RECORD_FACTS;
       if (recording !== undefined) attempt(() => appendFileSync(recording, `${JSON.stringify(facts)}\n`, { mode: 0o600 }));
-      const cause = findRootCause(facts);
+      const { run } = collection;
+      if (facts.exit === undefined || !run.isEndedByAgent) run.lastCause = findRootCause(facts);
+      const cause = run.lastCause;
       const redact = createRedactor(view.secrets());
       const unavailable = collection.unavailable.map((text) => redact(text));
       return { at: facts.at, ...(cause && { rootCause: presentable(cause, redact) }), unavailable, history: facts.history };

@@ -150,7 +150,7 @@ function denialIn({ entries, exists }: Walked, name: string, { user, view, skewM
     ({ path, stats }) => stats.isDirectory() && (name.startsWith('/') || !isBelow(dirname(cwd), path)),
   );
   const uses: readonly Denial['to'][] =
-    last.path === resolve(cwd, command) ? ['execute'] : exists ? ['read', 'write'] : ['write'];
+    last.path === resolve(cwd, command) ? ['execute'] : exists && !/[._]log$|\.pid$/.test(name) ? ['read', 'write'] : ['write'];
   const needs = [...passed.map((entry) => ({ ...entry, to: 'enter' as const })), ...uses.map((to) => ({ ...last, to }))];
   // Replacing or removing a file writes to its directory.
   if (exists && last.stats.isFile() && last.stats.uid === user.uid) needs.push({ ...entries.at(-2)!, to: 'write' });

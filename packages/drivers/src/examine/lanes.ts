@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import { answerTimeout } from '../answer-timeout.js';
 
 const CALL_MS_MAX: Millis = 1000;
+const WAITS_MAX = 3;
 
 /** Returns undefined if the work fails or is late. It is not cancelled. */
 export function within<Value>(ms: Millis, work: Promise<Value>): Promise<Value | undefined> {
@@ -33,9 +34,13 @@ export class Lane {
       return isWanted ? call() : undefined;
     });
     this.#queue = work.catch(() => undefined).then(() => (this.#running = undefined));
-    const result = await within(CALL_MS_MAX, work);
+    const settled = work.catch(() => undefined).then((value) => ({ value }));
+    let result: Awaited<typeof settled> | undefined;
+    // Many programs may fail at once, and a long queue that moves is worth the wait.
+    for (let waits = 0; waits < WAITS_MAX && result === undefined && this.stuckOn === undefined; waits++)
+      result = await within(CALL_MS_MAX, settled);
     isWanted = false;
-    return result;
+    return result?.value;
   }
 }
 

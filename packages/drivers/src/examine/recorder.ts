@@ -1,7 +1,7 @@
 // Keeps the history of one instance across its restarts, and derives its notices. A sample reads two small files of each process.
 import type { Millis } from '@reknit/base';
 import { createRedactor } from '@reknit/base';
-import type { HistorySample, Instruments, SubjectNotice, TailPosition } from '@reknit/recovery';
+import type { HistorySample, Instruments, RootCause, SubjectNotice, TailPosition } from '@reknit/recovery';
 import { isSlowerThanUsual, type NoticeFacts, noticesOf, presentable, Rhythms, Trend } from '@reknit/recovery/causes';
 import type { ProcessComponent } from '../process/component.js';
 import { usageOfProcess } from '../process/usage.js';
@@ -29,6 +29,9 @@ export interface Run {
   to?: TailPosition | undefined;
   /** The last stretch of time in which it passed all its probes, or lived if it has none. */
   well?: { readonly from: number; readonly to: number };
+  /** Such an exit has no cause of its own, so the last one that was found stands. */
+  isEndedByAgent?: true;
+  lastCause?: RootCause | undefined;
   /** The last run before it that was well. */
   readonly lastGood: Pick<Run, 'startedAt' | 'component'> | undefined;
 }

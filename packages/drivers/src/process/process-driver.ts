@@ -323,6 +323,7 @@ export class ProcessDriver implements Driver {
   }
 
   fence(subject: string, process: ProcessIdentity, withinMs: Millis): Promise<FenceOutcome> {
+    this.examiner?.noteEnding(subject, process);
     return this.#untouchable(subject) ?? endByForce(this.#host, this.#incarnations.groupOf(subject, process), withinMs);
   }
 
@@ -333,6 +334,7 @@ export class ProcessDriver implements Driver {
   async stop(subject: string, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome> {
     const { graceMs: ownGraceMs = graceMs, ...how } = this.#managed(subject).component.stop;
     const group = this.#incarnations.groupOf(subject, process);
+    this.examiner?.noteEnding(subject, process);
     const stopping = this.#untouchable(subject) ?? endInOrder(this.#host, group, { ...how, graceMs: ownGraceMs });
     this.#stopping.set(subject, stopping);
     return await stopping.finally(() => this.#stopping.delete(subject));

@@ -144,6 +144,8 @@ export interface CauseFacts {
   /** What happened after this moment may belong to the failure. */
   readonly since: number;
   readonly exit?: ExitStatus | undefined;
+  /** It exited with code 0, and left processes behind. */
+  readonly hasDaemonised?: boolean;
   /** The process in question has never been well. */
   readonly failedAtStart: boolean;
   readonly probe?: { readonly outcome: ProbeOutcome; readonly detail: string; readonly path?: string | undefined } | undefined;

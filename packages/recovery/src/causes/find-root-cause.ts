@@ -150,7 +150,7 @@ function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number
 function describe({ entry, finding, error }: Candidate, facts: CauseFacts): RootCause {
   const { summary, blamed, location = entry.location, nextStep = entry.nextStep } = finding;
   const line = error && [error.headline, ...error.lines].find((each) => entry.clue?.test(each));
-  const changes = location === 'deployment' ? facts.changes.slice(0, 2) : [];
+  const changes = [newError, badConfiguration, missingVariable, wrongRuntime].includes(entry) ? facts.changes.slice(0, 2) : [];
   // A banner such as "FATAL CONFIG FILE ERROR" leaves the detail to the last line.
   const last =
     entry === badConfiguration && facts.state === 'exited'

@@ -110,11 +110,19 @@ export const databaseConnections: CauseEntry = {
 /** A server that calls nobody gives its probe its own errors. */
 const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
 
-const REFUSALS: readonly (readonly [RegExp, string])[] = [
-  [/OOM command not allowed/, 'it has reached its memory limit (maxmemory)'],
-  [/\bMISCONF\b/, 'it cannot save to its disk'],
-  [/READONLY You can't|in a read-only transaction|--(?:super-)?read-only option/, 'it is read-only, as a replica is'],
-  [/\bNOREPLICAS\b/, 'it has too few replicas'],
+const REFUSALS: readonly (readonly [clue: RegExp, reason: string, nextStep: string])[] = [
+  [/OOM command not allowed/, 'it has reached its memory limit (maxmemory)', 'raise maxmemory, or set an eviction policy'],
+  [
+    /\bMISCONF\b/,
+    'it cannot save to its disk',
+    "check the space and the permissions of the database's directory; its log gives the reason",
+  ],
+  [
+    /READONLY You can't|in a read-only transaction|--(?:super-)?read-only option/,
+    'it is read-only, as a replica is',
+    'connect to the primary',
+  ],
+  [/\bNOREPLICAS\b/, 'it has too few replicas', 'bring its replicas back'],
 ];
 
 export const writesRefused: CauseEntry = {
@@ -126,12 +134,13 @@ export const writesRefused: CauseEntry = {
   clue: anyOf(...REFUSALS.map(([clue]) => clue)),
   fromError(error, facts) {
     const { words, blamed, dependency } = calleeOf(error, facts, (each) => each.dependency?.database !== undefined);
-    const reason = REFUSALS.find(([clue]) => says(error, clue))?.[1];
+    const [, reason, nextStep = ''] = REFUSALS.find(([clue]) => says(error, clue)) ?? [];
     const memory = says(error, /OOM/) ? dependency?.database?.memory : undefined;
     if (reason === undefined) return undefined;
     return {
       summary: `${isAboutItself(error.source, blamed) ? 'it' : words} refuses writes, because ${reason}`,
       support: confirmedIf(isNearLimit(memory)),
+      nextStep,
       blamed,
       evidence: [memory && seen(`it uses ${formatBytes(memory.used)} of ${formatBytes(memory.limit)}`)],
     };

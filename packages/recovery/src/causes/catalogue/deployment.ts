@@ -210,6 +210,10 @@ export const badConfiguration: CauseEntry = {
   confirmedBy: 'it exits over a configuration file that was just changed',
   nextStep: 'correct the setting, or undo the last change',
   clue: anyOf(SETTING, PARSING),
+  fromState({ hasDaemonised }) {
+    const nextStep = 'make it stay in the foreground: turn its daemon option off, or remove the  &  from its script';
+    return hasDaemonised ? { summary: 'it puts itself into the background', support: 'observed', nextStep } : undefined;
+  },
   fromError(error, facts) {
     const named = pathsOf(error, facts).find(({ path, exists }) => exists && CONFIG_FILE.test(path))?.path;
     const changed = facts.changes.find(({ what }) => (named === undefined ? CONFIG_FILE.test(what) : what === named))?.what;

@@ -211,7 +211,13 @@ export const lockHeld: CauseEntry = {
   clue: LOCK_CLUE,
   fromError(error, facts) {
     const named = pathsOf(error, facts);
-    const { path, holder, isOwn } = (named.length > 0 ? named : facts.paths).find((each) => each.holder !== undefined) ?? {};
+    // Other programs keep their pid files in the same directory.
+    const isAboutPid = says(error, /pid|running|another/i);
+    const isDatabase = says(error, /database|SQLITE/i);
+    const unnamed = facts.paths.filter(({ path }) =>
+      path.endsWith('.pid') ? isAboutPid : !(isDatabase && /lo?ck$/i.test(path)),
+    );
+    const { path, holder, isOwn } = (named.length > 0 ? named : unnamed).find((each) => each.holder !== undefined) ?? {};
     if (holder === undefined)
       return says(error, /database is locked|SQLITE_BUSY/i)
         ? { summary: 'its database file is locked', support: 'said' }

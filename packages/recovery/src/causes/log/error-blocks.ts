@@ -78,6 +78,7 @@ class OpenBlock {
     else if (/^goroutine \d|^runtime stack:/.test(line)) this.#mode = 'go-frames';
     else if (this.#mode === 'go-frames') return GO_FRAME.test(line) || /^\s/.test(line);
     else if (CONTINUED.test(line)) this.#takeDetail(line);
+    else if (/^npm (?:error|ERR!)/.test(line) && this.headline.startsWith('npm ')) this.#add(line);
     else return false;
     return true;
   }
