@@ -92,6 +92,8 @@ test.runIf(RELEASED)(
     for (const name of ['db', 'cache']) await succeed('switchover', name, '--to', 'a');
     await roles();
     declare(['b', 'c']);
+    const plan = await bench.on('b', 'apply', '-f', 'reknit.yaml', '--fleet', '--dry-run');
+    expect(plan.output + plan.errors).toMatch(/to 2 instances: db-1.*db-1 is the primary/s);
     await succeed('apply', '-f', 'reknit.yaml', '--fleet');
     await expectTwoLeft();
 

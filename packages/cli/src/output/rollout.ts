@@ -37,8 +37,9 @@ export function showChanges({ line, paint }: Terminal, changes: readonly Change[
 
 function detailOf({ kind, component, subjects, causes, instances }: Change): string {
   if (component === undefined && causes[0]?.startsWith('host ')) return 'once it can take the revision';
+  if (causes.join() === 'digest') return 'in place: only its text has changed';
   if (kind === 'refreshed') return component === undefined ? 'in place' : `in place: ${causes.join(', ')}`;
-  if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances`;
+  if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances: ${subjects.join(', ')}`;
   return causes.length === 0 ? subjects.join(', ') : `${subjects.join(', ')}: ${causes.join(', ')}`;
 }
 

@@ -9,7 +9,7 @@ export async function rolloutWarnings(
   components: readonly ProcessComponent[],
   changes: readonly Change[],
 ): Promise<readonly string[]> {
-  if (!changes.some(({ kind }) => kind === 'restarted')) return [];
+  if (!changes.some(({ kind }) => kind === 'restarted' || kind === 'scaled')) return [];
   const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
   return warningsOfRestarts(components, changes, status?.subjects ?? []);
 }
@@ -22,7 +22,7 @@ export function warningsOfRestarts(
   const restarted = components.filter(({ name }) =>
     changes.some(({ kind, component }) => kind === 'restarted' && component === name),
   );
-  return restarted.flatMap((component) => {
+  const ofRestarts = restarted.flatMap((component) => {
     const { name, ports, detect, verify } = component;
     const own = subjects.filter(({ subject }) => subjectsOf(component).includes(subject));
     const stopped = own.filter(({ state }) => state === 'parked').map(({ subject }) => subject);
@@ -35,4 +35,12 @@ export function warningsOfRestarts(
         : []),
     ];
   });
+  const leaving = changes.flatMap((change) => ((change.instances?.to ?? 0) > 0 ? change.subjects : []));
+  const primaries = subjects.filter(({ subject, isPrimary }) => isPrimary === true && leaving.includes(subject));
+  return [
+    ...ofRestarts,
+    ...primaries.map(
+      ({ subject }) => `warning: ${subject} is the primary, so it is switched over first, which ends its open connections`,
+    ),
+  ];
 }

@@ -223,6 +223,9 @@ export class Attempt {
     const now = this.#statusIn(view);
     // The instance has moved on while the order was considered, so the step looks at it again.
     if (now?.state !== this.#seen?.state || now?.incident !== this.#seen?.incident) return wait(LOOK_EVERY_MS.restraint);
+    // The role of a database may still hold it back for what it has found under the last declaration.
+    const isDownDatabase = now?.process === undefined && view.instances().policy(subject).replication !== undefined;
+    if (isDownDatabase && view.now - this.#since < HELD_FOR_MS) return wait(LOOK_EVERY_MS.restraint);
     if (ifRefused === 'stop-first') return { command: { kind: 'check', subject, for: 'stop' } };
     // The process was left alone, so its log says nothing about the refusal.
     this.#fail(view, result.failure, []);
