@@ -2,6 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { testAuthority } from '../support/certificates.js';
+import { S3_ENV_FILE, startS3 } from '../support/s3-server.js';
 import { NOTE_CLIENTS, PASSWORD_LINES } from '../support/note-clients.js';
 import { freePortBlock } from '../support/ports.js';
 import { filesIn } from '../support/postgres-backup.js';
@@ -123,6 +125,47 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
     await staging.stopAndLose('.reknit');
     await staging.up({ instances: 2, ...ADOPT });
     await staging.serving();
+  }, 300_000);
+
+  test('in S3, a restore into a new history completes after a kill of its agent, and can be undone', async () => {
+    const { site, up, verified, add, json, notes, restore, serving } = await openDeployment(driver);
+    const authority = await testAuthority(site.directory);
+    const s3 = await startS3(site.path('s3'), await authority.issue('s3'));
+    onTestFinished(() => s3.kill());
+    site.write('s3.env', S3_ENV_FILE);
+    const access = { endpoint: s3.endpoint, envFile: 's3.env', caFile: authority.caFile };
+    await up({ backup: { to: 's3://backups/db', ...access } });
+    await verified();
+    await add('early');
+    await json('backup', 'now');
+    fs.cpSync(site.path('s3/backups/db'), site.path('s3/backups/copy'), { recursive: true });
+    await s3.kill();
+    await s3.start();
+    await add('late');
+
+    const from = [
+      '--from',
+      's3://backups/copy',
+      '--s3-endpoint',
+      s3.endpoint,
+      '--env-file',
+      's3.env',
+      '--ca-file',
+      access.caFile,
+    ];
+    const restoring = site.command('restore', ...DB, ...from, '--confirm', 'db', '--force');
+    await expect
+      .poll(() => ['var', 'var/db-1'].flatMap((each) => fs.readdirSync(site.path(each))).join(), { ...PATIENCE, interval: 10 })
+      .toContain('reknit-replaced');
+    process.kill(site.agent(), 'SIGKILL');
+    expectFailure(await restoring, 1, 'the next agent completes the restore');
+    await serving();
+    await notes().toEqual(['early']);
+    await verified();
+    const { history, undoTo, undoHistory } = await json('backup', 'list');
+    await restore('--force', '--history', undoHistory, '--to', new Date(undoTo).toISOString());
+    await notes().toEqual(['early', 'late']);
+    expect(await json('backup', 'list')).toMatchObject({ otherHistories: [{ name: 'main' }, { name: history }] });
   }, 300_000);
 
   test('an adopted copy of the data directory gets a history of its own, which an empty database does not hide', async () => {
