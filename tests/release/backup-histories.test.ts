@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { testAuthority } from '../support/certificates.js';
-import { S3_ENV_FILE, startS3 } from '../support/s3-server.js';
 import { NOTE_CLIENTS, PASSWORD_LINES } from '../support/note-clients.js';
 import { freePortBlock } from '../support/ports.js';
 import { filesIn } from '../support/postgres-backup.js';
 import { isRoot } from '../support/postgres-servers.js';
 import { expectFailure, type Running, type Status, Workbench } from '../support/reknit-command.js';
+import { S3_ENV_FILE, startS3 } from '../support/s3-server.js';
 
 const PATIENCE = { timeout: 90_000, interval: 1500 };
 const DB = ['--component', 'db'];

@@ -16,6 +16,7 @@ import {
   placementFlagsOf,
   planUp,
   readSettingsFile,
+  refuseAgentOfOtherContainer,
   requireLinux,
   storageFlagsOf,
   withJoining,
@@ -54,6 +55,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const read = withRecordedHosts(file, written, data);
   const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
+  await refuseAgentOfOtherContainer(resolve(data));
   await finishInterruptedRestore(resolve(data));
   const plan = await withRunningHomes(planUp(read, { ...rest, data }), read);
   const declaration = file === undefined ? undefined : await namedStartDeclaration(file, read, plan);
@@ -91,6 +93,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
 async function storedStart(error: unknown, { data, json = false }: UpOptions): Promise<Start> {
   const directory = process.env.NOTIFY_SOCKET === undefined ? undefined : namedDirectory(data);
   if (directory === undefined || !(await isAnythingRunning(directory))) throw error;
+  await refuseAgentOfOtherContainer(directory);
   const { dataDir, layout, config } = deploymentIn(directory);
   const { components = [], tls } = config;
   const hint = `warning: everything goes on as it was started, and the next start will fail: ${reasonOf(error)}`;

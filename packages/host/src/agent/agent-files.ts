@@ -1,7 +1,7 @@
 // The paths of an agent's files. `agent.json` names the control address of the running agent.
 
 import { createHash } from 'node:crypto';
-import { lstatSync, readFileSync } from 'node:fs';
+import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { attempt, messageOf } from '@reknit/base';
@@ -21,6 +21,8 @@ export interface AgentFile {
   readonly metricsUrl?: string;
   /** The address at which it served the dashboard. */
   readonly dashboardUrl?: string | undefined;
+  /** Its network and pid namespaces, which `writeAgentFile` adds. */
+  readonly namespaces?: string | undefined;
 }
 
 /** The kernel's `sun_path`, with its closing zero. */
@@ -48,12 +50,21 @@ export function controlAddress(dataDir: string): string {
 /** The write is atomic unless the disk is full. */
 export function writeAgentFile(dataDir: string, file: AgentFile): void {
   const path = join(agentDirectory(dataDir), 'agent.json');
-  replaceSmallFile(path, `${JSON.stringify(file)}\n`, ' ');
+  replaceSmallFile(path, `${JSON.stringify({ ...file, namespaces: ownNamespaces() })}\n`, ' ');
 }
 
 /** The content is not checked, because only `writeAgentFile` writes this file, and it does so atomically. */
 export const readAgentFile = (dataDir: string): AgentFile | undefined =>
   attempt(() => JSON.parse(readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8')));
+
+const ownNamespaces = (): string | undefined =>
+  attempt(() => ['net', 'pid'].map((kind) => readlinkSync(`/proc/self/ns/${kind}`)).join());
+
+/** Its control socket still works through a shared volume, but its ports and pids mean nothing here. */
+export function isAgentOfOtherContainer(dataDir: string): boolean {
+  const [theirs, own] = [readAgentFile(dataDir)?.namespaces, ownNamespaces()];
+  return theirs !== undefined && own !== undefined && theirs !== own;
+}
 
 export function readSecret(secretFile: string): Uint8Array {
   let secret: Uint8Array;

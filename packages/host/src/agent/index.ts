@@ -15,7 +15,14 @@ export { runAgentCommand } from './agent-command.js';
 export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
 export { type AgentConnection, connectInProcess, type ModeSetting, type PauseScope } from './agent-connection.js';
 export { AgentError, type AgentErrorCode } from './agent-error.js';
-export { agentLogPath, componentsDirectory, killSwitchPath, readAgentFile, readSecret } from './agent-files.js';
+export {
+  agentLogPath,
+  componentsDirectory,
+  isAgentOfOtherContainer,
+  killSwitchPath,
+  readAgentFile,
+  readSecret,
+} from './agent-files.js';
 export { openClusterTls } from './agent-tls.js';
 export type { BackupReport } from './backup/duty.js';
 export { backupCredentials } from './backup/secrets.js';

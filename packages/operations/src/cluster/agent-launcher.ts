@@ -8,6 +8,7 @@ import {
   agentConfigPath,
   agentLogPath,
   connectAgent,
+  isAgentOfOtherContainer,
   isStopping,
   readAgentFile,
   watchdogEnvironment,
@@ -17,7 +18,7 @@ import type { EngineEvent } from '@reknit/recovery';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { lastLineOf } from '../common/files.js';
-import { OperationError, unreachableError } from '../common/operation-error.js';
+import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import { givenPlatform } from '../common/platform.js';
 import { sleep } from '../common/sleep.js';
 import { MAIN } from './installation.js';
@@ -167,6 +168,15 @@ export async function isAgentRunning(dataDir: string): Promise<boolean> {
   return agent !== undefined;
 }
 
+/** A command that attached to it would stop it, with all that it runs, when its own container ends. @throws OperationError */
+export async function refuseAgentOfOtherContainer(dataDir: string): Promise<void> {
+  if (isAgentOfOtherContainer(dataDir) && (await isAgentRunning(dataDir)))
+    throw invalidError(
+      `${dataDir} is in use by the agent of another container`,
+      'stop that container first, or choose another directory with --data',
+    );
+}
+
 /** Time is counted in small steps, so that a stall of this process is not held against the agent. */
 export function unlessSilent<Answer>(answer: Promise<Answer>, withinMs: number): Promise<Answer | 'silent'> {
   // A simulated process does not stall, and its timers end with it.
@@ -221,7 +231,8 @@ async function startAgent(dataDir: string, processes: Processes): Promise<AgentC
   );
   const deadline = performance.now() + CONNECT_WITHIN_MS;
   for (;;) {
-    const connection = await unlessProcess(await findAgent(dataDir), previous);
+    // Two containers may start at once. This one's agent then exits, and says why.
+    const connection = isAgentOfOtherContainer(dataDir) ? undefined : await unlessProcess(await findAgent(dataDir), previous);
     if (connection !== undefined) return connection;
     if (ended.code !== undefined) throw cannotRun(dataDir, `ended with ${ended.code}`);
     if (performance.now() > deadline) throw cannotRun(dataDir, `has not answered for ${CONNECT_WITHIN_MS / 1000} s`);

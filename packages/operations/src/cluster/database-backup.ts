@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import { type BackupListing, type DatabaseRestore, FRESH_MS, isHistoryName } from '@reknit/recovery';
-import { invalidError } from '../common/operation-error.js';
+import { invalidError, OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
@@ -78,7 +78,8 @@ export function restoreDatabase(
     const operation = await agent.call(kind, request);
     return resultOf<DatabaseRestore>(agent, operation, options).catch((error: unknown) => {
       if (!(error instanceof AgentError)) throw error;
-      if (error.code === 'refused') throw from === undefined ? error : new AgentError('refused', withFlags(error.message));
+      if (error.code === 'refused')
+        throw from === undefined ? error : new OperationError(withFlags(error.message), 'see  reknit restore --help');
       if (confirm === undefined) throw error;
       const next = `once the primary was told to stop, the next agent completes the restore, and  reknit backup list --component ${component}  shows how to undo it`;
       throw new AgentError(error.code, `${error.message}; ${next}`);
@@ -110,6 +111,7 @@ const withFlags = (message: string): string =>
     .replace(/ ?, or give the (new )?key a new place( in {2}to:)?/, '')
     .replace(/backup\.keyFile|keyFile:/g, '--key-file')
     .replace('backup.oldKeyFiles', '--old-key-file')
+    .replace('put that key back', 'name that key with  --key-file')
     .replace('caFile:', '--ca-file')
     .replace('  to:', '  --from');
 

@@ -1,5 +1,5 @@
 export { configuredSecret, readAgentConfig } from './agent-config.js';
-export { findAgent, isAgentRunning } from './agent-launcher.js';
+export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent-launcher.js';
 export { askAgent, changeRestraints, instancesNamed, UnknownComponent } from './agent-request.js';
 export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
