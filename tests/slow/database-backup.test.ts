@@ -63,6 +63,7 @@ test('the place of another database is neither written to nor pruned, and is res
     expect(place.folder).toEqual({ ...theirs, histories: { [newHistory!]: expect.anything() } });
     expect(await restore('b', {})).toMatchObject({ history: newHistory, isOtherDatabase: false });
     expect((await order('c', 'list')).otherHistories).toEqual([{ name: 'main', from: 5, to: 5 }]);
+    await expect(restore('b', { from: '/mnt/db' })).rejects.toThrow(/several histories.*--history main/s);
     await expect(restore('b', { history: 'main', confirm: 'db' })).rejects.toThrow('--force');
 
     const { undoTo, undoHistory } = await restore('b', { history: 'main', confirm: 'db', force: true });

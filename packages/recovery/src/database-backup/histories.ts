@@ -63,13 +63,16 @@ export class Histories {
     const dataset = datasetOf(this.#ports);
     const first = await this.read(name ?? historyOf(dataset));
     const { origin } = first.survey;
-    if (origin !== undefined && (name !== undefined || origin === originOf(dataset ?? ''))) return first;
+    // A copy that names the place of its original may want a refresh, or its own data.
+    const isCopyAsking = this.#from !== undefined && first.name !== MAIN_HISTORY;
+    const isOwn = origin === originOf(dataset ?? '');
+    if (name === undefined ? isOwn && !isCopyAsking : origin !== undefined) return first;
     const all = [...summarize(first), ...(await this.others(first.name))];
     const [only = first, second] = all;
     if (all.length === 0 || (name ?? second) === undefined) return only.name === first.name ? first : await this.read(only.name);
     const cause =
       name === undefined
-        ? `holds several histories, and none is that of this ${this.#ports.component}`
+        ? `holds several histories, and ${isOwn ? first.name : 'none'} is that of this ${this.#ports.component}`
         : `has no history ${name}`;
     throw backupError('other-cluster', [`${this.#place} ${cause}. Choose one:`, ...all.map(describeHistory)].join('\n  '));
   }
