@@ -93,9 +93,15 @@ test.runIf(RELEASED)(
       (
         await promisify(execFile)('redis-cli', ['-e', '-h', addressOf(host), '-p', `${port}`, '-a', PASSWORD, ...words])
       ).stdout.trim();
+    /** A proxy learns of a new primary on its own, maybe later than the status does. It then cuts its connections. */
+    const expectProxiesAt = async ([db, cache]: readonly Host[]): Promise<void> => {
+      expect(await sql(proxy, 'select host(inet_server_addr())')).toEqual([{ host: addressOf(db!) }]);
+      const [runId] = /run_id:\w+/.exec(await redis(cache!, ports.cache, 'info', 'server'))!;
+      expect(await redis('a', ports.cacheProxy, 'info', 'server')).toContain(runId);
+    };
     let steps = 0;
     const expectService = async (asked: Host): Promise<void> => {
-      await settle(asked);
+      await vi.waitFor(async () => expectProxiesAt(await settle(asked)), PATIENCE);
       await sql(proxy, `insert into steps values (${++steps})`);
       await redis('a', ports.cacheProxy, '--user', 'app', 'incr', 'steps');
       for (const host of HOSTS) {
