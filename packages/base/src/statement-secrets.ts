@@ -16,6 +16,8 @@ const OPENINGS: readonly RegExp[] = [
   /^\t[ \t]{0,200}(?=e?')/gi,
   // Redis's settings, in a file or in CONFIG SET.
   /(?:^[ \t]{0,40}|>>> '|\bconfig["']? ["']?set\b.{0,400}?|\bsentinel )(?:requirepass|(?:master|primary)auth|[a-z-]{1,20}-pass)["']? /gim,
+  // Redis quotes a directive that it does not know, such as a misspelt one.
+  />>> '(?=[\w-]{0,30}(?:pas|auth|requ))[\w-]{1,40} /gi,
   // Redis's commands, as they are typed, and as MONITOR, crash reports and client libraries print them.
   /\bAUTH2? (?!<password>|failed|to MASTER|command)/g,
   /["']auth2?["'](?: (?=["'])|,\s{1,40}args: )|\bhello [23] auth |\bacl["']? ["']?setuser["']? \S{1,200} /gi,
@@ -56,7 +58,7 @@ const valuesOf = (pattern: RegExp, text: string): readonly Span[] =>
   }));
 
 /** Most texts have none of these, and need no further search. */
-const HINT = /pass|auth|user|identified|crypt\(|at or near|^\t|operation '|arg[sv]|-cli|scram-|md5/i;
+const HINT = /pass|auth|user|identified|crypt\(|at or near|^\t|operation '|arg[sv]|-cli|scram-|md5|>>> '/i;
 
 /** Returns the spans in text order, without overlaps. */
 export function statementSecrets(text: string): readonly Span[] {

@@ -36,6 +36,7 @@ test.each([
   'CONFIG SET maxmemory 1gb requirepass hunter',
   '"config" "set" "masterauth" "hunter"',
   'redis-server --requirepass hunter',
+  ">>> 'requirepas hunter'",
   'redis-cli -p 1 -a hunter ping',
   'REDISCLI_AUTH=hunter',
   'argv[3]: \'"hunter"\'',
