@@ -50,7 +50,7 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
   const rows = shown.map(({ moments, subject, phase, times, id }, at) => [
     dateTime(moments.onset),
     paint.bold(subject),
-    causeOf(shown[at]!) ?? shown[at]!.rootCause?.name ?? '–',
+    causeCell(shown[at]!),
     paintPhase(paint, phase.kind),
     formatElapsed(times.mttd),
     formatElapsed(times.mtta),
@@ -59,6 +59,15 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
     id,
   ]);
   return titledTable(paint, ['started', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'], rows);
+}
+
+/** These verdicts say little by themselves. */
+const VAGUE: readonly string[] = ['unhealthy', 'correlated', 'crash-loop'];
+
+function causeCell(incident: Incident): string {
+  const [verdict, name] = [causeOf(incident), incident.rootCause?.name];
+  if (verdict === undefined) return name ?? '–';
+  return name !== undefined && VAGUE.includes(verdict) ? `${name} (${verdict})` : verdict;
 }
 
 function paintPhase(paint: Paint, kind: Incident['phase']['kind']): string {

@@ -61,7 +61,9 @@ function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): Mi
   if (interpreter === undefined || statOf(resolve(cwd, interpreter)) !== undefined) return undefined;
   return {
     cause: `the interpreter ${JSON.stringify(interpreter)} of ${file} is not there`,
-    cure: 'install it, or correct the first line',
+    cure: interpreter.endsWith('\r')
+      ? 'the file has Windows line ends (CRLF), so convert them to LF'
+      : 'install it, or correct the first line',
   };
 }
 

@@ -69,9 +69,14 @@ export function whyOf(known: Known, subject?: string): Why {
   const decisions = memory.decisions.filter((decision) => concerns(decision.subject)).slice(-SHOWN_MAX);
   const incidents = [...memory.incidents.values()].filter((incident) => concerns(incident.subject)).slice(-SHOWN_MAX);
   const lastNews = Math.max(since, decisions.at(-1)?.at ?? 0, incidents.at(-1)?.phase.at ?? 0);
-  const again = `; next:  reknit why${subject === undefined ? '' : ` ${subject}`}`;
+  // It does not advise a question that this answer covers.
+  const isCovered = (name: string | undefined): boolean =>
+    name === subject ||
+    (subject !== undefined &&
+      concerns(name) &&
+      known.status.subjects.some((each) => each.subject === name && each.state !== 'elsewhere'));
   const now = situation({ ...known, conditions }, concerns, at - lastNews).map((sentence) =>
-    sentence.endsWith(again) ? sentence.slice(0, -again.length) : sentence,
+    sentence.replace(/; next: {2}reknit why(?: (\S+))?$/, (advice, name?: string) => (isCovered(name) ? '' : advice)),
   );
   return {
     at: at + (known.skewMs ?? 0),

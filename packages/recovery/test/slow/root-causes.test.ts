@@ -102,10 +102,11 @@ describe('a confirmed cause outside the process', () => {
   });
 
   it('is paged although other instances serve', async () => {
-    const { fail, pass, pages } = await site({ policy: ONE_PROGRAM });
+    const { fail, pass, pages, agent } = await site({ policy: ONE_PROGRAM });
     fail('n1', DISK);
     await pass(20);
     expect(pages).toMatchObject([{ subject: 'n1', rootCause: DISK }]);
+    expect(agent.engine.why('n1').now.join()).not.toContain('reknit why');
   });
 
   it('is followed by a restart if the program stays ill without it', async () => {
