@@ -27,8 +27,10 @@ test('a dead host is replaced without a restart on the others, and stops when it
   await fleet.succeed('a', 'switchover db --to d');
   await expect.poll(() => fleet.connect('b').getset('key', 'after'), PATIENCE).toBe('after');
 
-  expect((await fleet.boot('c').ended()).output).toMatch(/removed/);
+  const returned = await fleet.on('c', 'up -d -f c.yaml --host c');
+  expect(returned).toMatchObject({ code: 1, output: expect.stringContaining('removed') });
   await expect.poll(() => fleet.pidsOn('c'), PATIENCE).toEqual([]);
+  expect((await fleet.on('c', 'status --json')).output).toContain('this host was removed');
   expectFailure(await fleet.boot('c').ended(), 2, /host c was removed from its fleet/);
   expectFailure(await fleet.on('b', 'apply -f b.yaml --fleet'), 2, /names host c, which was removed/);
 });

@@ -100,7 +100,8 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
     if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
     const hasKeyspaces = isReady.then(() => createKeyspaces(dataDir, declaredKeyspaces, tell));
     const isStarted = hasKeyspaces.then(() => warnOfEtcd(dataDir, show, tell));
-    const first = await Promise.race([isStarted, stop.ended]);
+    // A host that has learnt of its removal is about to stop, and is never ready.
+    const first = await Promise.race([isStarted.then(() => removalIn(dataDir) && stop.ended), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
@@ -127,6 +128,11 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
   const code = await finish(cluster, end, show);
   await announced;
   return code;
+}
+
+function removalIn(dataDir: string): ReturnType<typeof ownRemoval> {
+  const config = readAgentConfig(dataDir);
+  return config && ownRemoval(config);
 }
 
 /** It runs beside the stop, which a signal demands at once. */
@@ -243,13 +249,16 @@ async function showReady(
   terminal.line();
 }
 
-async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, json, command }: Foreground): Promise<number> {
+async function finish(
+  cluster: SupervisedCluster,
+  end: CommandEnd,
+  { terminal, json, command, isDetached }: Foreground,
+): Promise<number> {
   if (end.kind === 'failed') throw end.error;
   const hasNodes = cluster.layout.nodes.length > 0;
   if (end.kind === 'elsewhere') {
     cluster.close();
-    const config = readAgentConfig(cluster.dataDir);
-    const removal = config && ownRemoval(config);
+    const removal = removalIn(cluster.dataDir);
     if (removal === undefined) terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
     else terminal.line(`  This host was removed from the fleet by ${removal.by}, so everything here has stopped.`);
   } else {
@@ -270,5 +279,5 @@ async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, j
     );
   }
   if (json) jsonLine<'up'>({ kind: 'stopped', at: Date.now() });
-  return EXIT.ok;
+  return isDetached === true && removalIn(cluster.dataDir) !== undefined ? EXIT.failed : EXIT.ok;
 }
