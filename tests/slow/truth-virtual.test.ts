@@ -164,3 +164,12 @@ test('the page of a replica stays open while its database has no primary', async
   const resolution = history.pages.find(({ subject, resolved }) => subject === 'db-3' && resolved)!;
   expect(resolution.receivedAt).toBeGreaterThan(history.samples.findLast(({ data }) => data!.primary === undefined)!.to);
 });
+
+test('a primary that is fenced for a lost store, beside a stopped host, gets no page of its own', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'stop-host', host: 'b' }, holdMs: 6000 },
+    { step: { kind: 'lose-store' }, holdMs: 30_000 },
+  ];
+  const { pages } = await expectTruth({ ...fleetOn('external'), workload: 'redis', seed: 1, steps });
+  expect(pages.filter(({ resolved }) => !resolved).map(({ subject }) => subject)).toEqual(['store']);
+});

@@ -24,7 +24,8 @@ export function componentConditions(
     const instances = subjects
       .filter(({ component }) => component === name)
       .map((each) => withCause(each, causeOf(each), evidence));
-    done.set(name, conditionOf('component', name, withRoles(judgeComponent(instances, hosts), name, evidence)));
+    const judgement = withRoles(judgeComponent(instances, hosts), name, evidence);
+    done.set(name, conditionOf('component', name, withLostStore(judgement, instances, known)));
     return done.get(name);
   };
   // A dependency explains a failure if it serves nobody, or if it is a job that has not finished.
@@ -33,6 +34,16 @@ export function componentConditions(
       .flatMap((name) => lookUp(name) ?? [])
       .find(({ name, outage }) => outage || subjects.some((each) => each.component === name && isAwaitedJob(each, instance)));
   return names.flatMap((name) => lookUp(name) ?? []);
+}
+
+/** No primary is elected without the store, which explains the outage of a database whose instances have no fault of their own. */
+function withLostStore(judgement: Judgement, instances: readonly KnownSubject[], known: readonly HealthCondition[]): Judgement {
+  const { roles, outage, expected, refusesWrites } = judgement;
+  if (roles === undefined || !outage || expected || refusesWrites) return judgement;
+  const isStoreLost = known.some((each) => each.id === STORE_ID && each.outage && !each.expected);
+  return isStoreLost && instances.every((each) => isWell(each) || each.isExpected)
+    ? { ...judgement, causedBy: STORE_ID }
+    : judgement;
 }
 
 const serves = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'impaired';
