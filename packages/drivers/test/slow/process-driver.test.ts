@@ -189,7 +189,8 @@ describe('the process driver', () => {
     expect(await driver.identify('web-1', 500)).toBeUndefined();
     expect(await driver.probe('web-1', 500)).toEqual({ connect: 'accepted', health: 'bad' });
     await ask(ports[0], '/well');
-    expect(await driver.identify('web-1', 500)).toBeDefined();
+    // A bad answer is remembered for a moment.
+    await expect.poll(() => driver.identify('web-1', 500)).toBeDefined();
   });
 
   it('takes a component without probes for well while it lives and is not stopped', async () => {
