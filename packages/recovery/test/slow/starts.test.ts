@@ -136,7 +136,7 @@ describe('a later start that hangs', () => {
     world.living('n2')!.silent = true;
     await world.clock.advance(70_000);
     await agent.settled();
-    expect(told).toEqual([expect.stringMatching(/is running but has not been ready for/)]);
+    expect(told).toEqual([expect.stringMatching(/is running but has not been ready for.*raise start\.within/)]);
     expect(world.collisions).toBe(0);
   });
 
@@ -161,6 +161,8 @@ describe('a first start that hangs', () => {
     expect(agent.stateOf('n1')).toBe('starting');
     expect(agent.engine.incidents().map(({ phase }) => phase.kind)).toEqual(['escalated', 'escalated', 'escalated']);
     expect(told.join()).toMatch(/is running but has not been ready for/);
+    // Members have no such field.
+    expect(told.join()).not.toContain('start.within');
   });
 });
 

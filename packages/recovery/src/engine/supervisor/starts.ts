@@ -173,8 +173,9 @@ function endUnready(step: Step, process: ProcessIdentity, reason: string): void 
 function reportOverdue(step: Step, { process, by, since }: Starting): string {
   const why = step.view.whyNotReady();
   const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'been ready'} for ${formatSeconds(step.now - since)}`;
+  const hint = step.view.role.servesStore ? '' : '; if it only needs more time, raise start.within';
   const text = withLastWords(
-    `pid ${process.pid} is running but ${lacks}${why === undefined ? '' : ` (${why})`}`,
+    `pid ${process.pid} is running but ${lacks}${why === undefined ? '' : ` (${why})`}${hint}`,
     step.view.lastWords(),
   );
   // An operator who has started it anew waits for the outcome of this start, so only the engine's own retry is no news.
