@@ -3,7 +3,7 @@ import { appendFileSync, rmSync, truncateSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { Lane } from '../src/examine/lanes.js';
-import type { ProcessComponent } from '../src/index.js';
+import { LOG_DEFAULTS, type ProcessComponent } from '../src/index.js';
 import { callKind } from '../src/kinds/run-kind.js';
 import { tellingLine } from '../src/process/last-output.js';
 import { DriverBench, SUBJECT } from './support/driver-bench.js';
@@ -17,7 +17,13 @@ function running(declared: Partial<ProcessComponent> = {}) {
     appendFileSync(log, output);
     return (await driver.examine(SUBJECT, { onset: 0 }))?.rootCause;
   };
-  return { log, causeAfter };
+  return { log, driver, causeAfter };
+}
+
+async function examineExit(bench: DriverBench, script: string, declared: Partial<ProcessComponent> = {}) {
+  bench.write('run.sh', script);
+  const driver = bench.driver({ command: ['sh', 'run.sh'], ...declared });
+  return await driver.examine(SUBJECT, await bench.start(driver).ended);
 }
 
 test('an address is contacted only if it is declared, and the cause ends when it accepts again', async () => {
@@ -83,6 +89,44 @@ test('a program that turns itself into a daemon is told to stay in the foregroun
   const bench = new DriverBench();
   const driver = bench.driver({ command: ['sh', '-c', 'sleep 600 &'] });
   expect((await driver.examine(SUBJECT, await bench.start(driver).ended))?.rootCause?.nextStep).toContain('foreground');
+});
+
+test.each([
+  ['echo starting', {}, 'early-exit'],
+  ['echo error: no licence', {}, 'new-error'],
+  ['echo starting', { oneShot: true }, undefined],
+  ['echo starting', { restart: 'on-failure' }, undefined],
+] as const)('exit code 0 after "%s" with the policy %j has the cause %s', async (script, declared, name) => {
+  const bench = new DriverBench();
+  const policy = { ...bench.component({}).policy, ...declared };
+  expect((await examineExit(bench, script, { policy }))?.rootCause?.name).toBe(name);
+});
+
+test('a wrapper that redirects its output is told of log.file, with which its cause is found', async () => {
+  const bench = new DriverBench();
+  const script = 'exec cat absent.txt >>app.log 2>&1';
+  const remark = expect.stringMatching(/printed no message.*log\.file/);
+  expect((await examineExit(bench, script))?.unavailable).toContainEqual(remark);
+  const declared = await examineExit(bench, script, { log: { ...LOG_DEFAULTS, file: bench.path('app.log') } });
+  expect(declared?.rootCause?.name).toBe('missing-file');
+  expect(declared?.unavailable).not.toContainEqual(remark);
+});
+
+test.each(['prices.txt', 'other.txt'])('a wrapper that leaves a directory with %s misses the same file', async (name) => {
+  const bench = new DriverBench();
+  bench.write(name);
+  const examination = await examineExit(bench, 'mkdir sub; cd sub; exec cat prices.txt');
+  expect(examination?.rootCause).toMatchObject({ summary: 'the file or directory prices.txt is missing', confidence: 'likely' });
+});
+
+test('a single new error of a program that is well is shown without secrets, and is no cause', async () => {
+  const { log, driver } = running({ env: { PLACE: '/hidden/place' } });
+  appendFileSync(log, 'WARNING: cannot use huge pages\n');
+  expect(await driver.examine(SUBJECT, {})).not.toHaveProperty('newErrors');
+  appendFileSync(log, 'Failed saving to /hidden/place\n');
+  const examination = await driver.examine(SUBJECT, {});
+  expect(examination?.newErrors).toEqual([expect.stringMatching(/^Failed saving to \(left out\) \(once in the last /)]);
+  expect(examination?.rootCause).toBeUndefined();
 });
 
 test('a call that hangs is given up, and no other one begins beside it', async () => {

@@ -14,7 +14,7 @@ import {
 } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { causeLines, lossLines, noticeLines } from '../output/causes.js';
+import { causeLines, labelledLines, lossLines, noticeLines } from '../output/causes.js';
 import { causeOf } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
@@ -39,11 +39,16 @@ function findings(paint: Paint, { conditions = [], examinations = [], notices = 
     const isShown = conditionsNamed(problems, subject).some((each) => each.rootCause?.name === rootCause?.name);
     return rootCause === undefined || isShown ? [] : [causeLines(paint, subject, rootCause)];
   });
-  return [...ofProblems, ...ofInstances, ...notices.map((notice) => noticeLines(paint, notice))];
+  const ofLogs = examinations.flatMap(({ subject, newErrors }) => {
+    if (newErrors === undefined || notices.some((each) => each.subject === subject && each.kind === 'error-surge')) return [];
+    const rows = newErrors.map((text) => ['log', text] as const);
+    return [[`  ${paint.bold(`${subject} is running, but has logged new errors`)}`, ...labelledLines(paint, rows)]];
+  });
+  return [...ofProblems, ...ofInstances, ...ofLogs, ...notices.map((notice) => noticeLines(paint, notice))];
 }
 
 function examinationNotes({ examinations = [] }: Why): readonly string[] {
-  const clear = examinations.filter(({ rootCause }) => rootCause === undefined).map(({ subject }) => subject);
+  const clear = examinations.filter((each) => (each.rootCause ?? each.newErrors) === undefined).map(({ subject }) => subject);
   return [
     ...(clear.length === 0 ? [] : [`examined ${clear.join(', ')}: found no cause of a failure in the log or the system`]),
     ...new Set(examinations.flatMap(({ unavailable }) => unavailable.map((text) => `not checked: ${text}`))),

@@ -20,6 +20,7 @@ import {
 } from '@reknit/recovery/causes';
 import { resolveAccount } from '../process/accounts.js';
 import { digestOf } from '../process/change-history.js';
+import type { ProcessComponent } from '../process/component.js';
 import { probedPort } from '../process/heartbeat.js';
 import { startObstacle } from '../process/start-obstacle.js';
 import { configuredAmong, declaredAddresses, redactorForAnalysis } from './declared.js';
@@ -47,6 +48,9 @@ export interface Examined {
   readonly disks: NoticeFacts['disks'];
   readonly stamp: () => number;
 }
+
+const isService = ({ policy, replication }: ProcessComponent): boolean =>
+  replication === undefined && policy.oneShot !== true && (policy.restart ?? 'always') === 'always';
 
 export class FactCollection {
   readonly unavailable: string[] = [];
@@ -76,6 +80,7 @@ export class FactCollection {
       since: hasServed(this.run) ? suspectSince(this.run, onset) : this.run.startedAt,
       exit: startError === undefined ? exit : undefined,
       hasDaemonised: exit?.code === 0 && view.managed.hasDaemonised === true,
+      isService: isService(view.managed.component),
       failedAtStart: !hasServed(this.run),
       history: recorder.historyUntilNow(this.#pids, this.#probe),
       ...{ errors: [], disks: [], paths: [], takenPorts: [], peers: [], dependencies: [], setVariables: [], changes: [] },
@@ -153,6 +158,8 @@ export class FactCollection {
       return this.#add({ errors: [once('system', whole(`exec format error: ${program} is built for another processor`))] });
     await logs.read(view, stamp, state === 'exited' ? 'sample' : 'backlog');
     const final = state === 'exited' ? await logs.finalErrors(view, this.run, since) : undefined;
+    if (final?.length === 0 && this.#facts.failedAtStart && (this.#request.exit?.code ?? 0) !== 0)
+      this.unavailable.push('its log: it printed no message; if its output goes to a file, declare that as  log.file');
     const logged = final
       ?.filter((block) => !hasServed(this.run) || !logs.errors.isUsual(block, since))
       .map((block) => once('log', block));

@@ -4,7 +4,7 @@ import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, createRedactor, type Millis, messageOf } from '@reknit/base';
 import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
-import { type DatabaseActivity, findRootCause, presentable } from '@reknit/recovery/causes';
+import { type DatabaseActivity, findRootCause, presentable, presentableLine } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
@@ -75,8 +75,9 @@ export class Examiner {
           recorder: this.#recorders.get(name),
           activity: this.databases.get(name),
         }));
+      const recorder = this.#recorderOf(subject);
       const collection = new FactCollection(
-        { view, recorder: this.#recorderOf(subject), neighbours, disks: this.#disks.disks, stamp: this.#stamp },
+        { view, recorder, neighbours, disks: this.#disks.disks, stamp: this.#stamp },
         request,
       );
       const facts = await collection.collect();
@@ -87,7 +88,14 @@ export class Examiner {
       const cause = run.lastCause;
       const redact = createRedactor(view.secrets());
       const unavailable = collection.unavailable.map((text) => redact(text));
-      return { at: facts.at, ...(cause && { rootCause: presentable(cause, redact) }), unavailable, history: facts.history };
+      const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors() : [];
+      return {
+        at: facts.at,
+        ...(cause && { rootCause: presentable(cause, redact) }),
+        ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
+        unavailable,
+        history: facts.history,
+      };
     } catch (error) {
       return { at: this.#stamp(), unavailable: [`all facts: ${messageOf(error)}`], history: [] };
     }

@@ -2,7 +2,15 @@
 import type { Millis } from '@reknit/base';
 import { createRedactor } from '@reknit/base';
 import type { HistorySample, Instruments, RootCause, SubjectNotice, TailPosition } from '@reknit/recovery';
-import { isSlowerThanUsual, type NoticeFacts, noticesOf, presentable, Rhythms, Trend } from '@reknit/recovery/causes';
+import {
+  describeSpan,
+  isSlowerThanUsual,
+  type NoticeFacts,
+  noticesOf,
+  presentable,
+  Rhythms,
+  Trend,
+} from '@reknit/recovery/causes';
 import type { ProcessComponent } from '../process/component.js';
 import { usageOfProcess } from '../process/usage.js';
 import { countDescriptors } from './descriptors.js';
@@ -19,6 +27,9 @@ const YOUNG_MS: Millis = 10_000;
 const SURVEY_EVERY_MS_MAX: Millis = 120_000;
 /** Errors may come this long before a probe fails. */
 const LEAD_MS_MAX: Millis = 60_000;
+/** An operator who asks about a program that is well is shown this many errors of this last span. */
+const NEW_ERRORS_MAX = 3;
+const NEW_ERRORS_MS: Millis = 10 * 60_000;
 
 /** The life of one process. */
 export interface Run {
@@ -116,6 +127,20 @@ export class Recorder {
   /** Returns the history with a sample of this moment. */
   historyUntilNow(pids: readonly number[], probe: AskedProbe | undefined): readonly HistorySample[] {
     return [...this.history, this.#measure(pids, probe).sample].slice(-SAMPLES_MAX);
+  }
+
+  /** Describes the last new errors since it became well, oldest first. They are not fully redacted yet. */
+  newErrors(): readonly string[] {
+    const now = this.#stamp();
+    return this.logs.errors
+      .newSince(Math.max(this.run.well?.from ?? now, now - NEW_ERRORS_MS))
+      .filter(({ severity }) => severity !== 'remark')
+      .slice(0, NEW_ERRORS_MAX)
+      .reverse()
+      .map(({ headline, count, firstAt }) => {
+        const span = describeSpan(now - firstAt + SAMPLE_EVERY_MS);
+        return `${headline} (${count === 1 ? 'once' : `${count} times`} in the last ${span})`;
+      });
   }
 
   #noteLatency(ms: Millis): void {

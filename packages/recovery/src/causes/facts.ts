@@ -146,6 +146,8 @@ export interface CauseFacts {
   readonly exit?: ExitStatus | undefined;
   /** It exited with code 0, and left processes behind. */
   readonly hasDaemonised?: boolean;
+  /** It is a plain program that is started again even after exit code 0. */
+  readonly isService?: boolean;
   /** The process in question has never been well. */
   readonly failedAtStart: boolean;
   readonly probe?: { readonly outcome: ProbeOutcome; readonly detail: string; readonly path?: string | undefined } | undefined;

@@ -4,6 +4,7 @@ import { describeExit } from '../detect/facts.js';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
 import {
   badConfiguration,
+  earlyExit,
   isBug,
   missingFile,
   missingLibrary,
@@ -80,6 +81,7 @@ export const CAUSES: readonly CauseEntry[] = [
   deadlock,
   newError,
   notListening,
+  earlyExit,
 ];
 
 const RANKS: Readonly<Record<Finding['support'], number>> = { confirmed: 30, observed: 20, said: 10, guessed: 0 };
@@ -187,15 +189,18 @@ function fromDriver({ confidence = 'likely', location = 'process', evidence = []
   return { ...cause, confidence, location, restartCures, evidence: evidence.map((text) => ({ source: 'driver', text })) };
 }
 
-/** Makes the texts of a cause or notice fit to be shown. They are shortened last, because half a secret would not be recognised. */
+/** The text is shortened last, because half a secret would not be recognised. */
+export function presentableLine(text: string, redact: (text: string) => string): string {
+  const line = printable(redact(text).replace(/[\n\t]/g, ' '));
+  return line.length > TEXT_CHARACTERS_MAX ? `${line.slice(0, TEXT_CHARACTERS_MAX - 1)}…` : line;
+}
+
+/** Makes the texts of a cause or notice fit to be shown. */
 export function presentable<Told extends Pick<RootCause, 'summary' | 'evidence' | 'nextStep' | 'blamed'>>(
   told: Told,
   redact: (text: string) => string,
 ): Told {
-  const clean = (text: string): string => {
-    const line = printable(redact(text).replace(/[\n\t]/g, ' '));
-    return line.length > TEXT_CHARACTERS_MAX ? `${line.slice(0, TEXT_CHARACTERS_MAX - 1)}…` : line;
-  };
+  const clean = (text: string): string => presentableLine(text, redact);
   const { summary, nextStep, evidence, blamed } = told;
   return {
     ...told,

@@ -74,6 +74,8 @@ export interface Examination {
   readonly at: number;
   /** This is absent if the cause is unknown. */
   readonly rootCause?: RootCause;
+  /** The new errors that a subject has logged lately although it is well, oldest first. */
+  readonly newErrors?: readonly string[];
   /** The facts that could not be collected, each with the reason. */
   readonly unavailable: readonly string[];
   /** At most 60 samples of the last minutes, oldest first. They span restarts. */

@@ -227,9 +227,11 @@ export class Engine {
       [subject, host.policy(subject).group, conditionIdOf(host, subject)].includes(name),
     );
     const results = await Promise.all(named.map((supervisor) => this.#executor.examiner.onDemand(supervisor)));
-    return results.flatMap((result, at) =>
-      result === undefined ? [] : [{ subject: named[at]!.subject, rootCause: result.rootCause, unavailable: result.unavailable }],
-    );
+    return results.flatMap((result, at) => {
+      if (result === undefined) return [];
+      const { rootCause, newErrors, unavailable } = result;
+      return [{ subject: named[at]!.subject, rootCause, newErrors, unavailable }];
+    });
   }
 
   why(subject?: string, answers?: MemberAnswers): Why {

@@ -20,6 +20,7 @@ import type { EngineStatus, SubjectStatus } from './status.js';
 export interface SubjectExamination {
   readonly subject: string;
   readonly rootCause?: RootCause | undefined;
+  readonly newErrors?: readonly string[] | undefined;
   /** The facts that could not be collected. */
   readonly unavailable: readonly string[];
 }

@@ -106,7 +106,12 @@ export const WHY = objectOf<Why>()({
   notices: v.optional(NOTICES),
   examinations: v.optional(
     list(
-      v.object({ subject: text(), rootCause: v.optional(ROOT_CAUSE), unavailable: UNAVAILABLE }),
+      v.object({
+        subject: text(),
+        rootCause: v.optional(ROOT_CAUSE),
+        newErrors: v.optional(list(text(), 'what it has logged lately although it is well')),
+        unavailable: UNAVAILABLE,
+      }),
       'the named instances of this host, examined for this answer',
     ),
   ),

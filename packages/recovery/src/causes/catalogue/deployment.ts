@@ -73,6 +73,17 @@ export const notListening: CauseEntry = {
   },
 };
 
+export const earlyExit: CauseEntry = {
+  name: 'early-exit',
+  location: 'deployment',
+  meaning: 'The program is declared as a service, but exits with code 0 before it has served.',
+  nextStep: 'make it keep running; if it is meant to end, declare  oneShot: true  or  restart: on-failure',
+  fromState: ({ exit, isService, failedAtStart }) =>
+    exit?.code === 0 && isService && failedAtStart
+      ? { summary: 'it finishes at its start, but is declared to keep running', support: 'guessed' }
+      : undefined,
+};
+
 export const missingLibrary: CauseEntry = {
   name: 'missing-library',
   location: 'deployment',
@@ -96,7 +107,7 @@ export const missingModule: CauseEntry = {
   location: 'deployment',
   meaning: 'A module, package or class cannot be loaded.',
   nextStep: "install the program's dependencies, or deploy it again",
-  clue: anyOf(MODULE, /MODULE_NOT_FOUND/),
+  clue: anyOf(MODULE, /MODULE_NOT_FOUND|PACKAGE_PATH_NOT_EXPORTED/),
   fromError: (error) => ({ summary: missing('module', captured(error, MODULE)), support: 'said' }),
 };
 
@@ -167,6 +178,16 @@ export const missingVariable: CauseEntry = {
   },
 };
 
+/** A wrapper may have changed the directory, and an exited process no longer shows where it looked for a relative path. */
+function relativeFileIn(error: LoggedError, facts: CauseFacts): string | undefined {
+  const [name, ...others] = pathsIn(error);
+  // A shell says the same of a program whose interpreter is missing.
+  const isOwnFailure = error.source === 'log' && isFatal(error, facts) && facts.exit?.code !== 127;
+  return isOwnFailure && others.length === 0 && !name?.startsWith('/') && says(error, /ENOENT|no ?such ?file/i)
+    ? name
+    : undefined;
+}
+
 export const missingFile: CauseEntry = {
   name: 'missing-file',
   location: 'deployment',
@@ -182,10 +203,14 @@ export const missingFile: CauseEntry = {
     // Any client can ask a web server for a file that does not exist.
     const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
     if (error.request !== undefined && !isProbed) return undefined;
-    if (file === undefined)
-      return paths.length > 0 ? undefined : { summary: missing('file or directory', undefined), support: 'said' };
+    const relative = relativeFileIn(error, facts);
+    const summary = missing('file or directory', relative ?? file?.path);
+    if (file === undefined) {
+      const evidence = paths.map(({ path }) => system(`${path} exists, so it may have looked in another directory`));
+      return paths.length > 0 && relative === undefined ? undefined : { summary, support: 'said', evidence };
+    }
     return {
-      summary: missing('file or directory', file.path),
+      summary,
       support: confirmedIf(file.isOwn && file.named.includes('/') && (error.source === 'probe' || isFatal(error, facts))),
       evidence: [system(`${file.path} does not exist`)],
     };
