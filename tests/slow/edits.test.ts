@@ -36,7 +36,7 @@ test('each field of the schema is drawn, or exempt for a reason', () => {
   expect(exempt.filter((path) => !undrawn.includes(path))).toEqual([]);
 });
 
-test.each([2, 14, 22])('the edits of seed %i do no harm', async (seed) => {
+test.each([2, 14, 22, 447, 490])('the edits of seed %i do no harm', async (seed) => {
   expect((await runEdits(drawEdits(seed, 4))).violations).toEqual([]);
 });
 

@@ -16,6 +16,7 @@ export interface Made {
   readonly present: File;
   /** What `--dry-run` has named. */
   readonly named: readonly Change[];
+  readonly warnings: readonly string[];
   readonly outcome: 'refused' | 'applied' | 'undone';
   readonly refusals: readonly string[];
   /** The first is from before the command, and the last from after it. */
@@ -54,9 +55,10 @@ function* unnamedStops({ edit, named, during }: Made): Iterable<string> {
       yield `harm: ${subject} on ${host} was stopped, and the dry run has not named it`;
 }
 
-function* outages({ edit, present, during }: Made): Iterable<string> {
+function* outages({ edit, present, during, warnings }: Made): Iterable<string> {
   for (const name of Object.keys(present.components)) {
     if (servingIn(during[0]!, name).length < 2 || countIn(edit.file, name) < 2 || edit.way === 'up') continue;
+    if (warnings.some((text) => text.startsWith(`warning: ${name} may serve nobody`))) continue;
     if (during.some((sight) => servingIn(sight, name).length === 0)) yield `harm: no instance of ${name} has served for a while`;
   }
   if (!during[0]!.takesWrites || during[0]!.copies.length < 2 || !('db' in edit.file.components)) return;

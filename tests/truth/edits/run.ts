@@ -38,6 +38,7 @@ class EditRun {
   readonly #path: string;
   #named: Change[] = [];
   #refusals: string[] = [];
+  #warnings: string[] = [];
 
   constructor(plan: EditPlan) {
     this.#plan = plan;
@@ -76,7 +77,7 @@ class EditRun {
     const lost = edit.lost === undefined || this.#look().copies.join() === edit.lost ? [] : [edit.lost];
     await world.apply({ kind: 'lose-hosts', hosts: lost });
     await world.wait(lost.length * LOSS_MS);
-    [this.#named, this.#refusals] = [[], []];
+    [this.#named, this.#refusals, this.#warnings] = [[], [], []];
     this.#write(edit.file);
     const during = [this.#look()];
     const command = this.#carryOut(edit, present);
@@ -89,7 +90,16 @@ class EditRun {
     if (outcome !== 'applied') this.#write(present);
     await world.apply({ kind: 'start-hosts', hosts: lost });
     await this.#awaitHealth();
-    return { edit, present, named: this.#named, refusals: this.#refusals, outcome, during, settled: this.#look() };
+    return {
+      edit,
+      present,
+      named: this.#named,
+      warnings: this.#warnings,
+      refusals: this.#refusals,
+      outcome,
+      during,
+      settled: this.#look(),
+    };
   }
 
   async #carryOut({ way, hosts, whileDown }: Edit, present: File): Promise<Made['outcome']> {
@@ -115,7 +125,8 @@ class EditRun {
   /** What the dry run accepts, the command must not refuse. */
   async #apply(host: Host, apply: typeof applyToFleet | typeof applyFile): Promise<Made['outcome']> {
     const run = async (dryRun: boolean) => {
-      const result = await this.world.runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun }));
+      const onPlanned = (_: unknown, warnings: readonly string[]) => dryRun && this.#warnings.push(...warnings);
+      const result = await this.world.runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned }));
       if ('loop' in result) throw new Error(`the fleet takes no rollout: ${result.loop}`);
       return result;
     };

@@ -25,7 +25,7 @@ import { portsFor } from './more-ports.js';
 import { hostsOf, onPresentHosts } from './present-hosts.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, requestRollout } from './rollout-client.js';
-import { warningsOfRestarts } from './rollout-warnings.js';
+import { warningsOfMoves, warningsOfRestarts } from './rollout-warnings.js';
 import { areSameComponents } from './same-components.js';
 import { refuseUndoneJob } from './undone-job.js';
 import { unenforcedLimits } from './unenforced-limits.js';
@@ -218,13 +218,18 @@ async function change(
 }
 
 /** @throws OperationError if a database would lose writes */
-function warningsOf(dataDir: string, { shares, subjects, changes }: Answer): readonly string[] {
+function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answer): readonly string[] {
   const components = componentsIn(shares);
   const restarted = changes.filter(({ kind }) => kind === 'restarted').flatMap(({ component }) => component ?? []);
   return [
     ...unenforcedLimits(components),
     ...fileWarnings(components),
     ...components.flatMap(({ name }) => warningOfLinks(name, shares)),
+    ...warningsOfMoves(
+      components,
+      changes,
+      hosts.flatMap((host) => host.changes),
+    ),
     ...warningsOfRestarts(components, changes, subjects),
     ...warningsOfDatabases({ components, subjects }, restarted, 'refuse', restartedInPlace(dataDir, components)),
   ];

@@ -44,3 +44,22 @@ export function warningsOfRestarts(
     ),
   ];
 }
+
+/** An instance with a single host has no placement record, so all that move from or to one stop before any starts. */
+export function warningsOfMoves(
+  components: readonly ProcessComponent[],
+  changes: readonly Change[],
+  ofHosts: readonly Change[],
+): readonly string[] {
+  return components.flatMap(({ name, instances, policy, replication }) => {
+    const moving = changes.find(
+      ({ kind, component, causes }) => kind === 'restarted' && component === name && causes.includes('hosts'),
+    );
+    if (moving?.subjects.length !== instances || policy.whenCutOff === 'run' || policy.oneShot || replication) return [];
+    const left = ofHosts.filter(({ kind, component }) => kind === 'removed' && component === name);
+    if (policy.hosts?.length !== 1 && left.length !== 1) return [];
+    return [
+      `warning: ${name} may serve nobody while it moves; list both its old and its new hosts first, and use  reknit host drain`,
+    ];
+  });
+}

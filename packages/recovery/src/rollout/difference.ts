@@ -57,7 +57,7 @@ function changesOf(
   if (next === undefined) return [{ kind: 'removed', subjects: instances.map(({ subject }) => subject), causes: [] }];
   const kept = instances.filter(({ presence }) => presence === 'kept');
   const isFromOrToZero = old?.instances === 0 || next.instances === 0;
-  if (kept.length === 0 && !isFromOrToZero) return change('added', instances, []);
+  if (instances.every(({ presence }) => presence === 'added') && !isFromOrToZero) return change('added', instances, []);
   const hasNewFiles = ({ outdatedFiles }: InstanceDrift): boolean => outdatedFiles.length > 0;
   const hasNewFields = ({ outdatedFields }: InstanceDrift): boolean => outdatedFields.length > 0;
   const restarted = kept.filter(

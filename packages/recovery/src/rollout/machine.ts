@@ -20,7 +20,7 @@ import { isSame } from './difference.js';
 import { follow, leftBehind } from './fleet/follow.js';
 import { componentsInEffect } from './in-effect.js';
 import { nextLateUndrain, undrainPause } from './late-undrain.js';
-import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
+import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay, undoRoomMade } from './plan.js';
 import {
   compareStamps,
   currentStep,
@@ -288,7 +288,7 @@ export class RolloutMachine {
     const previous = this.#wayBack(view);
     if (previous === undefined) return [log, ...this.#finish(rollout, 'failed'), ...this.#undrainLate(view)];
     const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
-    const steps = [...past, ...planRestore(view, declaration, previous, step)];
+    const steps = [...past, ...undoRoomMade(past, step), ...planRestore(view, declaration, previous, step)];
     const restoring: Rollout = { ...rollout, phase: 'restoring', steps };
     this.#record = revised(this.#record, previous, restoring);
     return [log, ...this.#journal(restoring), ...this.#startStep(view)];

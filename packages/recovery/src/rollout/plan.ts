@@ -127,6 +127,12 @@ export function planRestore(view: RolloutView, declaration: Declaration, previou
   return [...back].map((step) => ({ ...step, isRestoring: true }));
 }
 
+/** After a failed hand-over the new declaration has not taken effect, so the instances that made room for it are merely stopped. */
+export const undoRoomMade = (past: readonly Step[], failed: Step): readonly Step[] =>
+  past
+    .filter(({ action, outcome }) => failed.action === 'make-room' && action === 'make-room' && outcome === 'done')
+    .map(({ subject }) => ({ action: 'restart', subject, replaces: '', isRestoring: true }));
+
 export interface Standing {
   readonly record: RolloutRecord;
   readonly hasEnded: boolean;
