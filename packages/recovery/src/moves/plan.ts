@@ -1,5 +1,6 @@
 // Decides whether an instance may move now, and where to. It is pure, so a dry run on any host gives the answer of the source.
 import { EVERYTHING } from '../journal/entries.js';
+import { chooseHost, type Layout, layoutOf } from '../placement/choose-host.js';
 import { whyNotTake } from '../placement/host-restraint.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
@@ -12,17 +13,7 @@ export interface Obstacle {
   readonly isPassing?: boolean;
 }
 
-/** The host of each instance once the moves under way are over. */
-export type Layout = Map<string, string>;
-
-export function layoutOf(fleet: FleetView): Layout {
-  return new Map(
-    fleet.places().flatMap((place) => {
-      const host = activeMove(place)?.to ?? (place.where.kind === 'ordered' ? place.where.to : ownerOf(place));
-      return host === undefined || fleet.serviceOf(place.subject) === undefined ? [] : [[place.subject, host] as const];
-    }),
-  );
-}
+export const servicesOf = (fleet: FleetView): Layout => layoutOf(fleet.places().filter((each) => fleet.serviceOf(each.subject)));
 
 export const failuresOf = ({ move }: Place, id: string): Move['failures'] => (move?.id === id ? move.failures : {});
 
@@ -47,12 +38,7 @@ export function whyNotTarget(place: Place, host: string, request: MoveRequest, f
   if (availability === 'changing' && request.cause !== 'stop')
     return { text: `a rollout is under way on ${host}`, isPassing: true };
   const [reason] = whyNotTake(place, { host, asker: 'controller' }, fleet);
-  if (reason !== undefined) return { text: reason.text };
-  return request.cause === 'stop' ? undefined : outdatedFor(place, host, fleet);
-}
-
-function outdatedFor(place: Place, to: string, fleet: FleetView): Obstacle | undefined {
-  const text = whyOutdated({ component: fleet.serviceOf(place.subject), from: ownerOf(place), to }, fleet.hosts);
+  const text = reason?.text ?? (request.cause === 'stop' ? undefined : whyOutdated(place, host, fleet.hosts));
   return text === undefined ? undefined : { text };
 }
 
@@ -71,27 +57,14 @@ export function whyNotItsTurn({ subject }: Place, { cause }: MoveRequest, fleet:
   return { text: `it would stop first, and no other instance of ${fleet.serviceOf(subject)} serves`, isPassing };
 }
 
-function loadOn(host: string, subject: string, layout: Layout, fleet: FleetView): Record<'siblings' | 'all', number> {
-  const others = [...layout].filter(([each, on]) => on === host && each !== subject);
-  return { siblings: others.filter(([each]) => fleet.serviceOf(each) === fleet.serviceOf(subject)).length, all: others.length };
-}
-
-/** Chooses the host with the fewest instances of its component, and then with the fewest of all. Outdated and silent hosts come last. */
 export function chooseTarget(place: Place, request: MoveRequest, fleet: FleetView, layout: Layout): string | Obstacle {
-  const others = place.hosts
-    .filter((host) => host !== ownerOf(place))
-    .map((host) => ({
-      host,
-      obstacle: whyNotTarget(place, host, request, fleet),
-      lag: Number(outdatedFor(place, host, fleet) !== undefined),
-      silence: Number(fleet.reportOf(place.subject, host) === undefined),
-      ...loadOn(host, place.subject, layout, fleet),
-    }));
-  const [best] = others
-    .filter(({ obstacle }) => obstacle === undefined)
-    .sort((a, b) => a.silence - b.silence || a.lag - b.lag || a.siblings - b.siblings || a.all - b.all);
-  if (best !== undefined) return best.host;
-  const obstacles = others.flatMap(({ obstacle }) => obstacle ?? []);
+  const others = place.hosts.filter((host) => host !== ownerOf(place));
+  const candidates = others.filter((host) => whyNotTarget(place, host, request, fleet) === undefined);
+  const isSilent = (host: string): boolean => fleet.reportOf(place.subject, host) === undefined;
+  const isOutdated = (host: string): boolean => whyOutdated(place, host, fleet.hosts) !== undefined;
+  const best = chooseHost(place.subject, candidates, layout, isSilent, isOutdated);
+  if (best !== undefined) return best;
+  const obstacles = others.flatMap((host) => whyNotTarget(place, host, request, fleet) ?? []);
   return { text: obstacles.map(({ text }) => text).join('; '), isPassing: obstacles.some(({ isPassing }) => isPassing) };
 }
 
@@ -111,7 +84,7 @@ function mayRebalance(place: Place, fleet: FleetView): boolean {
 
 /** Spreads each component, and then the totals, until no move helps. It prefers moves that interrupt no service. */
 export function planRebalance(request: MoveRequest, fleet: FleetView): ReadonlyMap<Place, string> {
-  const layout = layoutOf(fleet);
+  const layout = servicesOf(fleet);
   const planned = new Map<Place, string>();
   const possible = fleet
     .places()

@@ -4,7 +4,7 @@ import type { Move, MoveRequest } from '../placement/move-record.js';
 import { placeKey } from '../placement/place.js';
 import { decisionsOn, forgetDecisions } from './decisions.js';
 import { isServing } from './fleet-view.js';
-import { chooseTarget, failuresOf, layoutOf, type Obstacle, whyNotItsTurn, whyNotSource, whyNotTarget } from './plan.js';
+import { chooseTarget, failuresOf, type Obstacle, servicesOf, whyNotItsTurn, whyNotSource, whyNotTarget } from './plan.js';
 import type { Turn } from './turn.js';
 
 /** A target looks and reports once a second. */
@@ -19,7 +19,7 @@ export async function offer(turn: Turn, request: MoveRequest, target?: string): 
   const { place, subject, fleet, parts } = turn;
   const { host, context, book } = parts;
   const { id, cause, by } = request;
-  const to = target ?? chooseTarget(place, request, fleet, layoutOf(fleet));
+  const to = target ?? chooseTarget(place, request, fleet, servicesOf(fleet));
   if (typeof to !== 'string') return to;
   const mayStopFirst = context.policy(subject).whenCutOff !== 'run' || parts.neighbours().includes(to);
   const takesTurns = mayStopFirst && turn.supervisor.state.kind === 'living';

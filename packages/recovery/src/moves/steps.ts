@@ -1,11 +1,12 @@
 // Describes what a drain, a rebalance or a stop will do with each instance, and how far it has come. An instance counts as moved only
 // while the store has it on another host, and a fresh report of that host says that it serves.
 import { isReporting } from '../health/evidence.js';
+import type { Layout } from '../placement/choose-host.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
 import type { RoleReport } from '../replication/contract.js';
 import { type FleetView, isServing } from './fleet-view.js';
-import { chooseTarget, failuresOf, type Layout, layoutOf, whyNotItsTurn, whyNotSource } from './plan.js';
+import { chooseTarget, failuresOf, servicesOf, whyNotItsTurn, whyNotSource } from './plan.js';
 import { primariesOn, rolesOn, successorOf } from './primaries.js';
 
 export interface MoveStep {
@@ -35,7 +36,7 @@ export function subjectsOn(from: string, fleet: FleetView): readonly Origin[] {
 }
 
 export function stepsOf(origins: readonly Origin[], request: MoveRequest, fleet: FleetView): readonly MoveStep[] {
-  const layout = layoutOf(fleet);
+  const layout = servicesOf(fleet);
   return origins.map(({ subject, from }) => {
     const place = fleet.places().find((each) => each.subject === subject && fleet.serviceOf(subject) !== undefined);
     if (place === undefined) return { subject, from, ...ofUnmovable({ subject, from }, request, fleet) };

@@ -16,7 +16,6 @@ import { repeatRounds } from '../lease.js';
 import type { ActOutcome } from '../recover/actions.js';
 import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
-import { drainKey } from './closed-hosts.js';
 import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
 import { HoldPromises, type HoldPromisesOptions, isOrphaned } from './hold-promises.js';
 import { HostHold } from './host-hold.js';
@@ -315,11 +314,15 @@ export class HostPlacement implements PlacementControl {
 
   readonly #isOwn = (where: Whereabouts): boolean => where.kind === 'at' && where.host === this.#options.host;
 
-  #mayRun({ subject, whenCutOff, hosts }: Movable): boolean {
+  #mayRun({ subject, whenCutOff }: Movable): boolean {
     const { host, journal } = this.#options;
     const known = this.#book.get(subject);
     if (known !== undefined && this.planned?.isGuest(known.place)) return true;
-    if (known === undefined) return whenCutOff === 'run' && (recall(journal.memory, subject).isHere ?? hosts[0] === host);
+    if (known === undefined)
+      return (
+        whenCutOff === 'run' &&
+        (recall(journal.memory, subject).isHere ?? this.#book.firstHostOf(subject, this.#movables) === host)
+      );
     return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.#book.isConfirmed(known));
   }
 
@@ -377,12 +380,12 @@ export class HostPlacement implements PlacementControl {
     if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
   }
 
-  /** Places a new subject on its first undrained host, unless it runs here already because it was not movable before. */
+  /** Places a new subject. One that runs here already, because it was not movable before, stays. */
   async #settle(movable: Movable): Promise<void> {
     const { host, stamp, journal } = this.#options;
     const { subject, hosts } = movable;
-    const first = hosts.find((each) => !this.#book.records.has(drainKey(each))) ?? hosts[0] ?? host;
-    const home = recall(journal.memory, subject).process === undefined ? first : host;
+    const home =
+      recall(journal.memory, subject).process === undefined ? (this.#book.firstHostOf(subject, this.#movables) ?? host) : host;
     const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
     const place = this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable);
     if ((await this.#book.write(place, 0)) && home === host) this.#arrive(subject);

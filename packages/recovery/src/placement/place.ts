@@ -88,7 +88,7 @@ export function activeMove({ move, where }: Place): Move | undefined {
 /** The declaration of an instance that may run on several hosts. */
 export interface Movable {
   readonly subject: string;
-  /** It starts on the first of these hosts. */
+  /** Among equally good hosts it gets the first. */
   readonly hosts: readonly string[];
   readonly moves: Place['moves'];
   readonly whenCutOff: 'stop' | 'run';

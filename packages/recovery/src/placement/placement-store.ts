@@ -1,6 +1,10 @@
 // Reads and writes the placement records in the store for one agent. Each round lists the keys and reads the records that
 // have changed. Each write wins or loses as a whole against concurrent writers.
+
+import { componentOf } from '../rollout/record.js';
 import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
+import { chooseHost, type Layout, nextHostOf } from './choose-host.js';
+import { drainKey } from './closed-hosts.js';
 import { type Declarations, declarationsAmong } from './declarations.js';
 import { hasLostLease } from './hold-promises.js';
 import type { HostHold } from './host-hold.js';
@@ -11,6 +15,7 @@ import {
   encodePlace,
   type HostRecord,
   hostKey,
+  type Movable,
   PLACEMENT_PREFIX,
   type Place,
   placeKey,
@@ -43,6 +48,8 @@ export class PlacementStore {
   restraints: readonly HostRestraint[] = [];
   declarations: Declarations = new Map();
   #left: ReadonlyMap<string, HostRecord['left']> = new Map();
+  /** The session in which each host was last seen open. After the store has lost its records, none counts as gone. */
+  readonly #seenIn: Map<string, LeaseId | undefined> = new Map();
 
   constructor(options: PlacementStoreOptions, hold: HostHold) {
     this.#options = options;
@@ -74,6 +81,20 @@ export class PlacementStore {
     return this.isHeld(host) && this.leftOn(host) === undefined && !hasLostLease(host, this.records);
   }
 
+  /** Only the earlier instances of its component count, so that all hosts choose alike. A host that is still to start is awaited. */
+  firstHostOf(subject: string, movables: ReadonlyMap<string, Movable>): string | undefined {
+    const layout: Layout = new Map();
+    const isDrained = (host: string): boolean => this.records.has(drainKey(host));
+    const isGone = (host: string): boolean =>
+      this.#seenIn.has(host) && this.#seenIn.get(host) === this.#hold.session && !this.isOpen(host);
+    for (const [each, { hosts }] of movables) {
+      if (componentOf(each) !== componentOf(subject) || layout.has(subject)) continue;
+      const known = this.get(each);
+      layout.set(each, known ? nextHostOf(known.place) : chooseHost(each, hosts, layout, isDrained, isGone));
+    }
+    return layout.get(subject);
+  }
+
   async look(): Promise<void> {
     const before = [...this.#known];
     const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
@@ -83,6 +104,7 @@ export class PlacementStore {
     this.declarations = declarationsAmong(this.records);
     this.#left = new Map([...this.records].map(([key, { value }]) => [key, decodeHost(value)?.left]));
     this.#revisions = new Map(marks.map(({ key, modRevision }) => [key, modRevision]));
+    for (const host of this.declarations.keys()) if (this.isOpen(host)) this.#seenIn.set(host, this.#hold.session);
     for (const subject of this.#known.keys()) if (!this.#revisions.has(placeKey(subject))) this.#known.delete(subject);
     // A store that was restored lists lower revisions than were known before the call. Those records are read again.
     for (const [subject, known] of before)

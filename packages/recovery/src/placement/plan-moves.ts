@@ -1,6 +1,7 @@
 // Computes which instances have to move, and to which host, from the store's records alone.
 import type { Millis } from '@reknit/base';
 import type { Asker } from '../recover/why-not.js';
+import { chooseHost, layoutOf } from './choose-host.js';
 import type { Declarations } from './declarations.js';
 import { askerOf, type HostRestraint, whyNotLeave, whyNotTake } from './host-restraint.js';
 import { activeMove, type Place } from './place.js';
@@ -49,18 +50,19 @@ export interface Stranded {
 }
 
 export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
-  const load = new Map<string, number>();
-  const carry = (host: string): void => void load.set(host, (load.get(host) ?? 0) + 1);
-  for (const { where } of question.places) carry(where.kind === 'ordered' ? where.to : where.kind === 'at' ? where.host : '');
+  const layout = layoutOf(question.places);
   return question.places.flatMap((place) => {
     if (isSettled(place, question)) return [];
     const open = hostsFor(place, askerOf(place), question);
     const from = hostToLeave(place, { ...question, open });
     if (from === undefined) return [];
-    const unfit = new Set([...open].filter((host) => question.isUnfit?.(place, host)));
-    const to = choose(place, from, { open, unrestrained: hostsFor(place, 'controller', question), unfit, load });
+    const unrestrained = hostsFor(place, 'controller', question);
+    const candidates = place.hosts.filter((host) => open.has(host));
+    const wasTried = (host: string): boolean => host === from || place.refused?.includes(host) === true;
+    const isUnfit = (host: string): boolean => question.isUnfit?.(place, host) === true;
+    const to = chooseHost(place.subject, candidates, layout, wasTried, (host) => !unrestrained.has(host), isUnfit);
     if (to === undefined) return [];
-    carry(to);
+    layout.set(place.subject, to);
     return [{ place, from, to, isHostGone: place.where.kind === 'at' }];
   });
 }
@@ -118,27 +120,4 @@ function hostToLeave(
       return held.has(where.host) || isWaitedFor ? undefined : where.host;
     }
   }
-}
-
-interface Targets {
-  readonly open: ReadonlySet<string>;
-  readonly unrestrained: ReadonlySet<string>;
-  readonly unfit: ReadonlySet<string>;
-  readonly load: ReadonlyMap<string, number>;
-}
-
-/**
- * Chooses the host with the fewest instances, outside maintenance and fit for it if possible. Hosts that have refused it, and
- * the one that it comes from, are chosen only if there is no other.
- */
-function choose({ hosts, refused = [] }: Place, from: string, { open, unrestrained, unfit, load }: Targets): string | undefined {
-  const there = hosts.filter((host) => open.has(host));
-  const untried = there.filter((host) => !refused.includes(host) && host !== from);
-  const candidates = untried.length > 0 ? untried : there;
-  return [...candidates].sort(
-    (a, b) =>
-      Number(unrestrained.has(b)) - Number(unrestrained.has(a)) ||
-      Number(unfit.has(a)) - Number(unfit.has(b)) ||
-      (load.get(a) ?? 0) - (load.get(b) ?? 0),
-  )[0];
 }

@@ -1,22 +1,18 @@
 // Finds the hosts that would take an instance by their declaration, but would run an old release or hold its start back.
 import type { HostEvidence } from '../health/evidence.js';
+import { componentOf } from '../rollout/record.js';
 import { lastHostOf } from './declarations.js';
 import type { Place } from './place.js';
 
-interface Candidacy {
-  readonly component: string | undefined;
-  /** The host that has had the instance. Its last report counts even if it is lost. */
-  readonly from: string | undefined;
-  readonly to: string;
-}
-
-const reportOf = (hosts: readonly HostEvidence[], host: string | undefined): HostEvidence['report'] =>
+const reportOf = (hosts: readonly HostEvidence[], host: string): HostEvidence['report'] =>
   hosts.find(({ name }) => name === host)?.report;
 
 /** A release behind a link is not part of the digest, so a host that has missed one still declares the instance alike. */
-export function whyOutdated({ component, from, to }: Candidacy, hosts: readonly HostEvidence[]): string | undefined {
-  const [source, target] = [from, to].map((host) => reportOf(hosts, host)?.declaration);
+export function whyOutdated({ subject, where }: Place, to: string, hosts: readonly HostEvidence[]): string | undefined {
+  // The last report of its host counts even if that is lost.
+  const [source, target] = [lastHostOf(where), to].map((host) => reportOf(hosts, host)?.declaration);
   if (target?.problem === undefined) return undefined;
+  const component = componentOf(subject);
   const [own, other] = [source, target].map((each) => each?.components.find(({ name }) => name === component)?.mark);
   return own === other ? undefined : `host ${to} is behind, because ${target.problem}`;
 }
@@ -27,7 +23,5 @@ const awaitsJob = (host: string, jobs: readonly string[], hosts: readonly HostEv
   true;
 
 /** @param jobs those that the instance depends on */
-export function isUnfit({ subject, where }: Place, to: string, jobs: readonly string[], hosts: readonly HostEvidence[]): boolean {
-  const { component } = hosts.flatMap(({ report }) => report?.subjects ?? []).find((each) => each.subject === subject) ?? {};
-  return whyOutdated({ component, from: lastHostOf(where), to }, hosts) !== undefined || awaitsJob(to, jobs, hosts);
-}
+export const isUnfit = (place: Place, to: string, jobs: readonly string[], hosts: readonly HostEvidence[]): boolean =>
+  whyOutdated(place, to, hosts) !== undefined || awaitsJob(to, jobs, hosts);
