@@ -44,6 +44,7 @@ export {
 } from './process/component.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
 export { envFileEntries, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
+export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';
 export { childrenOf } from './process/proc-table.js';

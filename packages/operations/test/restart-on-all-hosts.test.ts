@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest';
-import { restartInFleet } from '../src/cluster/fleet-rollout.js';
+import { restartComponent } from '../src/cluster/apply.js';
 import { restartOnAllHosts } from '../src/dashboard/actions.js';
 
-vi.mock('../src/cluster/fleet-rollout.js');
+vi.mock('../src/cluster/apply.js');
 
 function restartThatEnds(outcome, behind = []) {
   const steps = [
     { action: 'restart', subject: 'web-1', replaces: '10.1', outcome: 'done' },
     { action: 'restart', subject: 'web-2', replaces: '11.1', outcome },
   ];
-  vi.mocked(restartInFleet).mockResolvedValue({ rollout: { phase: 'applied', isOfFleet: true, steps }, behind });
+  vi.mocked(restartComponent).mockResolvedValue({ rollout: { phase: 'applied', isOfFleet: true, steps }, behind });
   return restartOnAllHosts('web', { sources: { config: { dataDir: '/data' } }, by: 'operator' });
 }
 

@@ -8,48 +8,45 @@ import {
   type ChangeOptions,
   type ChangeResult,
   cancelRollout,
+  NoCommonRollout,
   restartComponent,
   rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
-import { isApplied, isCancelled, nearbyFleetFolder, readAgentConfig } from '@reknit/operations/cluster';
-import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
+import { isApplied, isCancelled, nearbyFleetFolder, notRestarted, readAgentConfig } from '@reknit/operations/cluster';
+import { formatElapsed, invalidError, OperationError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js';
-import { terminalFor } from '../output/terminal.js';
+import { createTerminal, terminalFor } from '../output/terminal.js';
 import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 import { requireCallersFile } from './callers-file.js';
 
-export interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun'> {
+interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun' | 'wait'> {
   readonly json?: boolean | undefined;
+  readonly file?: string;
+  readonly cancel?: boolean;
+  /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
+  readonly forAllFrom?: string;
 }
 
-export function apply({
-  file,
-  cancel,
-  ...flags
-}: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
+export function apply({ file, cancel, ...flags }: ChangeFlags): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
   if (file === undefined) {
-    const flag = nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
+    const flag = flags.forAllFrom ? '-f reknit.yaml --fleet' : nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
     throw new OperationError('no file was given', `use  reknit apply ${flag}`, 'invalid');
   }
   requireCallersFile(file);
   return show(flags, (options) => applyFile(file, options));
 }
 
-export function restart(dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> {
+export function restart(dataDir: string, name: string, flags: ChangeFlags): Promise<number> {
   if (flags.wait === false && originIn(process.env)?.isFollowed === true)
     throw new OperationError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host', 'invalid');
-  return show(
-    flags,
-    (options) => restartComponent(dataDir, name, options),
-    (rollout) => isApplied(rollout) || isUnderWay(rollout),
-  );
+  return show(flags, (options) => restartComponent(dataDir, name, options));
 }
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
@@ -57,6 +54,34 @@ export const scale = (name: string, instances: number, flags: ChangeFlags): Prom
 
 export const rollback = (revision: number | undefined, flags: ChangeFlags): Promise<number> =>
   show(flags, (options) => rollBack(revision, options));
+
+/**
+ * @param words the name of the command, and its arguments as the parser has checked them
+ * @returns the exit code, or undefined if the hosts have to be changed one after the other
+ */
+export async function rollOutInFleet(
+  words: readonly string[],
+  own: string,
+  typed: ChangeFlags & { readonly data: string },
+): Promise<number | undefined> {
+  const [name, first, second] = words;
+  const flags = { ...typed, forAllFrom: own };
+  if (flags.cancel === true) return readAgentConfig(flags.data)?.rollout?.isOfFleet ? await apply(typed) : undefined;
+  try {
+    if (name === 'restart') return await restart(flags.data, first!, flags);
+    if (name === 'scale') return await scale(first!, Number(second), flags);
+    return await (name === 'rollback' ? rollback(first === undefined ? undefined : Number(first), flags) : apply(flags));
+  } catch (error) {
+    if (!(error instanceof NoCommonRollout)) throw error;
+    // One number means something else on each host.
+    if (name === 'rollback' && first !== undefined)
+      throw invalidError(`the hosts have no common revisions, because ${error.reason}`, 'use  reknit rollback --host NAME');
+    const { line } = createTerminal(flags.json === true ? process.stderr : process.stdout);
+    line(`  warning: each host is changed by itself, because ${error.reason}`);
+    line('  No host waits for a job on another, and a failure undoes only its own host.');
+    return undefined;
+  }
+}
 
 /** The reader of a remote command is on another host, where this host's directory means nothing. */
 function cancelCommandFor(dataDir: string): string {
@@ -66,13 +91,14 @@ function cancelCommandFor(dataDir: string): string {
 }
 
 /** Returns options that print the plan and the progress. */
-export function printingOptions(flags: ChangeFlags): ChangeOptions {
+function printingOptions(flags: ChangeFlags): ChangeOptions {
   const terminal = terminalFor(flags);
   const was = flags.dryRun === true ? 'would be' : 'was';
   let cancelCommand: string | undefined;
   return {
     ...flags,
-    by: userName(),
+    fleet: flags.forAllFrom !== undefined,
+    by: flags.forAllFrom === undefined ? userName() : `${userName()}@${flags.forAllFrom}`,
     onPlanned(plan, warnings) {
       for (const name of plan.keyspaces ?? []) terminal.line(`  keyspace ${name} ${was} created`);
       if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
@@ -89,7 +115,7 @@ export function printingOptions(flags: ChangeFlags): ChangeOptions {
   };
 }
 
-export function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
+function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
   const { dataDir, revision, changes, rollout, keyspaces, store } = result;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
@@ -107,13 +133,26 @@ async function show(
 ): Promise<number> {
   const terminal = terminalFor(flags);
   const result = await change(printingOptions(flags));
-  const { dataDir, rollout } = result;
+  const { dataDir, rollout, hosts, behind } = result;
   if (rollout !== undefined) showOutcome(terminal, rollout);
-  printDocument(flags, result);
+  if (flags.forAllFrom === undefined) printDocument(flags, result);
+  else for (const host of hosts) printDocument(flags, partOf(result, host), host.host);
+  const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
+  for (const { host, reason } of behind)
+    createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);
   const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
   const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
   await sleep(pauseMs);
-  return rollout === undefined || isSuccess(rollout) ? EXIT.ok : EXIT.failed;
+  const isDone = rollout === undefined || isUnderWay(rollout) || (isSuccess(rollout) && notRestarted(rollout).length === 0);
+  return isDone && behind.length === 0 ? EXIT.ok : EXIT.failed;
+}
+
+/** A step that no host has finished is listed for all, so that no failure is missing from the documents. */
+function partOf(result: ChangeResult, { host, dataDir, revision, changes }: ChangeResult['hosts'][number]): ChangeResult {
+  const { rollout } = result;
+  if (rollout === undefined) return { ...result, dataDir, revision, changes };
+  const steps = (rollout.steps ?? []).filter((step) => (step.host ?? host) === host);
+  return { ...result, dataDir, changes: rollout.onFailure === 'stop' ? result.changes : changes, rollout: { ...rollout, steps } };
 }

@@ -84,8 +84,8 @@ async function asRollout({ words: [name = ''], args, target = '', flags }: Typed
   // The name of an instance ends with a number, and that of a component never does.
   const isRollout = ['apply', 'scale', 'rollback'].includes(name) || (name === 'restart' && !/-\d+$/.test(target));
   if (!isRollout || route.hosts.length < 2) return undefined;
-  const { rollOutInFleet } = await import('./fleet-rollout.js');
-  return await rollOutInFleet({ name, args, by: `${userName()}@${route.own}`, flags: { ...flags, data } });
+  const { rollOutInFleet } = await import('./apply.js');
+  return await rollOutInFleet([name, ...args], route.own, { ...flags, data });
 }
 
 /** A host that cannot be reached does not hide the logs of the others. */

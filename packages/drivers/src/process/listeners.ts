@@ -1,16 +1,43 @@
 // The listening TCP sockets of a port, by inode. A socket that is older than a program cannot be that program's.
 
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import { listDirectory, readLink } from './proc-table.js';
 
 const LISTEN = '0A';
 
-export function listenersOn(port: number): readonly string[] {
+/** @param address as `host:port`; listeners at other IPv4 addresses then do not count */
+export function listenersOn(port: number, address: string = ''): readonly string[] {
+  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+):/.exec(address)?.slice(1).map(Number);
+  // The table shows an address as a number in the machine's byte order.
+  const own = octets && new Uint32Array(Uint8Array.from(octets).buffer)[0];
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return ['/proc/net/tcp', '/proc/net/tcp6']
-    .flatMap((table) => attempt(() => listeningRows(table)) ?? [])
-    .flatMap((fields) => (fields[1]?.endsWith(suffix) ? (fields[9] ?? []) : []));
+  const [v4 = [], v6 = []] = ['/proc/net/tcp', '/proc/net/tcp6'].map((table) => attempt(() => listeningRows(table)));
+  const isAtAddress = (fields: readonly string[]): boolean =>
+    own === undefined || [0, own].includes(Number.parseInt(fields[1]!, 16));
+  return [...v4.filter(isAtAddress), ...v6].flatMap((fields) => (fields[1]?.endsWith(suffix) ? (fields[9] ?? []) : []));
+}
+
+/** Searches /proc as far as this user may read it. Returns undefined if the holder is not visible. */
+export function holderOf(port: number, address?: string): { readonly pid: number; readonly name: string } | undefined {
+  const inodes = listenersOn(port, address);
+  const pids = inodes.length === 0 ? [] : listDirectory('/proc').map(Number).filter(Number.isInteger);
+  const pid = pids.sort((a, b) => a - b).find((each) => holdsSocket(each, inodes));
+  return pid === undefined ? undefined : { pid, name: commandOf(pid) };
+}
+
+export function describeTakenPort(port: number, address?: string): string {
+  const holder = holderOf(port, address);
+  return `port ${port} is already in use${holder === undefined ? '' : ` by ${holder.name} (pid ${holder.pid})`}`;
+}
+
+function commandOf(pid: number): string {
+  const textOf = (path: string): string => attempt(() => readFileSync(path, 'utf8')) ?? '';
+  const words = textOf(`/proc/${pid}/cmdline`).split('\0');
+  const name = words[0]?.split('/').at(-1) ?? '';
+  if (name !== 'node') return name === '' ? textOf(`/proc/${pid}/comm`).trim() : name;
+  const script = words.slice(1).find((word) => !word.startsWith('-'));
+  return /\/reknit(\.mjs)?$|\/(cli\/dist|dist\/package)\/main\.js$/.test(script ?? '') ? 'reknit' : name;
 }
 
 /** Whether the process has one of these sockets open. */

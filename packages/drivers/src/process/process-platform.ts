@@ -24,7 +24,7 @@ export interface ProcessPlatform {
   /** Its processes are those of /proc. Only then is a history kept, and a root cause looked for. */
   readonly hasProc?: boolean;
   /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
-  listenersOn?(port: number): readonly string[];
+  listenersOn?(port: number, address?: string): readonly string[];
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
   /** Returns why the instance could not be started now. Without it, that shows only at the start. */

@@ -19,6 +19,7 @@ import type { AgentStatus } from './commands/results.js';
 import { startControlServer } from './control-server.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
 import { knownNames, rememberLevel } from './desired/instance-names.js';
+import { findObstacle } from './desired/obstacles.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
@@ -96,6 +97,11 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       rules: COMPONENT_RULES,
       driver: processDriver,
       reconfigure: replication.reload,
+      async findObstacle(next: Declaration, preview): Promise<string | undefined> {
+        const present = specification.declaration;
+        await dashboard?.giveWayTo([...present.components, ...next.components]);
+        return await findObstacle(next, preview, { driver: processDriver(), processes: platform.processes, present });
+      },
       onDeclared: (declaration: Declaration) => {
         components = declaration.components;
         channels.declare(declaration.pages);
@@ -110,9 +116,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       events.add(event);
     },
   });
-  const giveWayTo = (all: Declaration['components']) => dashboard?.giveWayTo(all);
   const fleetRollouts: FleetRollouts | undefined =
-    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver, giveWayTo });
+    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver });
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);

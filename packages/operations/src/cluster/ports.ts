@@ -1,8 +1,6 @@
-// Checks whether ports are free, and finds the process that holds a port.
-import { readdirSync, readlinkSync } from 'node:fs';
+// Checks whether ports are free.
 import { createServer } from 'node:net';
-import { ADDRESS_VARIABLE, instantiate, type ProcessComponent } from '@reknit/drivers';
-import { orElse, textOf } from '../common/files.js';
+import { ADDRESS_VARIABLE, describeTakenPort, holderOf, instantiate, listenersOn, type ProcessComponent } from '@reknit/drivers';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
 import type { KeyspaceListener } from './keyspace-ports.js';
@@ -55,13 +53,11 @@ export async function requireFreeForComponents(
 }
 
 /** It is known only for a database and its proxy. Hosts that share a machine use the same ports at different addresses. */
-export const addressOf = (component: ProcessComponent): string | undefined =>
+const addressOf = (component: ProcessComponent): string | undefined =>
   instantiate(component, { instance: 1, port: undefined }).env[ADDRESS_VARIABLE];
 
 export function inUse(port: number, cure: string, host?: string): OperationError {
-  const holder = holderOf(port, host && `${host}:${port}`);
-  const by = holder === undefined ? '' : ` by ${holder.name} (pid ${holder.pid})`;
-  return new OperationError(`port ${port} is already in use${by}`, cure);
+  return new OperationError(describeTakenPort(port, host && `${host}:${port}`), cure);
 }
 
 /** The first base, `step` ports or more apart, at which every port of the layout is free. */
@@ -81,54 +77,4 @@ async function areFree(base: number, count: number, portStep: number): Promise<b
   return true;
 }
 
-export interface Holder {
-  readonly pid: number;
-  readonly name: string;
-}
-
-/** Searches /proc as far as this user may read it. Returns undefined if the holder is not visible. */
-export function holderOf(port: number, address?: string): Holder | undefined {
-  const inodes = new Set(
-    ['tcp', 'tcp6'].flatMap((table) => listenersIn(`/proc/net/${table}`, port, table === 'tcp' ? address : undefined)),
-  );
-  if (inodes.size === 0) return undefined;
-  const pid = listed('/proc')
-    .filter((entry) => /^\d+$/.test(entry))
-    .sort((a, b) => Number(a) - Number(b))
-    .find((entry) => holdsOneOf(entry, inodes));
-  return pid === undefined ? undefined : { pid: Number(pid), name: commandOf(pid) };
-}
-
-/** Asks the kernel's tables, and binds nothing. @param address as `host:port`; listeners at other IPv4 addresses then do not count */
-export const isListenedOn = (port: number, address?: string): boolean =>
-  listenersIn('/proc/net/tcp', port, address).length + listenersIn('/proc/net/tcp6', port).length > 0;
-
-const LISTEN = '0A';
-
-function listenersIn(table: string, port: number, address: string = ''): readonly string[] {
-  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+):/.exec(address)?.slice(1).map(Number);
-  // The table shows an address as a number in the machine's byte order.
-  const own = octets && new Uint32Array(Uint8Array.from(octets).buffer)[0];
-  const hexPort = port.toString(16).toUpperCase().padStart(4, '0');
-  const rows = textOf(table).split('\n').slice(1);
-  return rows
-    .map((row) => row.trim().split(/\s+/))
-    .filter((fields) => fields[1]?.endsWith(`:${hexPort}`) && fields[3] === LISTEN)
-    .filter((fields) => own === undefined || [0, own].includes(Number.parseInt(fields[1]!, 16)))
-    .map((fields) => `socket:[${fields[9]}]`);
-}
-
-const holdsOneOf = (pid: string, inodes: ReadonlySet<string>): boolean =>
-  listed(`/proc/${pid}/fd`).some((fd) => inodes.has(linkOf(`/proc/${pid}/fd/${fd}`)));
-
-function commandOf(pid: string): string {
-  const words = textOf(`/proc/${pid}/cmdline`).split('\0');
-  const name = words[0]?.split('/').at(-1) ?? '';
-  if (name !== 'node') return name === '' ? textOf(`/proc/${pid}/comm`).trim() : name;
-  const script = words.slice(1).find((word) => !word.startsWith('-'));
-  return /\/reknit(\.mjs)?$|\/(cli\/dist|dist\/package)\/main\.js$/.test(script ?? '') ? 'reknit' : name;
-}
-
-const listed = (directory: string): readonly string[] => orElse(() => readdirSync(directory), []);
-
-const linkOf = (path: string): string => orElse(() => readlinkSync(path), '');
+export const isListenedOn = (port: number, address?: string): boolean => listenersOn(port, address).length > 0;

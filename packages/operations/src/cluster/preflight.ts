@@ -1,7 +1,7 @@
 // Finds what would keep `reknit up` from running a well-formed file on this machine, with the checks that `up` itself makes.
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname } from 'node:path';
-import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
+import { holderOf, instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
 import {
   type AgentConfig,
   AgentError,
@@ -29,7 +29,7 @@ import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './k
 import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from './layout.js';
 import { isFleetFolder } from './nearby-fleet.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
-import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
+import { inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { lineOf, readReknit } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 

@@ -2,17 +2,6 @@
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { Change } from '@reknit/host/agent';
 import type { SubjectStatus } from '@reknit/recovery';
-import { queryAgent } from './query-agent.js';
-
-export async function rolloutWarnings(
-  dataDir: string,
-  components: readonly ProcessComponent[],
-  changes: readonly Change[],
-): Promise<readonly string[]> {
-  if (!changes.some(({ kind }) => kind === 'restarted' || kind === 'scaled')) return [];
-  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
-  return warningsOfRestarts(components, changes, status?.subjects ?? []);
-}
 
 export function warningsOfRestarts(
   components: readonly ProcessComponent[],

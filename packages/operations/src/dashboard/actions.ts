@@ -8,13 +8,13 @@ import {
   type ChangeResult,
   cancelRollout,
   directoryOfComponent,
+  NoCommonRollout,
   restartComponent,
   rollBack,
 } from '../cluster/apply.js';
 import { databaseWarnings } from '../cluster/database-warnings.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
-import { restartInFleet } from '../cluster/fleet-rollout.js';
 import { approvePlan, giveOrder, type OrderResult } from '../cluster/orders.js';
 import { isApplied, isCancelled, notRestarted } from '../cluster/rollout-client.js';
 import { switchOver } from '../cluster/switchover.js';
@@ -185,19 +185,11 @@ function changeOptions({ sources, by, report }: Actor, begun: string): ChangeOpt
 }
 
 /** Returns undefined if the hosts have to restart the component one after the other. @throws OperationError */
-export async function restartOnAllHosts(component: string, actor: Actor): Promise<Progress | undefined> {
-  const result = await restartInFleet(component, changeOptions(actor, `${component} is being restarted`));
-  if ('loop' in result) return undefined;
-  const {
-    rollout,
-    behind: [left],
-  } = result;
-  if (rollout !== undefined && !isApplied(rollout)) throw failureOf(rollout);
-  if (left !== undefined) throw new OperationError(`host ${left.host} is left out: ${left.reason}`, 'see  reknit status');
-  const [skipped] = rollout === undefined ? [] : notRestarted(rollout);
-  if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
-  return { message: `${component} is restarted and verified` };
-}
+export const restartOnAllHosts = (component: string, actor: Actor): Promise<Progress | undefined> =>
+  rollOut((options) => restartComponent(actor.sources.config.dataDir, component, { ...options, fleet: true }), actor, {
+    begun: `${component} is being restarted`,
+    done: `${component} is restarted and verified`,
+  }).catch((error: unknown) => (error instanceof NoCommonRollout ? undefined : Promise.reject(error)));
 
 /** Follows a rollout to its end. @throws OperationError */
 async function rollOut(
@@ -206,9 +198,12 @@ async function rollOut(
   { begun, done, isSuccess = isApplied }: RolloutGoal,
 ): Promise<Progress> {
   const { config, runtime } = actor.sources;
-  const { rollout } = await change(changeOptions(actor, begun));
+  const { rollout, behind } = await change(changeOptions(actor, begun));
+  if (rollout !== undefined && !isSuccess(rollout)) throw failureOf(rollout);
+  if (behind[0]) throw new OperationError(`host ${behind[0].host} is left out: ${behind[0].reason}`, 'see  reknit status');
   if (rollout === undefined) return { message: 'nothing had to change' };
-  if (!isSuccess(rollout)) throw failureOf(rollout);
+  const [skipped] = notRestarted(rollout);
+  if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
   if (actor.isFollowed) await new Promise<void>((resolve) => runtime.clock.after(pauseAfter(config.dataDir, rollout), resolve));
   return { message: done };
 }

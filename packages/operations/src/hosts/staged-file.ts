@@ -6,10 +6,9 @@ import { isFront, type ProcessComponent } from '@reknit/drivers';
 import type { Change, Roster } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
 import { replaceNodeFile } from '@reknit/runtime/node';
-import type { ChangeOptions } from '../cluster/apply.js';
+import { applyReadFile, type ChangeOptions, type ChangeResult } from '../cluster/apply.js';
 import { deploymentIn } from '../cluster/deployment.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/fixed-settings.js';
-import { applyReadFile, type FleetResult } from '../cluster/fleet-rollout.js';
 import { withRecordedNames } from '../cluster/instance-names.js';
 import { hostsOf } from '../cluster/present-hosts.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
@@ -104,20 +103,19 @@ export class StagedFile {
     );
   }
 
-  async #apply(stage: Stage, { dryRun }: { readonly dryRun: boolean }): Promise<FleetResult> {
+  async #apply(stage: Stage, { dryRun }: { readonly dryRun: boolean }): Promise<ChangeResult> {
     const deployment = deploymentIn(this.#dataDir);
     const site = { dataDir: this.#dataDir, host: deployment.config.gossip!.host!, asks: 'always' } as const;
     const ignore = (): void => undefined;
     const options: ChangeOptions = {
       by: `${this.#by} (change of hosts)`,
       dryRun,
+      fleet: true,
       onPlanned: ignore,
       onProgress: ignore,
       onAgentLost: ignore,
     };
-    const outcome = await applyReadFile(await withRecordedNames(this.files[stage], site), deployment, options);
-    if ('loop' in outcome) throw new OperationError('the hosts cannot be changed together', outcome.loop);
-    return outcome;
+    return await applyReadFile(await withRecordedNames(this.files[stage], site), deployment, options);
   }
 
   #differs(what: string): OperationError {

@@ -43,6 +43,8 @@ export interface RolloutOptions {
   driver(): RolloutDriver;
   /** Gives a running database its declared settings. If it rejects or needs a restart, the instance keeps its present ones. */
   reconfigure?(subject: string): Promise<'done' | 'needs-restart'>;
+  /** Returns why this machine could not carry out these changes. A dry run is refused for that. */
+  findObstacle?(declaration: Declaration, preview: ApplyAnswer): Promise<string | undefined>;
   /** A declaration has taken effect. */
   onDeclared?(declaration: Declaration): void;
   /** A hook for transcripts. It is called before the effects are carried out. */
@@ -79,8 +81,11 @@ export class RolloutExecutor {
   }
 
   /** Answers as soon as the declaration is durable. Rejects with RequestRefused, and then nothing has changed. */
-  apply(request: ApplyRequest): Promise<ApplyAnswer> {
-    return this.#request({ kind: 'apply', request });
+  async apply(request: ApplyRequest): Promise<ApplyAnswer> {
+    const answer = await this.#request({ kind: 'apply', request });
+    const obstacle = request.dryRun ? await this.#options.findObstacle?.(request.declaration, answer) : undefined;
+    if (obstacle !== undefined) throw new RequestRefused(obstacle);
+    return answer;
   }
 
   /** Begins a rolling restart, and answers like `apply`. */

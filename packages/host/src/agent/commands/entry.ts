@@ -8,7 +8,6 @@ import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
 import type { ChannelResult } from '../channels/test-pages.js';
 import type { FleetReply } from '../desired/fleet-messages.js';
-import type { Declaration } from '../desired/rollout.js';
 import type { Specification } from '../desired/specification.js';
 import type { RosterKeeper } from '../roster/roster-keeper.js';
 import type { ReadLogs } from './log-lines.js';
@@ -42,7 +41,6 @@ export type PrepareAction = (request: ActionRequest, caller: Caller) => Promise<
 
 export interface Dashboard {
   logIn(user: string, access: 'act' | 'read'): DashboardLogin;
-  giveWayTo(components: Declaration['components']): Promise<void>;
   readonly prepareAction: PrepareAction;
   readonly readLogs: ReadLogs;
 }

@@ -189,11 +189,9 @@ export const COMMANDS = {
     callers: ['socket', 'action'],
     runsOn: 'any-host',
     changes: true,
-    async handle(request, { specification, dashboard, rollouts }) {
+    async handle(request, { specification, rollouts }) {
       const declaration = parseDeclaration(request.declaration);
       specification.requireWritable();
-      // A dry run comes before every change, and the command then checks that the new ports are free.
-      await dashboard?.giveWayTo([...specification.declaration.components, ...declaration.components]);
       return await rollouts.apply({ ...request, declaration });
     },
   }),

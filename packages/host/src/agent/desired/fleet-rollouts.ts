@@ -23,7 +23,6 @@ import type { Gossip } from '../gossip/gossip.js';
 import type { AgentPlatform } from '../platform.js';
 import { type Peer, peerOver } from '../remote/run-on-host.js';
 import type { FleetReply } from './fleet-messages.js';
-import { findObstacle } from './obstacles.js';
 import { COMPONENT_RULES, type Declaration } from './rollout.js';
 import type { Specification } from './specification.js';
 
@@ -34,8 +33,6 @@ interface Parts {
   readonly store: StoreClient;
   readonly gossip: Gossip;
   readonly processDriver: () => ProcessDriver;
-  /** Frees the ports of these components. */
-  readonly giveWayTo: (components: Declaration['components']) => Promise<void> | undefined;
 }
 
 /** This covers the session of a dead controller, an election of the store, and one of the agents. */
@@ -57,8 +54,8 @@ export class FleetRollouts {
 
   constructor(config: AgentConfig, platform: AgentPlatform, parts: Parts) {
     const { gossip, dataDir } = config;
-    const { runtime, secret, tls, instruments } = platform;
-    const { engine, rollouts, specification, store, processDriver, giveWayTo } = parts;
+    const { runtime, secret, tls } = platform;
+    const { engine, rollouts, specification, store, processDriver } = parts;
     const host = gossip?.host ?? platform.hostName;
     this.#platform = platform;
     this.#parts = parts;
@@ -70,11 +67,6 @@ export class FleetRollouts {
       ...{ clock: runtime.clock, host, dataDir, rollouts, journal: specification, driver: processDriver },
       status: () => engine.status(),
       withReleases: (given: Declaration) => ({ ...given, components: withReleases(given.components) }),
-      async findObstacle(next: Declaration, preview) {
-        const present = specification.declaration;
-        await giveWayTo([...present.components, ...next.components]);
-        return await findObstacle(next, preview, { driver: processDriver(), instruments, present });
-      },
     });
     this.#controller = new FleetController({
       ...{ runtime, store, host, rules: COMPONENT_RULES },

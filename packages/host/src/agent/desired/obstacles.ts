@@ -1,26 +1,28 @@
-// Checks a declaration that was read on another machine against this one, before any host stops an instance for it.
+// Checks a declaration against this machine, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import {
+  ADDRESS_VARIABLE,
   backupObstacle,
   changedFields,
+  describeTakenPort,
   instantiate,
   kindObstacle,
+  listenersOn,
   type ProcessComponent,
   type ProcessDriver,
+  type ProcessPlatform,
   subjectsOf,
 } from '@reknit/drivers';
-import type { Instruments } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
 interface Machine {
   readonly driver: ProcessDriver;
-  readonly instruments: Instruments;
+  /** The default is the real machine. */
+  readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
 }
-
-const PORT_PROBE_MS = 1000;
 
 export async function findObstacle(next: Declaration, preview: ApplyAnswer, machine: Machine): Promise<string | undefined> {
   const { driver, present } = machine;
@@ -36,14 +38,19 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
     (each) => starts.some(({ component }) => component === each.name) || startsDifferently(each),
   );
   for (const component of checked) {
-    const obstacle = whyNotRunnable(component, driver) ?? (await findTakenPort(component, preview, machine));
+    const obstacle = whyNotRunnable(component, driver) ?? findTakenPort(component, preview, machine);
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
-  const { keyFile, envFile, oldKeyFiles = [] } = (!isDeepStrictEqual(next.backup, present.backup) && next.backup) || {};
-  const missing = [keyFile, envFile, ...oldKeyFiles].find((path) => path !== undefined && !existsSync(path));
+  const missing = backupsOf(next)
+    .filter((backup) => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup)))
+    .flatMap(({ keyFile, envFile, oldKeyFiles = [] }) => [keyFile, envFile, ...oldKeyFiles])
+    .find((path) => path !== undefined && !existsSync(path));
   if (missing !== undefined) return `the backup needs ${missing}; copy it there`;
   return isDeepStrictEqual(next.pages, present.pages) ? undefined : (await findPageProblems(next.pages, process.env))[0];
 }
+
+const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['backup']>[] =>
+  [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);
 
 /** Every instance counts, because each may move here. */
 function whyNotRunnable(component: ProcessComponent, driver: ProcessDriver): string | undefined {
@@ -55,17 +62,13 @@ function whyNotRunnable(component: ProcessComponent, driver: ProcessDriver): str
 }
 
 /** An instance with several hosts goes to one where its port is free. */
-async function findTakenPort(
-  component: ProcessComponent,
-  { newPorts }: ApplyAnswer,
-  machine: Machine,
-): Promise<string | undefined> {
+function findTakenPort(component: ProcessComponent, { newPorts }: ApplyAnswer, machine: Machine): string | undefined {
   if ((component.policy.hosts?.length ?? 0) > 1) return undefined;
-  for (const { subject, port } of newPorts.filter((each) => subjectsOf(component).includes(each.subject))) {
-    const host = component.replication?.peers.find((peer) => peer.subject === subject)?.address ?? '127.0.0.1';
-    const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-    const { outcome } = await machine.instruments.ask({ kind: 'tcp', name: 'port', address }, PORT_PROBE_MS);
-    if (outcome === 'good') return `port ${port} is in use; stop that process, or choose other ports`;
-  }
-  return undefined;
+  const { processes = { listenersOn } } = machine;
+  const host = instantiate(component, { instance: 1, port: undefined }).env[ADDRESS_VARIABLE];
+  const taken = newPorts
+    .filter(({ subject }) => subjectsOf(component).includes(subject))
+    .map(({ port }) => [port, host && `${host}:${port}`] as const)
+    .find((at) => processes.listenersOn?.(...at).length);
+  return taken && `${describeTakenPort(...taken)}; stop that process, or choose other ports`;
 }

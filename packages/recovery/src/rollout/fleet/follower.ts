@@ -4,7 +4,7 @@ import type { Clock } from '@reknit/runtime';
 import { RequestRefused } from '../../engine/requests.js';
 import type { EngineStatus } from '../../engine/status.js';
 import type { Declaration, RolloutDriver } from '../components.js';
-import type { ApplyAnswer, ApplyRequest, Progress } from '../contract.js';
+import type { ApplyRequest, Progress } from '../contract.js';
 import type { RolloutExecutor } from '../executor.js';
 import { compareStamps, drainedSubjects, isUnderWay, NO_STAMP, type RolloutRecord, verifiedOf } from '../record.js';
 import { pinned } from '../releases.js';
@@ -25,8 +25,6 @@ interface FleetFollowerOptions {
   driver(): RolloutDriver;
   /** Records where the links in `cwd` point on this machine now. */
   withReleases(declaration: Declaration): Declaration;
-  /** Returns why this machine could not carry out these changes: programs and their files do not travel. */
-  findObstacle(declaration: Declaration, preview: ApplyAnswer): Promise<string | undefined>;
 }
 
 /** A controller that has been deposed leaves no call behind for longer than this. */
@@ -87,10 +85,9 @@ export class FleetFollower {
   }
 
   async #check(declaration: Declaration, scope: ApplyRequest['scope']): Promise<Pick<HostSurvey, 'changes' | 'refusal'>> {
-    const { rollouts, findObstacle } = this.#options;
     try {
-      const preview = await rollouts.apply({ declaration, scope, by: 'the controller', dryRun: true });
-      return { changes: preview.changes, refusal: await findObstacle(declaration, preview) };
+      const { changes } = await this.#options.rollouts.apply({ declaration, scope, by: 'the controller', dryRun: true });
+      return { changes };
     } catch (error) {
       if (!(error instanceof RequestRefused)) throw error;
       return { changes: [], refusal: error.message };

@@ -1,0 +1,97 @@
+// The path of every change: preview it on its hosts, refuse or warn, begin the rollout, and follow that to its end.
+import { subjectsOf } from '@reknit/drivers';
+import type { ApplyAnswer, Rollout } from '@reknit/host/agent';
+import type { FleetRequest } from '@reknit/recovery/rollout';
+import { OperationError } from '../common/operation-error.js';
+import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
+import { type Running, restartedInPlace, warningsOfDatabases } from './database-warnings.js';
+import { fileWarnings } from './file-warnings.js';
+import { refuseSplitRelease, warningOfLinks } from './release-links.js';
+import { followRollout, type RolloutCallbacks } from './rollout-client.js';
+import { warningsOfMoves, warningsOfRestarts } from './rollout-warnings.js';
+import { unenforcedLimits } from './unenforced-limits.js';
+
+export interface ChangeOptions extends RolloutCallbacks {
+  readonly by: string;
+  readonly data?: string;
+  readonly dryRun?: boolean;
+  /** Changes all hosts in one revision, or throws `NoCommonRollout`. */
+  readonly fleet?: boolean;
+  /** With `false` it returns as soon as the rollout has begun. */
+  readonly wait?: boolean;
+  /** Gets the difference, before the rollout is followed. */
+  readonly onPlanned: (plan: ChangePlan, warnings: readonly string[]) => void;
+}
+
+export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
+  readonly dataDir: string;
+  /** The sharded keyspaces that were created, or would be without the dry run. It is absent if there are none. */
+  readonly keyspaces?: readonly string[];
+  /** The endpoints of the existing etcd. It is absent unless `fleet.store` has changed. */
+  readonly store?: readonly string[];
+};
+
+/** The rollout is absent if there was nothing to do, and after a dry run. */
+export type ChangeResult = ChangePlan & Pick<Answer, 'hosts' | 'behind'> & { readonly rollout: Rollout | undefined };
+
+interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>, 'kind' | 'by' | 'dryRun'> {
+  readonly warnings?: readonly string[];
+  /** Makes the changes that no rollout undoes. It runs once every host has accepted its share. */
+  readonly prepare?: () => Promise<Pick<ChangePlan, 'keyspaces' | 'store'>>;
+}
+
+export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOptions): Promise<ChangeResult> {
+  const { dataDir, ask } = hosts;
+  const { warnings = [], prepare, ...request } = wanted;
+  const { by, dryRun = false } = options;
+  const preview = await ask({ ...request, kind: 'apply', by, dryRun: true });
+  if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
+    refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
+  const risks = [...warningsOf(dataDir, preview), ...warnings];
+  const prepared = await prepare?.();
+  const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
+  const { revision, changes, rollout, subjects, shares } = begun;
+  if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);
+  options.onPlanned({ dataDir, revision, changes, ...prepared }, changes.length === 0 ? [] : risks);
+  return { ...(await follow(hosts, begun, options)), ...prepared };
+}
+
+export async function follow({ dataDir, ask }: Hosts, begun: Answer, options: ChangeOptions): Promise<ChangeResult> {
+  const { revision, changes, rollout, hosts, behind } = begun;
+  const result = { dataDir, revision, changes, rollout, hosts, behind };
+  if (rollout === undefined || options.wait === false) return result;
+  const ended = await followRollout(dataDir, rollout, options);
+  // Hosts may have gone or come back meanwhile. The outcome stands even if nobody can say which.
+  return { ...result, rollout: ended, behind: (await ask({ kind: 'read' }).catch(() => begun)).behind };
+}
+
+/** @throws OperationError if a database would lose writes */
+function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answer): readonly string[] {
+  const components = componentsIn(shares);
+  const restarted = changes.filter(({ kind }) => kind === 'restarted').flatMap(({ component }) => component ?? []);
+  return [
+    ...unenforcedLimits(components),
+    ...fileWarnings(components),
+    ...components.flatMap(({ name }) => warningOfLinks(name, shares)),
+    ...warningsOfMoves(
+      components,
+      changes,
+      hosts.flatMap((host) => host.changes),
+    ),
+    ...warningsOfRestarts(components, changes, subjects),
+    ...warningsOfDatabases({ components, subjects }, restarted, 'refuse', restartedInPlace(dataDir, components)),
+  ];
+}
+
+/** The same file again must not look like a success while a program is given up. @throws OperationError */
+export function refuseHalted(components: Running['components'], subjects: Running['subjects']): void {
+  const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
+  const down = subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
+  if (down === undefined) return;
+  throw new OperationError(
+    `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,
+    down.next === `reknit logs ${down.subject}`
+      ? `see  ${down.next}`
+      : `correct that, and start it with  reknit restart ${down.subject}`,
+  );
+}
