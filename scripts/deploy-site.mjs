@@ -23,7 +23,7 @@ export const migrationOf = (version) => ['sh', '-c', `test ${version} != fails-m
 
 /** A migration and two instances. @param web further fields, at least `ports` */
 export const componentsOf = (version, web) => ({
-  migrate: { driver: 'process', oneShot: true, command: migrationOf(version) },
+  migrate: { driver: 'process', oneShot: true, oncePerFleet: true, command: migrationOf(version) },
   web: {
     driver: 'process',
     command: [process.execPath, 'server.cjs'],

@@ -13,9 +13,6 @@ const counters = new Redis(settings.redis, { enableOfflineQueue: false, commandT
 database.on('error', report);
 counters.on('error', report);
 
-// The lock keeps two instances from creating the table at the same moment.
-await database.query('SELECT pg_advisory_xact_lock(1); CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY)');
-
 async function answer({ method, url }) {
   if (url === '/health') return (await database.query('SELECT true AS healthy')).rows[0];
   if (url === '/orders') return (await database.query('SELECT id FROM orders')).rows.map(({ id }) => id);

@@ -21,6 +21,14 @@ components:
       - { command: "redis-cli -e -p ${port} ping", every: 1s, timeout: 3s }
       - { disk: var/redis, minFree: 10MB, every: 1s }
 
+  migrate:
+    driver: process
+    command: node migrate.mjs
+    oneShot: true
+    oncePerFleet: true                     # not again at the next start, nor on another host
+    config: [migrate.mjs]
+    recover: { dependsOn: [postgres] }
+
   app:
     driver: process
     command: node app.mjs
@@ -31,7 +39,7 @@ components:
     detect:
       - { http: "http://127.0.0.1:${port}/health" }   # fails while PostgreSQL is away
       - { disk: var/app, minFree: 10MB, every: 1s }
-    recover: { dependsOn: [postgres, redis] }
+    recover: { dependsOn: [postgres, redis, migrate] }
 
   nginx:
     driver: process

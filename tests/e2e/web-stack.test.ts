@@ -36,7 +36,10 @@ async function strikeEach(
     await expect.poll(() => stack.answers.slice(from).slice(-6)).toEqual(Array(6).fill('complete'));
     const unwell = async () => {
       const { openIncidents, instances } = await stack.status();
-      return [...openIncidents, ...instances.filter(({ state }) => state !== 'living')];
+      return [
+        ...openIncidents,
+        ...instances.filter(({ name, state }) => state !== (name === 'migrate-1' ? 'finished' : 'living')),
+      ];
     };
     await expect.poll(unwell, { interval: 1000 }).toEqual([]);
   };

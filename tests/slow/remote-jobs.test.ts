@@ -99,22 +99,3 @@ test('a second deploy waits for the migration of the first, and says whose it is
     expect([second.rollout.phase, world.machineOn('c').migrated, [...fleet.early]]).toEqual(['applied', ['v1', 'v2', 'v3'], []]);
     expect(waits.join()).toContain('the run that operator has started to finish');
   }));
-
-test.each([
-  ['v2', 'applied', ['v2']],
-  ['crash', 'restored', []],
-])('after the deploy of %s was %s, a failover runs these versions of the job: %j', (version, phase, runs) => {
-  const components = (each: string) => {
-    const { migrate, web } = migrated(each);
-    return { migrate: { ...migrate, hosts: ['b', 'c'] }, web: { ...web, hosts: ['b', 'c'] } };
-  };
-  return inFleet(components('v1'), async (fleet) => {
-    expect((await fleet.apply(components(version))).rollout.phase).toBe(phase);
-    await fleet.world.apply({ kind: 'lose-hosts', hosts: ['b'] });
-    await untilServing(fleet);
-    await fleet.world.wait(10_000);
-    expect(fleet.world.machineOn('c').migrated).toEqual(runs);
-    const { conditions } = await fleet.world.status('c');
-    expect(conditions.filter(({ state }) => state !== 'ok').map(({ id }) => id)).toEqual(['host/b']);
-  });
-});

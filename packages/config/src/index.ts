@@ -26,5 +26,6 @@ export type { ReloadSignal, StopSignal } from './schema/signals.js';
 export type { StoreSettings } from './schema/store.js';
 export type { CertificateFiles } from './schema/tls.js';
 export { parseBytes } from './schema/units.js';
+export { slowDigest } from './slow-digest.js';
 export { fillIn, proxyNameOf, subjectsOf, VARIABLES, variablesIn } from './variables.js';
 export type { Problem } from './yaml/reader.js';

@@ -182,6 +182,7 @@ export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-i
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './incidents/timeline.js';
 export { decisionOnWallClock, onWallClock } from './incidents/wall-time.js';
+export type { JobVersion } from './jobs/run-record.js';
 export type {
   Decision,
   Halt,

@@ -140,7 +140,10 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     ...['webhook', 'headers', 'secret'].flatMap((field) => ['env', 'file', 'prefix'].map((key) => `pages.${field}.${key}`)),
   ],
   'the model of a database has no files': ['components.data', 'components.bin'],
-  'a simulated program is a job by its name; the rounds with a migration change one': ['components.oneShot'],
+  'a simulated program is a job by its name; the rounds with a migration change one': [
+    'components.oneShot',
+    'components.oncePerFleet',
+  ],
   'a step of a ladder runs only in a repair': ['components.recover.ladder.run', 'components.recover.ladder.timeout'],
   'apply tries the real place; the walks and database-backup.ts change places and keys': ['backup', 'components.backup'],
   'the model of the store has no shards; the rounds with a keyspace have real members': ['cluster.keyspaces'],

@@ -40,6 +40,8 @@ export class HostMachine {
   readonly machine: Machine;
   /** The versions whose migration has finished here. */
   readonly migrated: string[] = [];
+  /** The version of each run of the migration that has begun here. A test may give all machines one list. */
+  jobRuns: string[] = [];
   /** The time that a program takes to exit after SIGTERM. */
   stopMs: Millis = 0;
   /** The programs that got SIGKILL during that time. */
@@ -210,6 +212,7 @@ export class HostMachine {
     const running = this.#running.get(runtime.processes.self.pid)!;
     const { subject } = running;
     if (subject === HOOK) return exit(running, 0);
+    if (subject.startsWith(JOB)) this.jobRuns.push(running.env.VERSION!);
     if (subject.startsWith(JOB))
       return this.jobMs === 0 ? this.#finishJob(running) : void runtime.clock.after(this.jobMs, () => this.#finishJob(running));
     if (this.#breakageOf(running) === 'crash') return exit(running, 1);

@@ -84,6 +84,10 @@ const fields = map(
       convert(flag, (isSet) => isSet || undefined),
       'A job that runs to completion. Its dependants wait until it has exited with 0.',
     ),
+    oncePerFleet: field(
+      convert(flag, (isSet) => isSet || undefined),
+      'Each version of this job runs once, as a migration should. By default a job runs again on a new host and after `reknit up`.',
+    ),
     start: field(
       map('a map such as { within: 90s }', {
         within: field(
@@ -117,7 +121,9 @@ const fields = map(
     upstreams: field(upstreams, 'Files that the agent keeps filled with its ready instances, for proxies and Prometheus.'),
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
   },
-  ({ oneShot, restart }, given) => {
+  ({ oneShot, oncePerFleet, instances = 1, restart }, given) => {
+    if (oncePerFleet && !oneShot) given.get('oncePerFleet').fail('applies only to a job: add  oneShot: true');
+    if (oncePerFleet && instances > 1) given.get('instances').fail('would repeat a job that runs once for the fleet: expected 1');
     if (oneShot && restart === 'always')
       given.get('restart').fail('is "always", so this one-shot job would never be finished: expected on-failure or never');
   },
@@ -148,6 +154,7 @@ const gathered = convert(fields, (values, given, scope) => {
     check,
     restart,
     oneShot,
+    oncePerFleet,
     start,
     state,
     hosts = [],
@@ -160,7 +167,7 @@ const gathered = convert(fields, (values, given, scope) => {
   const hooks: Readonly<Partial<Record<Hook, DeclaredCommand>>> = { ...others, ...defined({ check }) };
   const policy: Policy = {
     ...recover.policy,
-    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, state }),
+    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state }),
     ...(hosts.length === 0 ? {} : { hosts, whenCutOff }),
   };
   const runs: readonly DeclaredCommand[] = recover.runs;
@@ -172,7 +179,18 @@ const gathered = convert(fields, (values, given, scope) => {
 });
 
 function storedComponent(): stored.Form {
-  const { check, restart, oneShot, start, state, hosts, whenCutOff, recover: _, ...passedOn } = fields.stored!.fields!;
+  const {
+    check,
+    restart,
+    oneShot,
+    oncePerFleet,
+    start,
+    state,
+    hosts,
+    whenCutOff,
+    recover: _,
+    ...passedOn
+  } = fields.stored!.fields!;
   const all: v.ObjectEntries = {
     ...passedOn,
     name: stored.text,
@@ -180,7 +198,7 @@ function storedComponent(): stored.Form {
     instances: stored.whole(0),
     hooks: v.optional(stored.record(hook.stored!)),
     runs: v.optional(stored.list(hook.stored!)),
-    policy: stored.changing({ restart, oneShot, state, hosts, whenCutOff })(recover.stored),
+    policy: stored.changing({ restart, oneShot, oncePerFleet, state, hosts, whenCutOff })(recover.stored),
   };
   for (const name of ALWAYS_STORED) all[name] = v.nonOptional(all[name]!, 'is missing');
   return stored.object(all);

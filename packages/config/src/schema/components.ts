@@ -1,9 +1,9 @@
 // `components:`, and the rules that hold between components.
-import { scryptSync } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { Policy, ReplicationSettings } from '@reknit/recovery';
 import * as v from 'valibot';
 import { frontsOf } from '../fronts.js';
+import { slowDigest } from '../slow-digest.js';
 import { fillIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
 import { type DatabaseBackupSettings, liesIn } from './backup.js';
@@ -139,26 +139,13 @@ function refuseCycles(all: readonly Component[], given: Field): void {
   for (const { name } of all) visit(name, [name]);
 }
 
-const DIGEST_BYTES = 8;
-/** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */
-const COST = { N: 2 ** 14, r: 8, p: 1 };
-/** A digest takes about 50 ms, and one command may read the file several times. */
-const digests: Map<string, string> = new Map();
-const DIGESTS_MAX = 256;
-
 /**
  * The digest by which the hosts of a fleet tell whether they declare a component alike. It is taken from what the file says, before
  * paths are resolved and defaults filled in, so it depends neither on where the file lies nor on the version of Reknit. The number
  * of instances does not count, so a component that is scaled keeps its digest.
- *
- * It is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
  */
 function digestOf(name: string, given: Field): string {
   const names = given.names.filter((each) => each !== 'instances').toSorted();
   const declaration = JSON.stringify(names.map((each) => [each, given.get(each).plain('source')]));
-  const key = `${name} ${declaration}`;
-  const digest = digests.get(key) ?? scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');
-  if (digests.size >= DIGESTS_MAX) digests.clear();
-  digests.set(key, digest);
-  return digest;
+  return slowDigest(declaration, `reknit component ${name}`);
 }

@@ -24,6 +24,7 @@ const ignored: Compare = () => [];
 const POLICY_FIELDS = [
   ['restart', 'restart'],
   ['oneShot', 'oneShot'],
+  ['oncePerFleet', 'oncePerFleet'],
   ['startWithinMs', 'start.within'],
   ['soakMs', 'verify.soak'],
   ['hosts', 'hosts'],

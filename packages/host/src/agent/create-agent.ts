@@ -19,6 +19,7 @@ import type { AgentStatus } from './commands/results.js';
 import { startControlServer } from './control-server.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
 import { knownNames, rememberLevel } from './desired/instance-names.js';
+import { versionOfJob } from './desired/job-versions.js';
 import { findObstacle } from './desired/obstacles.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
@@ -108,7 +109,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         routes?.declare(components);
       },
     },
-    isUndoneJob: (name) => specification.isUndoneJob(name),
+    versionOfJob: (name) => versionOfJob(name, components, specification.record),
     onDefect: (subject, error) =>
       log.log('error', 'internal error', { subject, stack: error instanceof Error ? (error.stack ?? '') : String(error) }),
     onEvent: (event) => {

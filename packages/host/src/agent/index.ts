@@ -44,7 +44,6 @@ export { type Revision, readHistory } from './desired/history.js';
 export { type InstanceName, type KnownNames, knownNames, type RememberedNames, rememberNames } from './desired/instance-names.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
-export { undoneRevisionOf } from './desired/undone-job.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
 export { type Origin, originIn } from './remote/channel.js';

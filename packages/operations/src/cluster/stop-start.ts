@@ -31,7 +31,8 @@ export function stopInstances(target: string, { by }: Pick<OrderOptions, 'by'>):
   refuseUnstoppable(dataDir, target, names);
   return askAgent(undefined, target, async (agent) => {
     const { subjects, declaration: { rollout } = {} } = await agent.status();
-    if (isUnderWay(rollout) && rollout?.steps?.some(({ subject }) => names.includes(subject)))
+    // A removal waits for a job that is running, and names this command to end it.
+    if (isUnderWay(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
       throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
     const stop = async (each: Subject): Promise<InstanceOutcome> => {
       const { subject: name, state } = each;

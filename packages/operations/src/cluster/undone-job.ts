@@ -1,7 +1,6 @@
 // A failed rollout restores the previous declaration of a job, but not what its new version has done. Running the older one after
 // that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
 import { subjectsOf } from '@reknit/drivers';
-import { agentConfigPath, readHistory, undoneRevisionOf } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import type { Running } from './database-warnings.js';
@@ -12,14 +11,14 @@ export async function refuseUndoneJob(dataDir: string | undefined, target: strin
   const components = fleet?.components ?? (dataDir === undefined ? undefined : readAgentConfig(dataDir)?.components) ?? [];
   const job = components.find((each) => each.name === target || subjectsOf(each).includes(target));
   if (dataDir === undefined || job?.policy.oneShot !== true) return;
-  const undone = undoneRevisionOf(job, readHistory(agentConfigPath(dataDir)));
-  if (undone === undefined) return;
   const named = target === job.name ? subjectsOf(job) : [target];
   const status = fleet ?? (await queryAgent(dataDir, (agent) => agent.status())).answer;
-  const instance = named.find((name) => !status?.subjects.some(({ subject, isPendingJob }) => subject === name && isPendingJob));
+  const instance = named.find((name) =>
+    status?.subjects.some(({ subject, spentJob }) => subject === name && spentJob === 'superseded'),
+  );
   if (instance === undefined) return;
   throw new OperationError(
-    `revision ${undone} changed ${job.name} and was undone, so this would run the earlier version of the job`,
+    `a deploy has begun a later version of ${job.name} and was undone, so this would run the earlier version of the job`,
     `run the new version with  reknit apply -f FILE${fleet === undefined ? '' : ' --fleet'} , or the earlier one with  reknit restart ${instance} --force`,
   );
 }

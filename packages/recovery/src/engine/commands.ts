@@ -63,7 +63,7 @@ export function carryOut(
     case 'find':
       return find(task);
     case 'identify':
-      return identify(task);
+      return command.for === 'start' ? prepareStart(task) : identify(task);
     case 'investigate':
       return diagnose(task, command);
     case 'epoch':
@@ -89,6 +89,13 @@ function stop({ host, supervisor: { subject } }: Task, process: ProcessIdentity)
 
 const identify = ({ host, supervisor }: Task): Promise<Boot | undefined> =>
   host.driver.identify(supervisor.subject, IDENTIFY_TIMEOUT_MS).catch(() => undefined);
+
+/** The version of a job is recorded before it starts. The supervisor asks `whyNot` again after this, however long it takes. */
+function prepareStart(task: Task): Promise<Boot | undefined> {
+  const { subject, state } = task.supervisor;
+  if (state.kind !== 'launching' || task.host.policy(subject).oneShot !== true) return identify(task);
+  return task.host.jobs.noteStart(subject, state.asker, task.isCancelled).then(() => identify(task));
+}
 
 /** Finds a living process, whether an agent that died, an operator or this agent has started it. */
 async function find(task: Task): Promise<Found | undefined> {

@@ -54,11 +54,19 @@ function dependenciesWhere(host: HostContext, subject: string, fails: (instance:
   const isElsewhere = (name: string): boolean =>
     host.places.elsewhere(name) !== undefined || (host.role(name).servesStore && host.otherMembers.length > 0);
   // What runs now has had its job. A later run, whether it is under way or has failed, must not keep that down.
-  const isDone = (name: string): boolean => host.policy(name).oneShot === true && host.recall(name).hasFinished;
+  const isDone = (name: string): boolean =>
+    host.policy(name).oneShot === true && (host.recall(name).hasFinished || isPassedOver(host, name, subject));
   return host.policy(subject).dependsOn.filter((need) => {
     const instances = host.driver.subjects.filter((name) => name === need || host.policy(name).group === need);
     return instances.length > 0 && instances.every((name) => !isElsewhere(name) && !isDone(name) && fails(name));
   });
+}
+
+/** An earlier version of a job still runs after a reboot, to prepare its host. A failover does not wait for it, nor anything for its retries. */
+function isPassedOver(host: HostContext, job: string, dependant: string): boolean {
+  const incident = host.supervisors.get(dependant)?.incident;
+  const isFailover = incident !== undefined && incident.id === host.places.movedFor(dependant);
+  return (isFailover || host.recall(job).exits.length > 0) && host.jobs.spent(job) === 'superseded';
 }
 
 const incidentsOf = (host: HostContext, subject: string): readonly Incident[] =>

@@ -106,6 +106,7 @@ export class Engine {
     this.#reporter.noteStart();
     if (conditions.stoppingFor !== undefined) this.moves?.handover.noteInterruptedStop();
     this.#shutdown.prepare(conditions);
+    this.#host.jobs.begin(conditions.changed);
     this.#host.remoteJobs?.begin(conditions.changed);
     this.#reporter.sendBacklog();
     this.#checkAgain();
@@ -381,6 +382,7 @@ export class Engine {
       if (driver.subjects.includes(subject)) continue;
       this.#executor.send(subject, { kind: 'forget' });
       this.#executor.delete(subject);
+      this.#host.jobs.forget(subject);
     }
     this.#replication?.endUndeclared();
     const added = driver.subjects.filter((subject) => !supervisors.has(subject));

@@ -15,6 +15,7 @@ import { steadyStamp, wallSkew } from '../detect/stamp.js';
 import type { CompleteDriver } from '../driver.js';
 import { completeDriver } from '../driver-defaults.js';
 import { type Incident, isClosed } from '../incidents/incident.js';
+import { JobRuns } from '../jobs/job-runs.js';
 import { recall, type SubjectMemory } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
 import { NO_STORE } from '../no-store.js';
@@ -77,7 +78,7 @@ export class HostContext {
   readonly settings: EngineSettings;
   readonly stamp: () => number;
   readonly supersededDigests: EngineOptions['supersededDigests'];
-  readonly isUndoneJob: EngineOptions['isUndoneJob'];
+  readonly jobs: JobRuns;
   readonly supervisors: Map<string, Supervisor> = new Map();
   readonly restraints: Restraints;
   readonly killSwitch: KillSwitch | undefined;
@@ -118,7 +119,7 @@ export class HostContext {
     this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
     this.stamp = steadyStamp(clock);
     this.supersededDigests = options.supersededDigests;
-    this.isUndoneJob = options.isUndoneJob;
+    this.jobs = new JobRuns(this, options.versionOfJob);
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
     this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());

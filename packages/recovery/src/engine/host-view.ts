@@ -9,6 +9,7 @@ import { classOf } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { isAnotherGroupFull } from '../faults/shared/full-groups.js';
 import { type Incident, isClosed } from '../incidents/incident.js';
+import type { SkippedJob } from '../jobs/job-runs.js';
 import { closedAt } from '../journal/clock-shift.js';
 import type { SubjectMemory } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
@@ -181,8 +182,8 @@ export class LiveView implements SubjectView {
     return this.#monitor.lastHeardAt(this.#subject);
   }
 
-  isUndoneJob(): boolean {
-    return this.#host.isUndoneJob?.(this.policy.group) === true;
+  skippedJob(cause: 'failover' | 'other'): SkippedJob | undefined {
+    return this.#host.jobs.skip(this.#subject, cause);
   }
 
   awaitedExamination(): 'first' | 'newer' | undefined {

@@ -1,5 +1,6 @@
 import type { Runtime } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
+import type { VersionOfJob } from '../jobs/job-runs.js';
 import type { Journal } from '../journal/journal.js';
 import type { MoveOptions } from '../moves/options.js';
 import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
@@ -41,8 +42,8 @@ export interface EngineOptions {
   readonly leash?: FencingWatchdog;
   /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
   readonly supersededDigests?: () => readonly string[];
-  /** Whether a later version of this job has been deployed and undone. A failover then does not run it. */
-  readonly isUndoneJob?: (component: string) => boolean;
+  /** Without this the engine cannot tell the versions of a job apart, and runs whichever is declared. */
+  readonly versionOfJob?: VersionOfJob;
   /** With this, `host` and `health`, instances also move for a drain, a rebalance and a stop of the host. */
   readonly moves?: MoveOptions;
   /** The endpoints of the members that other agents supervise. */

@@ -49,8 +49,14 @@ export class RemoteJobs implements AwaitedJobs {
   #progressOf(job: string, dependant: string): Progress {
     if (this.#over.has(job) || this.#runsHere(job)) return 'over';
     const hosts = this.#fleet.hosts();
-    const instances = reportsOf(job, hosts);
-    const claims = instances.filter(({ activity }) => activity !== 'elsewhere');
+    // An instance that has moved on from a lost host is judged by its new one.
+    const instances = reportsOf(
+      job,
+      hosts.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0)),
+    );
+    const claims = [
+      ...new Map(instances.filter(({ activity }) => activity !== 'elsewhere').map((each) => [each.subject, each])).values(),
+    ];
     const serves = reportsOf(dependant, hosts).some(({ activity }) => activity === 'serving' || activity === 'impaired');
     if (serves || (claims.length > 0 && !claims.some(({ isAwaited }) => isAwaited === true))) {
       this.#over.add(job);

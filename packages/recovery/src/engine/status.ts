@@ -5,6 +5,7 @@ import type { RootCause } from '../causes/root-cause.js';
 import type { KnownController } from '../controller/election.js';
 import { describeSlowness } from '../detect/signal.js';
 import type { Incident } from '../incidents/incident.js';
+import type { SpentJob } from '../jobs/job-runs.js';
 import type { SwitchState } from '../recover/kill-switch.js';
 import type { ModeMark } from '../recover/modes.js';
 import type { Pause } from '../recover/restraint.js';
@@ -45,6 +46,8 @@ export interface SubjectStatus {
   readonly unreplicated?: readonly string[];
   /** It is a job that has not finished yet, so the engine runs it as it is declared now. */
   readonly isPendingJob?: true;
+  /** It is a job whose declared version needs no further run. */
+  readonly spentJob?: SpentJob;
   /** Its database has a primary, from which it does not stream yet. */
   readonly joining?: { readonly text: string; readonly isFailing: boolean };
   /** It lives, but a proxy that should send it requests is not known to do so. `isFailing` blames the proxy. */
@@ -89,6 +92,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   const unlisted = state.kind === 'living' ? host.upstreams?.whyUnlisted(subject) : undefined;
   const next = reasons[0]?.next;
   const isPendingJob = view.policy.oneShot === true && view.hostView(state, view.memory).isRepeatedJob !== true;
+  const spentJob = host.jobs.spent(subject);
   return {
     subject,
     endpoint: host.driver.endpoint(subject),
@@ -105,6 +109,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...(unlisted && { unlisted }),
     ...examinationOf(host, subject),
     ...(isPendingJob ? { isPendingJob } : {}),
+    ...(spentJob && { spentJob }),
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
   };

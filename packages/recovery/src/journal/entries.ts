@@ -7,6 +7,7 @@ import type { RootCause } from '../causes/root-cause.js';
 import type { ExitStatus, PastExit } from '../detect/facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../incidents/incident.js';
 import { further, isIncident } from '../incidents/merge.js';
+import type { RunRecord } from '../jobs/run-record.js';
 import { FULL_BUDGET, type RestartBudget } from '../recover/back-off.js';
 import type { ModeMark } from '../recover/modes.js';
 
@@ -88,8 +89,14 @@ export type JournalEntry =
   | { readonly kind: 'mark'; readonly at: number; readonly subject: string; readonly mark: PlannedStopMark | null }
   /** This is written only after the wall clock was set. */
   | { readonly kind: 'clock'; readonly clock: ClockMemory }
-  /** `slowestStartMs` is unchanged if absent. It is a field, not a kind of its own, so that older agents can read the line. */
-  | { readonly kind: 'budget'; readonly subject: string; readonly budget: RestartBudget; readonly slowestStartMs?: Millis }
+  /** The optional fields are unchanged if absent. They have no kinds of their own, so that older agents can read the line. */
+  | {
+      readonly kind: 'budget';
+      readonly subject: string;
+      readonly budget: RestartBudget;
+      readonly slowestStartMs?: Millis;
+      readonly runs?: RunRecord | null;
+    }
   | { readonly kind: 'pause'; readonly at: number; readonly scope: string; readonly pause: PauseMark | null }
   | { readonly kind: 'mode'; readonly at: number; readonly scope: string; readonly mark: ModeMark | null }
   /** A page that must be delivered at least once. `paged` follows once it was. */
@@ -178,6 +185,8 @@ export interface SubjectMemory {
   readonly halt: Halt | undefined;
   /** It has exited with code 0 since everything was last stopped, whatever became of later runs. */
   readonly hasFinished: boolean;
+  /** Only a job that has begun has this. */
+  readonly runs?: RunRecord | undefined;
   /** This is undefined if the subject cannot move, or if its host is not known yet. */
   readonly isHere: boolean | undefined;
   /** A start whose outcome is not known until `process` or `boot` says so. */
@@ -303,6 +312,7 @@ export function condense(memory: Memory): JournalEntry[] {
 function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] {
   const { mark, budget, slowestStartMs, exits, halt, hasFinished, isHere, intent, process, boot } = known;
   const entries: JournalEntry[] = [{ kind: 'budget', subject, budget, ...(slowestStartMs > 0 ? { slowestStartMs } : {}) }];
+  if (known.runs !== undefined) entries.push({ kind: 'budget', subject, budget, runs: known.runs });
   if (isHere !== undefined) entries.push({ kind: 'placed', subject, isHere });
   if (exits.length > 0) entries.push({ kind: 'exits', subject, exits });
   if (mark !== undefined) entries.push({ kind: 'mark', at: 0, subject, mark });
@@ -328,7 +338,12 @@ export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMem
         hasFinished: known.hasFinished && !entry.mark?.endsWithAgent,
       };
     case 'budget':
-      return { ...known, budget: entry.budget, slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs };
+      return {
+        ...known,
+        budget: entry.budget,
+        slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs,
+        ...(entry.runs !== undefined && { runs: entry.runs ?? undefined }),
+      };
     case 'halt':
       return {
         ...known,

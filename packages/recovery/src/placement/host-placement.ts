@@ -16,7 +16,7 @@ import { repeatRounds } from '../lease.js';
 import type { ActOutcome } from '../recover/actions.js';
 import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
-import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
+import { declarationOf, digestOf, withDigest } from './declarations.js';
 import { HoldPromises, type HoldPromisesOptions, isOrphaned } from './hold-promises.js';
 import { HostHold } from './host-hold.js';
 import { askerOf, whyNotLeave, whyNotTake } from './host-restraint.js';
@@ -31,6 +31,7 @@ import {
   type Place,
   sameOrder,
   type Whereabouts,
+  withHost,
 } from './place.js';
 import type { HostPlacementCallbacks, PlacementControl, PlannedMoves } from './placement-control.js';
 import { type KnownPlace, PlacementStore } from './placement-store.js';
@@ -172,25 +173,13 @@ export class HostPlacement implements PlacementControl {
     if (place === undefined) return undefined;
     const { where } = place;
     if (this.#isOwn(where) || this.planned?.isGuest(place)) return this.planned?.whyAway(place);
-    const text = this.#spokenPlace(subject, where);
+    const text = this.#book.describe(place, this.#movables.get(subject)?.hosts ?? []);
     return this.hold.reachesStore ? text : `${text} (when a quorum last answered)`;
   }
 
   hostOf(subject: string): string | undefined {
     const { where } = this.#placeOf(subject) ?? {};
     return where?.kind === 'at' ? where.host : where?.kind === 'ordered' ? where.to : undefined;
-  }
-
-  #spokenPlace(subject: string, where: Whereabouts): string {
-    if (where.kind === 'ordered') return `is to run on ${where.to}`;
-    if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
-    if (where.expected === true) return `is to run on ${where.host}`;
-    if (!this.#book.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
-    if (this.#isOrphaned(subject, where.host))
-      return `was last on ${where.host}, which no declared host can prove lost; if it is off, run  reknit resume ${subject}`;
-    if (!mayDeclare(this.#book.declarations.get(where.host), subject))
-      return `was last on ${where.host}, whose file no longer lets it move`;
-    return this.#book.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
   }
 
   whyNotMoved(subject: string): readonly Reason[] {
@@ -266,6 +255,14 @@ export class HostPlacement implements PlacementControl {
 
   movedFor(subject: string): string | undefined {
     return this.#placeOf(subject)?.order?.incident;
+  }
+
+  runsOf(subject: string): Place['runs'] {
+    return this.#placeOf(subject)?.runs;
+  }
+
+  async shareRuns(subject: string): Promise<boolean> {
+    return !this.isMovable(subject) || (await this.#book.writeRuns(subject, recall(this.#options.journal.memory, subject).runs));
   }
 
   canMove(subject: string, incident: string | undefined, asker: Asker): boolean {
@@ -413,6 +410,7 @@ export class HostPlacement implements PlacementControl {
     const next = this.#declared(isNews ? { ...place, where: { kind: 'at', host, since: stamp() } } : place, movable);
     if (encodePlace(next) !== encodePlace(place)) await this.#book.write(next, modRevision);
     this.#arrive(subject);
+    await this.shareRuns(subject);
   }
 
   /** Its host is no longer declared, so another one is found once no process of it lives there. */
@@ -495,5 +493,3 @@ export class HostPlacement implements PlacementControl {
     this.#arrive(subject);
   }
 }
-
-const withHost = (hosts: readonly string[] = [], host: string): readonly string[] => [...new Set([...hosts, host])];

@@ -8,6 +8,7 @@
 // A host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent or its fencing
 // watchdog has ended the instance.
 import { type Millis, parseJson } from '@reknit/base';
+import type { RunRecord } from '../jobs/run-record.js';
 import type { Decisions, Move } from './move-record.js';
 
 export const PLACE_FORMAT = 1;
@@ -74,6 +75,8 @@ export interface Place {
   readonly move?: Move;
   /** They are on their way with the instance, until its new host has adopted them. */
   readonly decisions?: Decisions | undefined;
+  /** Only a job has this. An older agent passes it on unchanged. */
+  readonly runs?: RunRecord | undefined;
 }
 
 export const ownerOf = ({ where }: Place): string | undefined => (where.kind === 'at' ? where.host : undefined);
@@ -136,3 +139,7 @@ export function decodeHost(text: string): HostRecord | undefined {
   const record: HostRecord = Object(parseJson(text));
   return typeof record.agentId === 'string' && typeof record.observer === 'string' ? record : undefined;
 }
+
+export const withHost = (hosts: readonly string[] | undefined, host: string): readonly string[] => [
+  ...new Set([...(hosts ?? []), host]),
+];

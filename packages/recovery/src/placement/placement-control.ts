@@ -4,6 +4,7 @@
 import type { Millis } from '@reknit/base';
 import type { HoldReport } from '../health/evidence.js';
 import type { Incident } from '../incidents/incident.js';
+import type { RunRecord } from '../jobs/run-record.js';
 import type { ActOutcome } from '../recover/actions.js';
 import type { Asker, Reason } from '../recover/why-not.js';
 import type { Decisions } from './move-record.js';
@@ -57,6 +58,9 @@ export interface PlacementControl {
   hostOf?(subject: string): string | undefined;
   /** Returns why it must not be started here now, though it may be soon. */
   objectionTo(subject: string): string | undefined;
+  runsOf?(subject: string): RunRecord | undefined;
+  /** Copies the journal's record of a job's runs to the store. Resolves with false if that has to be tried again. */
+  shareRuns?(subject: string): Promise<boolean>;
   /** The incident that it was last moved for. */
   movedFor(subject: string): string | undefined;
   /** True if another living host would start it and has not failed to do so for this incident. */

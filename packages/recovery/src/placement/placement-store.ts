@@ -1,12 +1,13 @@
 // Reads and writes the placement records in the store for one agent. Each round lists the keys and reads the records that
 // have changed. Each write wins or loses as a whole against concurrent writers.
 
+import { isNewer } from '../jobs/run-record.js';
 import { componentOf } from '../rollout/record.js';
 import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
 import { chooseHost, type Layout, nextHostOf } from './choose-host.js';
 import { drainKey } from './closed-hosts.js';
-import { type Declarations, declarationsAmong } from './declarations.js';
-import { hasLostLease } from './hold-promises.js';
+import { type Declarations, declarationsAmong, mayDeclare } from './declarations.js';
+import { hasLostLease, isOrphaned } from './hold-promises.js';
 import type { HostHold } from './host-hold.js';
 import { type HostRestraint, restraintsAmong } from './host-restraint.js';
 import {
@@ -95,6 +96,19 @@ export class PlacementStore {
     return layout.get(subject);
   }
 
+  /** Says where an instance of another host is, after the word "it". */
+  describe({ subject, where }: Place, declaredHosts: readonly string[]): string {
+    if (where.kind === 'ordered') return `is to run on ${where.to}`;
+    if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
+    if (where.expected === true) return `is to run on ${where.host}`;
+    if (!this.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
+    if (isOrphaned(where.host, this.records, declaredHosts))
+      return `was last on ${where.host}, which no declared host can prove lost; if it is off, run  reknit resume ${subject}`;
+    if (!mayDeclare(this.declarations.get(where.host), subject))
+      return `was last on ${where.host}, whose file no longer lets it move`;
+    return this.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
+  }
+
   async look(): Promise<void> {
     const before = [...this.#known];
     const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
@@ -164,6 +178,13 @@ export class PlacementStore {
     });
     if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });
     return outcome.committed;
+  }
+
+  /** Returns whether the store has these runs, or later ones. Never rejects. */
+  async writeRuns(subject: string, runs: Place['runs']): Promise<boolean> {
+    const known = this.get(subject);
+    if (!isNewer(runs, known?.place.runs)) return true;
+    return known !== undefined && (await this.write({ ...known.place, runs }, known.modRevision).catch(() => false));
   }
 
   /** Does nothing when the place has changed since it was read. */

@@ -119,6 +119,8 @@ export interface Policy {
   readonly restart?: 'always' | 'on-failure' | 'never';
   /** It runs to its end instead of serving. Its dependants wait until it has exited with code 0. */
   readonly oneShot?: true;
+  /** The engine repeats no version of this job that has finished, on whichever host. */
+  readonly oncePerFleet?: true;
   /** The hooks for which the driver has a command. */
   readonly hooks?: readonly Hook[];
   /** It is one instance of a database with a primary and replicas. */

@@ -8,6 +8,7 @@ import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
 import { describeWait, HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
+import { sparesSpentJob } from './releases.js';
 import { restraintOn } from './restraint.js';
 import { Traffic, type TrafficContext } from './traffic.js';
 
@@ -70,6 +71,7 @@ export class Attempt {
   /** The last round of probes. Only one that began after the soak ends the step. */
   #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
   #failingSince: Millis | undefined;
+  #isCutOff = false;
 
   constructor(step: Step, context: AttemptContext, view: RolloutView) {
     this.#step = step;
@@ -100,6 +102,9 @@ export class Attempt {
         return this.#prepareStop(view, this.#seen) ?? this.#restart(decision.ifRefused);
       case 'reload':
         return { command: { kind: 'reload', subject, by, ifRefused: 'fail' } };
+      case 'cut-off':
+        this.#isCutOff = true;
+        return { command: { kind: 'stop', subject, by, forMs: LOOK_EVERY_MS.restraint } };
       case 'reconfigure':
         return { command: { kind: 'reconfigure', subject } };
       case 'ask-probes':
@@ -141,7 +146,7 @@ export class Attempt {
           this.#fail(view, `it is the primary, and could not hand over: ${answer.result.failure}`, []);
         return this.look(view);
       case 'stop':
-        return this.#restart('go-on');
+        return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was cut off') : this.#restart('go-on');
       case 'drain':
       case 'undrain':
         return this.#ran(view, answer);
@@ -360,6 +365,9 @@ export class Attempt {
       unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
       isJob: policy.oneShot === true,
       startedBy: policy.oneShot && view.status().open.find(({ id }) => id === own.incident)?.request?.by,
+      isOncePerFleet: policy.oncePerFleet && this.#context.rollout.onFailure === 'restore',
+      isCancelled: this.#context.rollout.cancelledBy !== undefined,
+      spentJob: sparesSpentJob(this.#context.rollout, policy) ? own.spentJob : undefined,
       isOutdated,
       update: this.#needsRestart ? 'restart' : drift?.update,
       isOrdered,

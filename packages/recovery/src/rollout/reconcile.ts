@@ -4,6 +4,7 @@
 // restarted, and one that is not is verified, so a new agent simply begins the step again.
 import type { Millis } from '@reknit/base';
 import type { SubjectStatus } from '../engine/status.js';
+import { type SpentJob, WHY_SPENT } from '../jobs/job-runs.js';
 import type { DatabaseUpdate } from './components.js';
 import { isRemoval, type Step } from './record.js';
 
@@ -20,6 +21,11 @@ export interface StepView {
   readonly precedesRemoval?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob: boolean;
+  readonly isOncePerFleet?: boolean | undefined;
+  /** An operator has cancelled the rollout. */
+  readonly isCancelled?: boolean | undefined;
+  /** This rollout must not run the job, for this reason. */
+  readonly spentJob?: SpentJob | undefined;
   /** Who has asked for its present start. */
   readonly startedBy?: string | undefined;
   /** Its process has yet to take up the declaration or the files. */
@@ -49,7 +55,7 @@ export interface StepView {
 
 export type Decision =
   | { readonly kind: 'wait'; readonly restraint?: string }
-  | { readonly kind: 'remove' | 'reload' | 'reconfigure' | 'ask-probes' }
+  | { readonly kind: 'remove' | 'reload' | 'reconfigure' | 'ask-probes' | 'cut-off' }
   /** `ifRefused: 'stop-first'` is for an instance that is not well: the change may be its cure, so it does not wait for a repair. */
   | { readonly kind: 'restart'; readonly ifRefused: 'fail' | 'stop-first' }
   | { readonly kind: 'finish'; readonly outcome: NonNullable<Step['outcome']>; readonly detail?: string };
@@ -75,7 +81,22 @@ export function reconcile(step: Step, view: StepView): Decision {
   if (view.restraint !== undefined) return { kind: 'wait', restraint: view.restraint };
   if (awaitsEarlierRun(step, view))
     return view.ageMs <= view.limitMs ? WAIT : failed(`its earlier run has not finished within ${seconds(view.limitMs)}`);
-  return isRemoval(step) ? remove(step, view) : bringUpToDate(step, view);
+  if (isRemoval(step)) return remove(step, view);
+  return (view.isJob ? withoutRun(step, view) : undefined) ?? bringUpToDate(step, view);
+}
+
+/** Returns undefined unless the step of a job ends without running it. */
+function withoutRun(step: Step, view: StepView): Decision | undefined {
+  const { state, isOutdated, isCancelled, isOrdered, spentJob, ageMs, reason } = view;
+  // Running the earlier version of a job, a migration for example, would not undo what the new one has done.
+  if (step.isRestoring === true)
+    return isCancelled && state === 'starting' && isOutdated
+      ? { kind: 'cut-off' }
+      : skipped('a job is not run again on the way back');
+  if (spentJob !== undefined && !isOrdered) return skipped(WHY_SPENT[spentJob]);
+  // Its dependants must not take the new version without it.
+  const isHeld = (state === 'held' || state === 'parked') && step.replaces === undefined && ageMs >= HELD_FOR_MS;
+  return isHeld && view.isOncePerFleet ? failed(`it is held back (${reason ?? state})`) : undefined;
 }
 
 /** A migration that is cut off may leave half a schema. An operator's restart and the way back do not wait. */
@@ -88,8 +109,6 @@ const awaitsEarlierRun = (step: Step, { isJob, state, isOutdated, isOrdered }: S
   step.replaces === undefined;
 
 function bringUpToDate(step: Step, view: StepView): Decision {
-  // Running the earlier version of a job, a migration for example, would not undo what the new one has done.
-  if (view.isJob && step.isRestoring === true) return skipped('a job is not run again on the way back');
   if (view.failure !== undefined) return failed(view.failure);
   if (view.state === 'elsewhere') return skipped('it is not on this host');
   const decision = (view.isOrdered ? undefined : order(step, view)) ?? verify(step, view);

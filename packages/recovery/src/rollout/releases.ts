@@ -1,6 +1,7 @@
 // A program whose `cwd` leads through a link starts in whatever the link points to. So a declaration that must outlast a change of
 // that link, on the way back for example, gets the recorded target as its `cwd`.
 import type { Component, Declaration } from './components.js';
+import type { Rollout } from './record.js';
 
 /** Returns `old` as it has to be declared after `later` was. */
 export function pinnedComponent<Own extends Component>(old: Own, later: Component | undefined): Own {
@@ -14,3 +15,10 @@ export function pinned<Declared extends Declaration>(old: Declared, later: Decla
   const shares = old.shares?.map((share) => pinned(share, shareOn(share.host)));
   return { ...old, components: old.components.map((each) => pinnedComponent(each, laterOf(each))), ...(shares && { shares }) };
 }
+
+/** Every version has marked a rollback in this way. */
+export const isRollback = ({ by }: Pick<Rollout, 'by'>): boolean => /\(rollback to \d+\)$/.test(by);
+
+/** A rollback orders no version of a job, and neither does a host that catches up after another one has had the job. */
+export const sparesSpentJob = (rollout: Rollout, { hosts = [] }: Component['policy']): boolean =>
+  isRollback(rollout) || (rollout.isCatchUp === true && hosts.length > 1);

@@ -4,10 +4,9 @@ import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { digestOfSource, updateConfigFile } from './config-file.js';
-import { noteInHistory, readHistory } from './history.js';
+import { noteInHistory } from './history.js';
 import { rememberDeclared } from './instance-names.js';
 import type { Declaration } from './rollout.js';
-import { undoneRevisionOf } from './undone-job.js';
 
 export interface RolloutReport extends Progress {
   /** It rises with each change of this report and starts again with each agent process. */
@@ -55,11 +54,6 @@ export class Specification implements RolloutJournal {
     const { revision, rollout, fleet } = this.record;
     const ofFleet = rollout?.isOfFleet === true ? undefined : fleet?.rollout;
     return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...this.#progress };
-  }
-
-  isUndoneJob(name: string): boolean {
-    const job = this.declaration.components.find((each) => each.name === name);
-    return job !== undefined && this.path !== undefined && undoneRevisionOf(job, readHistory(this.path)) !== undefined;
   }
 
   /** Resolves as soon as the report has another sequence than this one. */

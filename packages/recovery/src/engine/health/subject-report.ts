@@ -59,7 +59,7 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
     subject,
     component: view.role.condition === 'member' ? undefined : view.policy.group,
     isJob: view.policy.oneShot,
-    ...(isAwaitedJob(view, finding) && { isAwaited: true }),
+    ...(isAwaitedJob(view, finding) && host.jobs.spent(subject) === undefined && { isAwaited: true }),
     ...finding,
     ...examined(host, subject, finding),
     ...(processOf(state) === undefined && finding.activity !== 'elsewhere' && whileUnconfirmed(sources)),

@@ -9,6 +9,7 @@ import type { Signal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import type { FenceOutcome, HookOutcome, ProcessEnd, Seen, StopOutcome } from '../../driver.js';
 import type { Boot, Incident, IncidentOpening, Mender, StepRun } from '../../incidents/incident.js';
+import type { SkippedJob } from '../../jobs/job-runs.js';
 import type { PlannedStopMark, SubjectEntry, SubjectMemory } from '../../journal/entries.js';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../recover/actions.js';
 import type { StepMove } from '../../recover/ladder.js';
@@ -325,8 +326,8 @@ export interface SubjectView {
   lastHeardAt(): number;
   isIll(): boolean;
   silence(): Silence | undefined;
-  /** A later version of this job has been deployed and undone. */
-  isUndoneJob(): boolean;
+  /** Returns undefined if the engine may start this job by itself. */
+  skippedJob(cause: 'failover' | 'other'): SkippedJob | undefined;
   /** Says whether the `first` examination of this failure is under way, or a `newer` one for its incident. */
   awaitedExamination(): 'first' | 'newer' | undefined;
 

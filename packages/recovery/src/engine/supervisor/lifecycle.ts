@@ -6,6 +6,7 @@ import type { Diagnosis } from '../../diagnose/diagnose.js';
 import type { ProcessEnd } from '../../driver.js';
 import { ladderOf } from '../../faults/catalogue.js';
 import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '../../incidents/incident.js';
+import { withFinished } from '../../jobs/run-record.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
 import { reasonOf } from '../../recover/why-not.js';
 import { type Down, type Found, type Opening, patientOf, type Starting } from './contract.js';
@@ -156,6 +157,8 @@ function finish(step: Step, process: ProcessIdentity, by: Mender): void {
   const reason = 'it has exited with code 0';
   const boot = step.memory.boot ?? { process, bootId: `${process.pid}.${process.startTime}`, incarnation: subject };
   const halt = { at: now, reason, isFinished: true } as const;
+  const { budget, runs } = step.memory;
+  if (runs !== undefined) step.journal({ kind: 'budget', subject, budget, runs: withFinished(runs) });
   step.commit({ kind: 'halt', subject, halt });
   starts.noteGone(step, process, { code: 0 }, 'requested');
   step.journal({ kind: 'sound', at: now, subject });

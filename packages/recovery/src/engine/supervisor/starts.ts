@@ -43,7 +43,7 @@ export function launchAfter(step: Step, delayMs: Millis): void {
 
 /** While a start is not allowed, the subject stays down until it is. */
 export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?: Mender; asker?: Asker } = {}): void {
-  if (leaveIfMisplaced(step) || skipUndoneJob(step)) return;
+  if (leaveIfMisplaced(step) || (asker === 'engine' && skipJob(step))) return;
   // The caller has waited out the back-off, by a timer that may fire a moment early.
   const reasons = step.whyNot('start', { retryAt: undefined }, asker);
   if (reasons.length > 0) return holdBack(step, reasons);
@@ -52,11 +52,15 @@ export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?:
   prepare(step);
 }
 
-/** An old migration fails on a newer schema, and would keep its dependants down after a failover. */
-function skipUndoneJob(step: Step): boolean {
-  const { policy, open, view } = step;
-  if (policy.oneShot !== true || open === undefined || open.id !== view.movedFor() || !view.isUndoneJob()) return false;
-  const reason = 'it is not run after its move, because a later version has been deployed and undone';
+/** An old migration fails on a newer schema. A job that is left out counts as finished, so its dependants start. */
+function skipJob(step: Step): boolean {
+  const { subject, policy, open, view } = step;
+  const isFailover = (): boolean => step.isFenced || (open !== undefined && open.id === view.movedFor());
+  const skipped = policy.oneShot && view.skippedJob(isFailover() ? 'failover' : 'other');
+  if (skipped === undefined) return false;
+  const { reason, runs } = skipped;
+  if (runs !== undefined) step.journal({ kind: 'budget', subject, budget: step.memory.budget, runs });
+  step.tell(`is finished: ${reason}`);
   record.expire(step, reason);
   halt(step, { at: step.now, reason, isFinished: true });
   return true;
