@@ -114,7 +114,7 @@ test('a host without remoteCommands takes no revision, and its fleet is changed 
     fleet.write('reknit.yaml', web('v1'), { remoteCommands: false });
     await fleet.world.apply({ kind: 'start-hosts', hosts: ['c'] });
     await fleet.world.wait(8000);
-    await expect(fleet.apply(web('v3'))).rejects.toThrow(/needs the loop: the agent of host c/);
+    await expect(fleet.apply(web('v3'))).rejects.toThrow(/cannot be changed together; the agent of host c/);
     expect(fleet.revisions).toEqual([2, 2, 1]);
   }));
 

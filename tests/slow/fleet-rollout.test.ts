@@ -1,7 +1,6 @@
-// The rules of docs/deploys.md across hosts, with production agents in virtual time.
-import { applyFile, cancelRollout, listRevisions, rollBack } from '@reknit/operations/apply';
+// The rules of docs/deploys.md that need several hosts, with production agents in virtual time.
+import { applyFile, listRevisions, rollBack } from '@reknit/operations/apply';
 import { findCluster, readStatus } from '@reknit/operations/cluster';
-import { restartInFleet, rollBackFleet } from '@reknit/operations/fleet-rollout';
 import { givenPlatform } from '@reknit/operations/platform';
 import type { HostOrder } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
@@ -10,62 +9,47 @@ import { peerOver } from '../../packages/host/src/agent/remote/run-on-host.js';
 import { inFleet, migrated, stepsOf, web } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
 import { SECRET } from '../truth/virtual/solo-member.js';
-import { HOSTS, JOB, UNMIGRATED } from '../truth/world.js';
+import { HOSTS } from '../truth/world.js';
 
-test('a migration on one host comes before new code on any, and a failure goes back on all', () =>
-  inFleet({}, async (fleet) => {
-    expect((await fleet.apply(migrated('v1'))).rollout?.phase).toBe('applied');
-    const began = fleet.world.now();
-    expect(stepsOf(await fleet.apply(migrated('v2'), 'b'))).toEqual([
-      `restart ${JOB}-1 on c: done`,
-      'restart web-1 on a: done',
-      'restart web-2 on b: done',
-    ]);
-    // Two soaks and three starts take 7 s of this virtual time.
-    expect(fleet.world.now() - began).toBeLessThan(8500);
-    await fleet.run(() => rollBackFleet(undefined, OPERATOR), 'c');
-    expect([await fleet.versions(), (await fleet.world.look()).migrated]).toEqual([
-      ['v1', 'v1'],
-      ['v1', 'v2'],
-    ]);
-    const failing = fleet.apply(migrated(UNMIGRATED));
-    await fleet.untilStep(`${JOB}-1`, undefined);
-    await fleet.world.apply({ kind: 'kill-instance', instance: 'web-1' });
-    expect((await failing).rollout?.phase).toBe('restored');
-    await expect(fleet.run(() => restartInFleet(JOB, OPERATOR))).rejects.toThrow(/was undone/);
-    await fleet.until(async () => (await fleet.versions()).length === 2);
-    expect([fleet.revisions, await fleet.versions()]).toEqual([
-      [6, 6, 6],
-      ['v1', 'v1'],
-    ]);
+test('a change is refused if its job can run only on a host that is down', () =>
+  inFleet(migrated('v1'), async (fleet) => {
     await fleet.world.apply({ kind: 'lose-hosts', hosts: ['c'] });
-    await expect(fleet.apply(migrated('v3'))).rejects.toThrow(/must run first, and host c does not answer/);
-    expect([[...fleet.early], fleet.outages.length]).toEqual([[], 0]);
+    await expect(fleet.apply(migrated('v2'))).rejects.toThrow(/must run first, and host c does not answer/);
   }));
 
-test('a rollout is cancelled, replaced and held from any host, and a late failure restores the first host too', () =>
+test('a change of one host relies on an instance of another only after a probe, and needs no quorum', () =>
   inFleet(web('v1'), async (fleet) => {
     const { world } = fleet;
-    const cancelled = fleet.apply(web('503'));
-    await fleet.untilStep('web-1', undefined, 'b');
-    await expect(world.runOn('b', () => applyFile(fleet.write('b.yaml', web('v9')), OPERATOR))).rejects.toThrow(/on all hosts/);
-    await world.runOn('c', () => cancelRollout(undefined, OPERATOR));
-    expect((await cancelled).rollout).toMatchObject({ phase: 'restored', cancelledBy: 'operator' });
-    const replaced = fleet.apply(web('v2')).catch(String);
-    await fleet.untilStep('web-1', undefined);
-    await world.wait(1000);
-    expect((await fleet.apply(web('crash'), 'b')).rollout?.phase).toBe('restored');
-    expect([await replaced, await fleet.versions()]).toEqual([expect.stringContaining('was replaced'), ['v1', 'v1']]);
-    const held = fleet.apply(web('v3'));
-    await fleet.until(() => fleet.served.has('v3'));
-    await world.apply({ kind: 'begin-maintenance', host: 'c' });
-    await world.wait(8000);
-    expect(await fleet.versions()).toEqual(['v3', 'v1']);
-    await expect(fleet.apply(web('v4'))).rejects.toThrow(/reknit resume --host c/);
-    await world.apply({ kind: 'end-maintenance', host: 'c' });
-    await fleet.until(async () => (await fleet.versions())[1] === 'v3');
-    await world.apply({ kind: 'kill-instance', instance: 'web-2' });
-    expect([(await held).rollout?.phase, await fleet.versions(), fleet.outages.length]).toEqual(['restored', ['v1', 'v1'], 0]);
+    const applyOnA = (version: string) => world.runOn('a', () => applyFile(fleet.write('a.yaml', web(version)), OPERATOR));
+    world.machineOn('b').setProgram('web-2', '503');
+    const applying = applyOnA('v2');
+    await world.wait(2000);
+    world.machineOn('b').setProgram('web-2', 'sound');
+    expect([(await applying).rollout?.phase, fleet.revisions, fleet.outages]).toEqual(['applied', [2, 1, 1], []]);
+    await world.apply({ kind: 'lose-store' });
+    await world.apply({ kind: 'lose-hosts', hosts: ['b', 'c'] });
+    expect([(await applyOnA('v3')).rollout?.phase, await fleet.versions()]).toEqual(['applied', ['v3']]);
+  }));
+
+test('a drain does not stop an instance whose sibling has just begun to hang, but a shutdown does', () =>
+  inFleet(web('v1', { whenCutOff: 'stop' }), async (fleet) => {
+    const { world } = fleet;
+    world.machineOn('b').setProgram('web-2', 'hang');
+    await world.command('a', { name: 'drain', host: 'a' });
+    expect(fleet.log).toContainEqual(expect.stringMatching(/web-1: the move .* no other instance serves/));
+    expect(fleet.outages).toEqual([]);
+    await world.apply({ kind: 'stop-host', host: 'a' });
+    expect(world.machineOn('a').runs('web-1')).toBe(false);
+  }));
+
+test('a drain keeps the old copy if the new one begins to hang during its soak', () =>
+  inFleet(web('v1', { instances: 1, hosts: ['a', 'b'] }), async (fleet) => {
+    const { world } = fleet;
+    const draining = world.command('a', { name: 'drain', host: 'a' });
+    await fleet.until(() => world.machineOn('b').serving.length > 0);
+    await world.wait(2500);
+    world.machineOn('b').setProgram('web-1', 'hang');
+    expect([await draining, fleet.outages]).toEqual([false, []]);
   }));
 
 test('the instance of a host that is lost in mid-rollout runs elsewhere before the last serving one stops', () =>
@@ -94,7 +78,7 @@ test('a host that is down blocks nothing and catches up, and no number gets a se
       ['v2', 'v2'],
     ]);
     expect(listRevisions(world.pathOf('b')).revisions[1]).toMatchObject({ revision: 2, by: 'reknit up' });
-    await fleet.run(() => rollBackFleet(1, OPERATOR));
+    await fleet.run((options) => rollBack(1, options));
     expect(HOSTS.map((host) => fleet.configOf(host).components![0]!.env.VERSION)).toEqual(['v1', 'v1', 'v1']);
   }));
 
@@ -111,7 +95,7 @@ test('a revision outlives an unchanged file, and hosts that differ fail only the
     await fleet.settled();
     await world.runOn('a', () => rollBack(undefined, OPERATOR));
     fleet.write('reknit.yaml', web('v3'));
-    expect(stepsOf(await fleet.run(() => restartInFleet('web', OPERATOR)))).toHaveLength(2);
+    expect(stepsOf(await fleet.restart('web'))).toHaveLength(2);
     expect(await fleet.versions()).toEqual(['v1', 'v2']);
     expect((await world.status('b')).conditions).toContainEqual(
       expect.objectContaining({ id: 'revision/fleet', state: 'degraded' }),
@@ -140,7 +124,7 @@ test('a restart replaces an instance whose host was cut off when it was planned'
     const { world } = fleet;
     const { processes } = await world.look();
     await world.apply({ kind: 'cut-off', host: 'a' });
-    const restarting = fleet.run(() => restartInFleet('web', OPERATOR), 'c');
+    const restarting = fleet.restart('web', 'c');
     await fleet.untilStep('web-1', undefined, 'c');
     await world.apply({ kind: 'reconnect' });
     expect(stepsOf(await restarting)).toEqual(['restart web-1 on a: done', 'restart web-2 on b: done']);
@@ -154,7 +138,7 @@ test('a restart names a host whose instance it has missed, although that host is
       const { world } = fleet;
       await world.apply({ kind: 'cut-off', host: 'c' });
       await world.wait(10_000);
-      const restarting = fleet.run(() => restartInFleet('db', OPERATOR));
+      const restarting = fleet.restart('db');
       await fleet.until(() => fleet.configOf('a').rollout !== undefined);
       await world.apply({ kind: 'reconnect' });
       expect(await restarting).toMatchObject({ rollout: { phase: 'applied' }, behind: [{ host: 'c' }] });

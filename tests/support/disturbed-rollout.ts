@@ -1,7 +1,6 @@
-// One seeded run: a rollout of a fleet, a fault at a random moment of it, and the promises of docs/deploys.md as the judge.
+// One seeded run: a rollout, a fault at a random moment of it, and the promises of docs/deploys.md as the judge.
 import { cancelRollout } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
-import { restartInFleet } from '@reknit/operations/fleet-rollout';
 import { createWorld } from '@reknit/runtime/simulated';
 import { OPERATOR } from '../truth/virtual/commands.js';
 import { type FaultStep, HOSTS, type Host } from '../truth/world.js';
@@ -31,18 +30,21 @@ const SEEN_WITHIN_MS = 200;
 type Change = (typeof CHANGES)[number];
 
 /** Rejects with the promise that was broken. */
-export function disturbRollout(seed: number): Promise<void> {
+export function disturbRollout(seed: number, count: number = HOSTS.length): Promise<void> {
+  const hosts = HOSTS.slice(0, count);
+  // A single host has no link and no store to lose, and its rollout ends when it stops.
+  const faults = count === 1 ? FAULTS.slice(0, 1) : FAULTS;
   const random = createWorld({ seed }).prng('disturbance');
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random.next() * items.length)]!;
   const change = CHANGES[seed % CHANGES.length]!;
   const scenario = async (fleet: VirtualFleet): Promise<void> => {
     const { world } = fleet;
-    const victim = random.chance(0.4) ? await fleet.controller() : pick(HOSTS);
-    const [fault, cure] = FAULTS[seed % FAULTS.length]!(victim);
+    const victim = count > 1 && random.chance(0.4) ? await fleet.controller() : pick(hosts);
+    const [fault, cure] = faults[seed % faults.length]!(victim);
     // The first milliseconds are those in which the revision is spread.
     const [atMs, forMs] = [random.next() * pick([15, 700, 7000, 7000]), pick([500, 8000, 35_000])];
     const { processes } = await world.look();
-    const typed = type(fleet, change, pick(HOSTS));
+    const typed = type(fleet, change, pick(hosts));
     await world.wait(atMs);
     const from = world.now();
     await world.apply(fault);
@@ -52,9 +54,9 @@ export function disturbRollout(seed: number): Promise<void> {
     const told = await typed;
     await fleet.settled();
     const isHarmless = fault.kind === 'kill-agent' || fault.kind === 'lose-store';
-    const { phase, steps = [] } = fleet.configOf('a').fleetRecord?.rollout ?? {};
+    const { phase, steps = [] } = (count === 1 ? fleet.configOf('a') : fleet.configOf('a').fleetRecord)?.rollout ?? {};
     const wanted = phase === 'applied' && change !== 'restart' ? 'v2' : 'v1';
-    const declared = HOSTS.map((host) => fleet.configOf(host).components!.at(-1)!.env.VERSION);
+    const declared = hosts.map((host) => fleet.configOf(host).components!.at(-1)!.env.VERSION);
     const isJobLost = victim === 'c' && steps[0]?.outcome === 'failed';
     const isGood = change === 'good' || change === 'restart' || (change === 'migration' && !isJobLost);
     const kept = Object.entries((await world.look()).processes).filter(([subject, pid]) => processes[subject] === pid);
@@ -71,7 +73,7 @@ export function disturbRollout(seed: number): Promise<void> {
     const run = `seed ${seed}, ${change}, ${JSON.stringify(fault)} after ${Math.round(atMs)} ms for ${forMs} ms`;
     if (broken.length > 0) throw new Error(`${run}: it is not true that ${broken.join(', nor that ')}`);
   };
-  return inFleet(change === 'migration' ? migrated('v1') : web('v1'), scenario, { seed });
+  return inFleet(change === 'migration' ? migrated('v1', hosts) : web('v1'), scenario, { seed, hosts });
 }
 
 /** Returns the outcome that the command reports, unless it is refused or dies with its host. */
@@ -80,8 +82,8 @@ async function type(fleet: VirtualFleet, change: Change, on: Host): Promise<stri
     if (!(error instanceof OperationError)) throw error;
   };
   const failing = web('503', { rollout: { pause: '1s', failAfter: '4s' } });
-  const files = { good: web('v2'), migration: migrated('v2'), crash: web('crash'), cancel: failing, 503: failing };
-  const running = change === 'restart' ? fleet.run(() => restartInFleet('web', OPERATOR), on) : fleet.apply(files[change], on);
+  const files = { good: web('v2'), migration: migrated('v2', fleet.hosts), crash: web('crash'), cancel: failing, 503: failing };
+  const running = change === 'restart' ? fleet.restart('web', on) : fleet.apply(files[change], on);
   const ended = running.then(({ rollout }) => rollout?.phase, unlessRefused);
   if (change === 'cancel' && (await Promise.race([ended, fleet.world.wait(2000).then(() => 'running')])) === 'running')
     await fleet.world.runOn(on, () => cancelRollout(undefined, OPERATOR)).catch(unlessRefused);

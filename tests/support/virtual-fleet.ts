@@ -1,9 +1,10 @@
-// Three production agents in virtual time, for the tests of a fleet's rollouts. Each host starts from the first file, and later
+// One to three production agents in virtual time, for the tests of rollouts. Each host starts from the first file, and later
 // versions reach it only as revisions.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isUnderWay } from '@reknit/host/agent';
+import { applyFile, type ChangeOptions, type ChangeResult, restartComponent } from '@reknit/operations/apply';
 import { askAgent, readAgentConfig } from '@reknit/operations/cluster';
-import { applyToFleet, type FleetOutcome, type FleetResult } from '@reknit/operations/fleet-rollout';
+import type { FleetOutcome } from '@reknit/operations/fleet-rollout';
 import { OPERATOR } from '../truth/virtual/commands.js';
 import { VirtualWorld } from '../truth/virtual/virtual-world.js';
 import { HOSTS, type Host, JOB, type Plan } from '../truth/world.js';
@@ -23,18 +24,20 @@ export const web = (version: string, fields: object = {}): Components => ({
   },
 });
 
-/** The migration runs on c. */
-export const migrated = (version: string): Components => ({
-  [JOB]: { ...PROGRAM, oneShot: true, env: { VERSION: version }, hosts: ['c'] },
+/** The migration runs on the last host. */
+export const migrated = (version: string, hosts: readonly Host[] = HOSTS): Components => ({
+  [JOB]: { ...PROGRAM, oneShot: true, env: { VERSION: version }, ...(hosts.length > 1 && { hosts: hosts.slice(-1) }) },
   ...web(version, { recover: { dependsOn: [JOB] } }),
 });
 
-export const stepsOf = ({ rollout }: FleetResult): readonly string[] =>
+export const stepsOf = ({ rollout }: ChangeResult): readonly string[] =>
   rollout!.steps!.map(({ action, subject, host, outcome }) => `${action} ${subject} on ${host}: ${outcome}`);
 
 export class VirtualFleet {
   readonly world: VirtualWorld;
+  readonly hosts: readonly Host[];
   readonly log: string[] = [];
+  onLine: ((line: string) => unknown) | undefined;
   /** Each version of `web` that has served. */
   readonly served: Set<string> = new Set();
   /** The versions that have served before their migration. */
@@ -47,28 +50,43 @@ export class VirtualFleet {
 
   constructor(plan: Partial<Plan>) {
     const complete: Plan = { seed: 1, hosts: HOSTS, store: 'external', workload: 'jobs', steps: [], ...plan };
-    this.world = new VirtualWorld(complete, (at, host, text) =>
-      this.log.push(`${Math.round(at % 1e6)} ${host} ${text.split(' {')[0]}`),
-    );
+    this.world = new VirtualWorld(complete, (at, host, text) => {
+      this.onLine?.(text);
+      this.log.push(`${Math.round(at % 1e6)} ${host} ${text.split(' {')[0]}`);
+    });
     this.#file = JSON.parse(readFileSync(this.world.pathOf('reknit.yaml'), 'utf8'));
+    this.hosts = complete.hosts;
     this.usual = this.#file.components;
   }
 
   write(name: string, components: Components, fleet: object = {}): string {
-    const file = { ...this.#file, fleet: { ...this.#file.fleet, remoteCommands: true, ...fleet }, components };
-    writeFileSync(this.world.pathOf(name), JSON.stringify(file));
+    const file = {
+      ...this.#file,
+      fleet: this.#file.fleet && { ...this.#file.fleet, remoteCommands: true, ...fleet },
+      components,
+    };
+    const isForFleets = (key: string): boolean => key === 'whenCutOff' && file.fleet === undefined;
+    writeFileSync(
+      this.world.pathOf(name),
+      JSON.stringify(file, (key, value) => (isForFleets(key) ? undefined : value)),
+    );
     return this.world.pathOf(name);
   }
 
-  async run(operation: () => Promise<FleetOutcome>, on: Host = 'a'): Promise<FleetResult> {
-    const outcome = await this.world.runOn(on, operation);
+  /** The operation gets the options of a change of all hosts. */
+  async run(operation: (options: ChangeOptions) => Promise<FleetOutcome>, on: Host = 'a'): Promise<ChangeResult> {
+    const outcome = await this.world.runOn(on, () => operation({ ...OPERATOR, fleet: this.hosts.length > 1 }));
     if ('loop' in outcome) throw new Error(`it needs the loop: ${outcome.loop}`);
     return outcome;
   }
 
-  apply(components: Components, on?: Host): Promise<FleetResult> {
+  apply(components: Components, on?: Host): Promise<ChangeResult> {
     const file = this.write('next.yaml', components);
-    return this.run(() => applyToFleet(file, OPERATOR), on);
+    return this.run((options) => applyFile(file, options), on);
+  }
+
+  restart(component: string, on: Host = 'a'): Promise<ChangeResult> {
+    return this.run((options) => restartComponent(this.world.pathOf(on), component, options), on);
   }
 
   configOf(host: Host) {
@@ -76,7 +94,7 @@ export class VirtualFleet {
   }
 
   get revisions(): readonly (number | undefined)[] {
-    return HOSTS.map((host) => this.configOf(host).revision);
+    return this.hosts.map((host) => this.configOf(host).revision);
   }
 
   async controller(): Promise<Host> {
@@ -104,7 +122,7 @@ export class VirtualFleet {
   /** Waits until all hosts have the same record, nothing is under way, and `status` is content. */
   settled(): Promise<void> {
     return this.until(async () => {
-      const configs = HOSTS.map((host) => this.configOf(host));
+      const configs = this.hosts.map((host) => this.configOf(host));
       const stamps = new Set(configs.map(({ fleetRecord }) => JSON.stringify(fleetRecord?.stamp)));
       if (stamps.size > 1 || configs.some(({ rollout }) => isUnderWay(rollout))) return false;
       return (await this.world.status('a')).health === 'healthy';

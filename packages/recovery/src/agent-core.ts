@@ -34,7 +34,7 @@ export interface AgentCore<Rollouts = RolloutExecutor | undefined> {
 export function createAgentCore(options: AgentCoreOptions & { readonly rollouts: object }): AgentCore<RolloutExecutor>;
 export function createAgentCore(options: AgentCoreOptions): AgentCore;
 export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentCoreOptions): AgentCore {
-  const { runtime, driver, health, settings } = options;
+  const { runtime, driver, health, moves, settings } = options;
   const journal = typeof options.journal === 'string' ? Journal.open(runtime, options.journal) : options.journal;
   const linkToRollouts: Partial<EngineOptions> | undefined = rolloutOptions && {
     supersededDigests: () => {
@@ -43,6 +43,7 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
       return declaration.components.every(({ policy }) => ofFleet.includes(policy.digest)) ? (fleet?.digests ?? []) : [];
     },
     driver: reportingExits(driver, (subject, exit) => rollouts?.noteExit(subject, exit)),
+    ...(moves && { moves: { ...moves, awaitedBy: (stop) => rollouts!.awaitedBy(stop) } }),
     ...(health && { health: { ...health, isDrained: (subject) => rollouts?.leftDrained(subject) === true } }),
   };
   const engine = new Engine({ ...options, ...linkToRollouts, journal });

@@ -15,9 +15,9 @@ export const ROLLOUT_MUTANTS: readonly Mutant[] = [
     'last-instance-stopped',
     'A rollout passes over the instance of a lost host, and stops the last one that serves.',
     {
-      file: 'rollout/fleet/assign.ts',
-      find: 'if (others.length === 0 ||',
-      replace: 'if (others.length >= 0 ||',
+      file: 'serving.ts',
+      find: '|| awaited.length === 0)',
+      replace: '|| awaited.length >= 0)',
     },
     { file: 'rollout/fleet/assign.ts', find: 'if (waitedMs < limitMs)', replace: 'if (waitedMs < 0)' },
   ),

@@ -4,7 +4,6 @@ import { type Deployment, type Edition, hasBackup, isFleet } from '../world.js';
 import type { Backups } from './backups.js';
 import { EXTERNAL_URL } from './store.js';
 
-/** `apply` looks on the real machine whether the program exists and the ports are free, although nothing is started there. */
 const PROGRAMS: Programs = {
   address: '127.0.0.1',
   firstPortOf: (component) => ({ orders: 1101, web: 1111, db: 1121 })[component],

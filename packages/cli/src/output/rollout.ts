@@ -118,7 +118,7 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const failures = steps.filter(({ outcome }) => outcome === 'failed');
   if (steps.length > 0) line();
   for (const text of failures.flatMap((step) => failureLines(paint, step))) line(text);
-  const skipped = phase === 'applied' ? notRestarted(rollout) : [];
+  const skipped = notRestarted(rollout);
   const mark =
     phase === 'applied' && skipped.length === 0 ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
   const isRestart = steps.some(({ replaces }) => replaces !== undefined);

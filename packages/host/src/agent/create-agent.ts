@@ -103,6 +103,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         return await findObstacle(next, preview, { driver: processDriver(), processes: platform.processes, present });
       },
+      servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {
         components = declaration.components;
         channels.declare(declaration.pages);

@@ -51,9 +51,9 @@ export async function requestRollout<Answer>(dataDir: string, ask: (agent: Agent
 export const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 
 /** Returns the instances that the restart of a fleet has skipped. Unlike a change, it is not made up for. */
-export const notRestarted = ({ isOfFleet, steps = [] }: Rollout): readonly string[] =>
+export const notRestarted = ({ isOfFleet, phase, steps = [] }: Rollout): readonly string[] =>
   steps.flatMap(({ subject, replaces, outcome }) =>
-    isOfFleet && replaces !== undefined && outcome === 'skipped' ? [subject] : [],
+    isOfFleet && phase === 'applied' && replaces !== undefined && outcome === 'skipped' ? [subject] : [],
   );
 
 export const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>

@@ -18,9 +18,6 @@ interface FleetSources {
   readonly policyOf: (subject: string) => Policy | undefined;
 }
 
-export const isServing = (report: SubjectReport | undefined): boolean =>
-  report?.activity === 'serving' || report?.activity === 'impaired';
-
 export class FleetView implements Hosts {
   readonly restraints: Hosts['restraints'];
   readonly declarations: Hosts['declarations'];

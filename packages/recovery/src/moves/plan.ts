@@ -5,7 +5,8 @@ import { whyNotTake } from '../placement/host-restraint.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
 import { whyOutdated } from '../placement/unfit-hosts.js';
-import { type FleetView, isServing } from './fleet-view.js';
+import { isKeptDown, isServing } from '../serving.js';
+import type { FleetView } from './fleet-view.js';
 
 export interface Obstacle {
   readonly text: string;
@@ -51,7 +52,7 @@ export function whyNotItsTurn({ subject }: Place, { cause }: MoveRequest, fleet:
   });
   if (moving !== undefined) return { text: `${moving.subject} moves first`, isPassing: true };
   const reports = siblings.map((each) => fleet.reportOf(each.subject, ownerOf(each) ?? ''));
-  if (reports.some(isServing) || reports.every((each) => each?.activity === 'stopped')) return undefined;
+  if (reports.some(isServing) || reports.every(isKeptDown)) return undefined;
   const isPassing = reports.some((each) => each?.activity === 'starting' || each?.activity === 'elsewhere');
   if (cause === 'stop' && !isPassing) return undefined;
   return { text: `it would stop first, and no other instance of ${fleet.serviceOf(subject)} serves`, isPassing };

@@ -2,8 +2,8 @@
 import type { Millis } from '@reknit/base';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { placeKey } from '../placement/place.js';
+import { isServing } from '../serving.js';
 import { decisionsOn, forgetDecisions } from './decisions.js';
-import { isServing } from './fleet-view.js';
 import { chooseTarget, failuresOf, type Obstacle, servicesOf, whyNotItsTurn, whyNotSource, whyNotTarget } from './plan.js';
 import type { Turn } from './turn.js';
 
@@ -80,10 +80,13 @@ async function retire(turn: Turn, move: Move): Promise<void> {
     await finish(turn, move);
 }
 
-/** Returns true once it has ended. A failed drain command fails the move, unless this host stops anyway. */
+/** Returns true once it has ended. The guard and a failed drain command fail the move, unless this host stops anyway. */
 async function stopHere(turn: Turn, move: Move): Promise<boolean> {
   if (turn.supervisor.state.kind === 'living') {
-    const drained = turn.once('drain', () => turn.parts.steerTraffic(turn.subject, 'drain'));
+    const drained = turn.once(
+      'drain',
+      async () => (await whyNeededHere(turn, move)) ?? turn.parts.steerTraffic(turn.subject, 'drain'),
+    );
     if (drained === undefined) return false;
     if (drained.failure !== undefined && move.cause !== 'stop' && turn.memory.endingSince === undefined) {
       await turn.fail(move, drained.failure, move.order === 'start-first' ? move.from : undefined);
@@ -91,6 +94,13 @@ async function stopHere(turn: Turn, move: Move): Promise<boolean> {
     }
   }
   return turn.end(`it moves to ${move.to}`);
+}
+
+async function whyNeededHere({ subject, fleet, parts }: Turn, { cause, order }: Move): Promise<string | undefined> {
+  const others = order === 'start-first' ? [subject] : fleet.siblingsOf(subject).map((each) => each.subject);
+  const awaited = cause === 'stop' ? undefined : await parts.awaitedBy?.({ subject, others });
+  if (!awaited?.length) return undefined;
+  return order === 'start-first' ? 'it fails its probes there' : `no other instance serves; see  reknit why ${awaited[0]}`;
 }
 
 async function finish(turn: Turn, move: Move): Promise<void> {

@@ -5,7 +5,8 @@ import type { Layout } from '../placement/choose-host.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
 import type { RoleReport } from '../replication/contract.js';
-import { type FleetView, isServing } from './fleet-view.js';
+import { isServing } from '../serving.js';
+import type { FleetView } from './fleet-view.js';
 import { chooseTarget, failuresOf, servicesOf, whyNotItsTurn, whyNotSource } from './plan.js';
 import { primariesOn, rolesOn, successorOf } from './primaries.js';
 

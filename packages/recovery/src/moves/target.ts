@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import { missingDependencies } from '../engine/dependencies.js';
 import { formatSeconds, withLastWords } from '../engine/format.js';
 import type { Move } from '../placement/move-record.js';
-import { isServing } from './fleet-view.js';
+import { isServing } from '../serving.js';
 import { whyNotTarget } from './plan.js';
 import type { TaskOutcome, Turn } from './turn.js';
 

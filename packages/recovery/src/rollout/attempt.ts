@@ -4,8 +4,10 @@ import { type Millis, unreachable } from '@reknit/base';
 import type { SubjectStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
 import type { Policy } from '../recover/actions.js';
+import { isWell } from '../serving.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
+import { standInsFor } from './last-serving.js';
 import { describeWait, HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
@@ -22,7 +24,11 @@ const STEP_LIMIT_MS = { service: 10 * 60_000, job: 60 * 60_000 };
  */
 const FAIL_AFTER_MS = { applying: 30_000, restoring: 120_000 };
 
-export type Next = { readonly command: Command; readonly restraint?: string | undefined } | { readonly finished: Step };
+export type Next =
+  | { readonly command: Command; readonly restraint?: string | undefined }
+  | { readonly finished: Step }
+  /** The guard holds the step back. */
+  | { readonly awaited: readonly string[]; readonly waitedMs: Millis };
 
 export interface AttemptContext extends TrafficContext {
   /**
@@ -67,6 +73,10 @@ export class Attempt {
   #wantsCause = false;
   #hasPassedCheck = false;
   #hasUndrainFailed = false;
+  /** The guard's consent ends with the next wait. */
+  #mayStop = false;
+  #awaited: readonly string[] = [];
+  #heldSince: Millis | undefined;
   #probes: StepView['probes'] = { kind: 'unasked' };
   /** The last round of probes. Only one that began after the soak ends the step. */
   #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
@@ -123,7 +133,10 @@ export class Attempt {
     switch (answer.kind) {
       case 'wait':
         if (answer.for === 'restraint') this.#since = view.now;
+        this.#mayStop = false;
         return this.look(view);
+      case 'guard':
+        return this.#guarded(view, answer.result);
       case 'remove': {
         const stuck = answer.result === 'still-there' ? 'its process was killed, but is still there' : undefined;
         return this.#finish(view, 'done', stuck ?? this.#remark);
@@ -176,17 +189,15 @@ export class Attempt {
   }
 
   /** Returns what has to happen before the instance may be stopped, or undefined once nothing is left. */
-  #prepareStop(
-    view: RolloutView,
-    { subject, state, incident, process, isPrimary, restartsInPlace, isLastCopy }: SubjectStatus,
-  ): Next | undefined {
+  #prepareStop(view: RolloutView, own: SubjectStatus): Next | undefined {
+    const { subject, isPrimary, restartsInPlace, isLastCopy } = own;
     const isRestart = !isRemoval(this.#step);
     const obstacle = whyNotStopped(view, this.#step, isLastCopy);
     if (obstacle !== undefined) {
       this.#fail(view, obstacle, []);
       return this.look(view);
     }
-    const sibling = state === 'living' && incident === undefined ? this.#traffic.awaitedSibling(view.now) : undefined;
+    const sibling = isWell(own) ? this.#traffic.awaitedSibling(view.now) : undefined;
     if (sibling !== undefined) {
       this.waitingFor = `the pause after ${sibling}, so that the proxy uses it again`;
       this.isPausing = true;
@@ -196,14 +207,38 @@ export class Attempt {
       this.waitingFor = 'a switchover';
       return { command: { kind: 'switchover', component: view.instances().policy(subject).group, by: this.#context.rollout.by } };
     }
+    return this.#withdraw(view, own);
+  }
+
+  #withdraw(view: RolloutView, { subject, process }: SubjectStatus): Next | undefined {
     const baseline = this.#traffic.baseline();
     if (baseline !== undefined) return { command: baseline };
     const drain = process === undefined ? undefined : this.#traffic.drain();
-    if (drain === undefined) return undefined;
     // The engine runs the check too, but by then the instance would be drained for nothing.
-    if (isRestart && !this.#hasPassedCheck) return { command: { kind: 'check', subject, for: 'drain' } };
+    if (drain && !isRemoval(this.#step) && !this.#hasPassedCheck) return { command: { kind: 'check', subject, for: 'drain' } };
+    const guard = this.#askGuard(view);
+    if (guard !== undefined || drain === undefined) return guard;
     this.waitingFor = 'its drain command';
     return { command: drain };
+  }
+
+  #askGuard(view: RolloutView): Next | undefined {
+    const { declaration, rollout, fleet } = this.#context;
+    const others = standInsFor(this.#step, rollout.isOfFleet ? fleet!.declaration : declaration, view.rules);
+    if (this.#mayStop || this.#traffic.isDrained || this.#seen?.state !== 'living' || others.length === 0) return undefined;
+    // Without a quorum no instance of a lost host comes back, and an operator must still be able to change this host.
+    const ignoresUnheard = !rollout.isOfFleet && !rollout.isCatchUp && view.status().controller === undefined;
+    return { command: { kind: 'guard', subject: this.#step.subject, others, ignoresUnheard } };
+  }
+
+  #guarded(view: RolloutView, awaited: readonly string[]): Next {
+    this.#mayStop = awaited.length === 0;
+    // The instance that it has waited for gets its pause too.
+    if (this.#mayStop) for (const subject of this.#awaited) this.#context.backAt.set(subject, view.now);
+    this.#awaited = awaited;
+    if (this.#mayStop) return this.look(view);
+    this.#heldSince = Math.max(this.#heldSince ?? view.now, this.#since);
+    return { awaited, waitedMs: view.now - this.#heldSince };
   }
 
   /** What the running process says counts only if its declaration stays. */

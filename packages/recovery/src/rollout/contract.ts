@@ -3,6 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { ProcessEnd, StopOutcome } from '../driver.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
+import type { PlannedStop } from '../serving.js';
 import type { ComponentRules, Declaration, InstanceFacts, RolloutSettings } from './components.js';
 import type { Change, FleetRecord, Rollout, RolloutRecord, Stamp, Step } from './record.js';
 
@@ -103,6 +104,7 @@ export type Command =
   | { readonly kind: 'switchover'; readonly component: string; readonly by: string }
   | { readonly kind: 'check'; readonly subject: string; readonly for: 'drain' | 'stop' }
   | { readonly kind: 'probe'; readonly subject: string }
+  | ({ readonly kind: 'guard' } & PlannedStop)
   | { readonly kind: 'drain' | 'undrain'; readonly subject: string; readonly settings: RolloutSettings }
   /** It passes if that many requests in a row do. */
   | { readonly kind: 'probe-proxy'; readonly subject: string; readonly settings: RolloutSettings; readonly times: number };
@@ -121,6 +123,8 @@ export interface Results {
   readonly switchover: Failed | undefined;
   readonly check: Failed | undefined;
   readonly probe: Failed | undefined;
+  /** The instances of which one has to serve first. */
+  readonly guard: readonly string[];
   readonly drain: Failed | undefined;
   readonly undrain: Failed | undefined;
   readonly 'probe-proxy': Failed | undefined;

@@ -5,6 +5,7 @@ import type { HookOutcome } from '../driver.js';
 import type { Engine } from '../engine/engine.js';
 import { RequestRefused } from '../engine/requests.js';
 import type { EngineStatus } from '../engine/status.js';
+import { awaitedBy, isServing, type PlannedStop } from '../serving.js';
 import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
 import type {
   ApplyAnswer,
@@ -45,6 +46,8 @@ export interface RolloutOptions {
   reconfigure?(subject: string): Promise<'done' | 'needs-restart'>;
   /** Returns why this machine could not carry out these changes. A dry run is refused for that. */
   findObstacle?(declaration: Declaration, preview: ApplyAnswer): Promise<string | undefined>;
+  /** Calls `serves` on another host. Returns undefined if that takes no commands. */
+  servesOn?(host: string, subject: string): Promise<boolean> | undefined;
   /** A declaration has taken effect. */
   onDeclared?(declaration: Declaration): void;
   /** A hook for transcripts. It is called before the effects are carried out. */
@@ -119,12 +122,26 @@ export class RolloutExecutor {
     return { failure: answer?.detail ?? driver.whyNotReady(subject) ?? 'it is not ready' };
   }
 
+  /** Whether an instance of this host serves at this moment. One that is left out of its proxy does not. */
+  async serves(subject: string): Promise<boolean> {
+    const report = this.#options.engine.hostReport()?.subjects.find((each) => each.subject === subject);
+    return isServing(report) && !this.leftDrained(subject) && (await this.probe(subject)) === undefined;
+  }
+
+  /** Asks the guard in serving.ts. */
+  awaitedBy(stop: PlannedStop): Promise<readonly string[]> {
+    const { engine, servesOn } = this.#options;
+    return awaitedBy(stop, engine.evidence()?.hosts ?? [], async ({ name, isLocal }, subject) =>
+      isLocal ? this.serves(subject) : servesOn?.(name, subject),
+    );
+  }
+
   standing(): MachineStanding {
     return this.#machine.standing(this.#options.runtime.clock.now());
   }
 
   async #request(input: Input): Promise<ApplyAnswer> {
-    while (this.#machine.isChanging) await new Promise<void>((resolve) => void this.#waiting.push(resolve));
+    while (this.#machine.isChanging) await this.settled();
     this.#send(input);
     const response = this.#response;
     this.#response = undefined;
@@ -250,6 +267,8 @@ export class RolloutExecutor {
           failure = failureOf(await driver.runForRollout(command.subject, 'probe', command.settings));
         return failure;
       }
+      case 'guard':
+        return await this.awaitedBy(command);
       case 'probe':
         return await this.probe(command.subject);
       default:

@@ -1,6 +1,7 @@
 // A rollout can end while an instance is drained: it has failed, or its undrain command has. Such an instance is undrained once it
 // serves again, whoever has repaired it.
 import type { Millis } from '@reknit/base';
+import { isWell } from '../serving.js';
 import type { Command, RolloutView } from './contract.js';
 import { drainedSubjects, type RolloutRecord } from './record.js';
 import { restraintOn } from './restraint.js';
@@ -18,7 +19,7 @@ export function nextLateUndrain(view: RolloutView, { declaration, previous, roll
     const owner = components.find((each) => each.rollout?.undrain !== undefined && view.rules.subjectsOf(each).includes(subject));
     const own = status.subjects.find((each) => each.subject === subject);
     if (owner?.rollout === undefined || own === undefined) return [];
-    const serves = own.state === 'living' && own.incident === undefined && restraintOn(status, [subject]) === undefined;
+    const serves = isWell(own) && restraintOn(status, [subject]) === undefined;
     return [{ subject, settings: owner.rollout, serves }];
   });
   const ready = drained.find(({ serves }) => serves);

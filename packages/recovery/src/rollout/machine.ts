@@ -19,6 +19,7 @@ import type { Answered, ApplyRequest, Command, Effect, FleetInput, Input, Progre
 import { isSame } from './difference.js';
 import { follow, leftBehind } from './fleet/follow.js';
 import { componentsInEffect } from './in-effect.js';
+import { holdBack, withAwaitedFirst } from './last-serving.js';
 import { nextLateUndrain, undrainPause } from './late-undrain.js';
 import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay, undoRoomMade } from './plan.js';
 import {
@@ -38,7 +39,8 @@ import {
 import { pinned } from './releases.js';
 
 /** Their answers can be dropped without harm. */
-const QUESTIONS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['wait', 'probe', 'probe-proxy', 'check']);
+const QUESTIONS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['wait', 'probe', 'probe-proxy', 'check', 'guard']);
+const ASK_GUARD_AGAIN: Command = { kind: 'wait', for: 'instance', forMs: 500 };
 
 /** What the controller of a fleet asks of a host's machine. */
 export interface MachineStanding {
@@ -50,7 +52,13 @@ export interface MachineStanding {
 
 /** It is the same for two records in which the same step is due. */
 const positionIn = ({ rollout }: RolloutRecord): string =>
-  JSON.stringify([rollout?.revision, rollout?.isOfFleet, rollout?.phase, rollout?.steps?.findIndex(({ outcome }) => !outcome)]);
+  JSON.stringify([
+    rollout?.revision,
+    rollout?.isOfFleet,
+    rollout?.phase,
+    rollout?.steps?.findIndex(({ outcome }) => !outcome),
+    rollout && currentStep(rollout)?.subject,
+  ]);
 
 export class RolloutMachine {
   readonly #backAt: Map<string, Millis> = new Map();
@@ -255,10 +263,26 @@ export class RolloutMachine {
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
     if ('finished' in next) return this.#endAttempt(view, next.finished);
+    if ('awaited' in next) return this.#holdBack(view, next.awaited, next.waitedMs);
+    if (next.command.kind === 'guard') return [this.#send(next.command)];
     const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor, isPausing: this.#attempt?.isPausing };
+    return this.#proceed(progress, next.command);
+  }
+
+  #holdBack(view: RolloutView, awaited: readonly string[], waitedMs: Millis): readonly Effect[] {
+    const reordered = withAwaitedFirst(this.#rollout, awaited);
+    if (reordered !== undefined && !this.#isFollowing(view)) {
+      this.#dropAttempt();
+      return [...this.#journal(reordered), ...this.#attemptStep(view)];
+    }
+    const hold = holdBack(this.#rollout, awaited, waitedMs);
+    return hold.kind === 'finish' ? this.#endAttempt(view, hold.step) : this.#proceed(hold.progress, ASK_GUARD_AGAIN);
+  }
+
+  #proceed(progress: Progress, command: Command): readonly Effect[] {
     const isNews = progress.restraint !== this.#progress.restraint || progress.waitingFor !== this.#progress.waitingFor;
     this.#progress = progress;
-    return [...(isNews ? [this.#publish()] : []), this.#send(next.command)];
+    return [...(isNews ? [this.#publish()] : []), this.#send(command)];
   }
 
   /** An instance that was stopped because it moves says nothing about its version. The controller then asks its next host. */

@@ -1,5 +1,6 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
 import type { SubjectStatus } from '../engine/status.js';
+import { isWell } from '../serving.js';
 import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { findDatabaseConflict, whyErased } from './database-changes.js';
@@ -50,9 +51,7 @@ export function plan(
     .map((each) => (isLeftAlone(each) ? { ...each, outdatedFields: [] } : each))
     .map((each) => (isLeftAlone(each) || scope === 'declaration' ? { ...each, outdatedFiles: [], outdatedEnvFiles: [] } : each));
   const changes = difference(view.rules, before, after, drift);
-  const unwell = subjects.filter(
-    ({ subject, state, incident }) => state !== 'living' || incident !== undefined || drained.includes(subject),
-  );
+  const unwell = subjects.filter((each) => !isWell(each) || drained.includes(each.subject));
   const unverified = new Set([
     ...leftOver.filter(({ action }, at) => at === 0 || action === 'start' || action === 'probe').map(({ subject }) => subject),
     ...(scope === 'everything' ? [...unfinishedJobs(view, after, changes), ...failingSiblings(unwell, changes, drift)] : []),
@@ -211,10 +210,10 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
   const restraint = restraintIn(view, subjects);
   if (restraint !== undefined) return { refusal: restraint };
   const inherited = inheritedFrom(record.rollout, record.declaration.components, view.rules);
-  const turnOf = ({ subject, state, incident, isPrimary, restartsInPlace }: SubjectStatus): number => {
-    if (restartsInPlace === true) return 1;
-    if (isPrimary === true) return 3;
-    return state === 'living' && incident === undefined && inherited.drained?.includes(subject) !== true ? 2 : 0;
+  const turnOf = (each: SubjectStatus): number => {
+    if (each.restartsInPlace === true) return 1;
+    if (each.isPrimary === true) return 3;
+    return isWell(each) && inherited.drained?.includes(each.subject) !== true ? 2 : 0;
   };
   const steps = view
     .status()

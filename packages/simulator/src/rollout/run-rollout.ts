@@ -87,6 +87,7 @@ export async function runRollout(run: RolloutRun): Promise<RolloutResult> {
       store: NO_STORE,
       journal: '/agent',
       observer: 'agent',
+      health: {},
       rollouts: {
         journal: { path: undefined, record, write, publish: () => undefined },
         rules: RULES,

@@ -74,6 +74,7 @@ export class FleetRollouts {
       controllerEpoch: () => this.#ownEpoch(),
       onStandBy: () => void this.#sayWhyStalled(),
       hosts: () => this.#hosts(),
+      awaitedBy: (stop) => rollouts.awaitedBy(stop),
       order: (to, order) => this.#order(to, order),
     });
   }
@@ -139,6 +140,12 @@ export class FleetRollouts {
     // A `status` right after the command must not compare this host's old report with the new one of another.
     if (order.kind === 'follow' && !(wasChanging && isUnderWay(order.record.rollout))) this.#parts.gossip.announce();
     return answer;
+  }
+
+  /** Returns undefined if that host cannot be asked. */
+  servesOn(host: string, subject: string): Promise<boolean> | undefined {
+    const takesOrders = this.#isOn && this.#hosts().some(({ name, report }) => name === host && report?.stamp !== undefined);
+    return takesOrders ? this.#order(host, { kind: 'probe', subject }).then(({ passes }) => passes) : undefined;
   }
 
   /** A request whose answer is lost can be sent again: it finds its own rollout under way. */

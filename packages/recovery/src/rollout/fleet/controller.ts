@@ -9,10 +9,12 @@ import { type Millis, messageOf } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
 import { RequestRefused } from '../../engine/requests.js';
 import type { DeclarationReport } from '../../health/evidence.js';
+import type { PlannedStop } from '../../serving.js';
 import type { StoreClient } from '../../store-client.js';
 import type { ComponentRules, Declaration, Share } from '../components.js';
 import type { Progress } from '../contract.js';
 import { isSame } from '../difference.js';
+import { holdBack, standInsFor, withAwaitedFirst } from '../last-serving.js';
 import {
   compareStamps,
   currentStep,
@@ -24,7 +26,7 @@ import {
   type Step,
   UNSEEN,
 } from '../record.js';
-import { type Assignment, assign, type Question } from './assign.js';
+import { assign } from './assign.js';
 import { shareOf } from './follow.js';
 import { Head, type Sign } from './head.js';
 import type { Ages, FleetAnswer, FleetRequest, HostAnswers, HostOrder, HostSurvey } from './protocol.js';
@@ -50,6 +52,7 @@ interface FleetControllerOptions {
   onStandBy(): void;
   /** Lists all hosts, this one too, in the order of the file. It makes no call. */
   hosts(): readonly KnownHost[];
+  awaitedBy(stop: PlannedStop): Promise<readonly string[]>;
   /** Rejects soon after the host is no longer heard. */
   order<Order extends HostOrder>(host: string, order: Order): Promise<HostAnswers[Order['kind']]>;
 }
@@ -184,12 +187,17 @@ export class FleetController {
     const { rules, hosts, reports } = fleet;
     const now = this.#options.runtime.clock.now();
     const since = this.#waitsSince ?? now;
-    const backAgoMs = this.#backAgo(hosts);
-    const question = { rules, record, hosts, backAgoMs, isComplete: hosts.length === reports.size, waitedMs: now - since };
-    const next = await this.#assignAfterProbes(step, question);
+    const assigned = assign(step, { record, hosts, isComplete: hosts.length === reports.size, waitedMs: now - since });
+    // The host asks the guard again just before the stop. But it cannot change the order of the steps, and an older one does not ask.
+    const stop = { subject: step.subject, others: standInsFor(step, record.declaration, rules) };
+    const isNew = assigned.kind === 'attempt' && !hosts.some(({ isAttempting, isFollowing }) => isAttempting && isFollowing);
+    const awaited = isNew ? await this.#options.awaitedBy({ ...stop, host: assigned.host }) : [];
+    const reordered = withAwaitedFirst(record.rollout, awaited);
+    if (reordered !== undefined) return await this.#issue({ record: { ...record, rollout: reordered }, logs: [] }, hosts);
+    const next = awaited.length === 0 ? assigned : holdBack(record.rollout, awaited, now - since);
     this.#waitsSince = next.kind === 'wait' && next.progress.restraint === undefined ? since : undefined;
     if (next.kind === 'wait') {
-      for (const subject of next.out ?? []) this.#outAt.set(subject, now);
+      for (const subject of awaited) this.#outAt.set(subject, now);
       this.#tell(next.progress);
       return SOON;
     }
@@ -199,29 +207,13 @@ export class FleetController {
       return await this.#issue({ record: { ...record, rollout: { ...record.rollout, steps } }, logs: [] }, hosts);
     }
     if (next.kind === 'attempt') {
-      await this.#options.order(next.host, { kind: 'attempt', stamp: record.stamp, backAgoMs });
+      await this.#options.order(next.host, { kind: 'attempt', stamp: record.stamp, backAgoMs: this.#backAgo(hosts) });
       return { watch: next.host };
     }
     // The way back is planned from how each instance differs from the previous declaration.
     const seen = next.step.outcome === 'failed' ? await this.#survey(() => record.previous ?? record.declaration) : fleet;
     if (seen.record !== record) return AT_ONCE;
     return await this.#issue(decide(record, { kind: 'finished', step: next.step }, seen), seen.hosts);
-  }
-
-  /**
-   * An instance that has just begun to hang has no incident yet, so those that the step relies on are probed first. If the step's
-   * own instance fails too, it has nothing to lose: the probes may be those of a version that none runs yet.
-   */
-  async #assignAfterProbes(step: Step, question: Question): Promise<Assignment> {
-    const first = assign(step, question);
-    if (first.kind !== 'attempt' || first.reliesOn === undefined) return first;
-    const passes = async (subject: string): Promise<boolean> => {
-      const owner = ownerOf(question.hosts, subject);
-      const answer = owner && (await this.#options.order(owner.host, { kind: 'probe', subject }).catch(() => undefined));
-      return answer?.passes === true;
-    };
-    for (const subject of first.reliesOn) if (await passes(subject)) return first;
-    return (await passes(step.subject)) ? assign(step, { ...question, failing: first.reliesOn }) : first;
   }
 
   /** Resolves when the attempt on that host is over, or the record has changed. */

@@ -53,7 +53,7 @@ export class FleetFollower {
         await rollouts.obey(order);
         return {};
       case 'probe':
-        return { passes: (await rollouts.probe(order.subject)) === undefined };
+        return { passes: await rollouts.serves(order.subject) };
       case 'watch':
         return await this.#watch(order.after);
       default:

@@ -45,7 +45,7 @@ export type HostOrder =
   | { readonly kind: 'follow'; readonly record: FleetRecord; readonly catchesUp: boolean; readonly backAgoMs: Ages }
   /** Begins the current step, unless that has happened. */
   | { readonly kind: 'attempt'; readonly stamp: Stamp; readonly backAgoMs: Ages }
-  /** Sends the probes of one of its instances now. */
+  /** Asks whether one of its instances serves, by a fresh probe. Any host may send this. */
   | { readonly kind: 'probe'; readonly subject: string }
   /** Answers as soon as the sequence differs from `after`, or else after a few seconds. */
   | { readonly kind: 'watch'; readonly after: number }

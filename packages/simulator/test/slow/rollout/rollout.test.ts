@@ -38,6 +38,7 @@ function inputLine(input: Input): string {
   if (input.kind === 'exit') return `exit ${input.subject} ${JSON.stringify(input.exit)}`;
   if (input.kind !== 'answer' || input.result === undefined) return input.kind;
   const { result } = input;
+  if (Array.isArray(result)) return `answer ${result.length === 0 ? 'it may stop' : `wait for ${result}`}`;
   return `answer ${typeof result === 'string' ? result : 'failure' in result ? result.failure : 'accepted'}`;
 }
 
@@ -112,8 +113,11 @@ it.each([
 
 describe('the checkers notice', () => {
   const alsoRestarting =
-    (subject: string): Adapt =>
-    (options) => ({ ...options, onDeclared: () => void options.engine.restart(subject, { by: 'ada', force: false }) });
+    (...subjects: string[]): Adapt =>
+    (options) => ({
+      ...options,
+      onDeclared: () => subjects.map((each) => options.engine.restart(each, { by: 'ada', force: false })),
+    });
   const withoutDrift = withDriver((driver) => ({
     drift: (components) => driver.drift(components).map((each) => ({ ...each, outdatedFields: [] })),
   }));
@@ -131,7 +135,7 @@ describe('the checkers notice', () => {
   const killed = { ...STORIES['first-instance-fails'], kill: { afterEffect: 1, downMs: 5 } };
 
   it.each<[string, RolloutRun, Adapt, RegExp]>([
-    ['two instances that are out', STORIES.restart, alsoRestarting('web-2'), /at most one instance/],
+    ['two instances that are out', STORIES.restart, alsoRestarting('web-2', 'cache-1'), /at most one instance/],
     ['a needless restart', STORIES.restart, alsoRestarting('cache-1'), /needlessly/],
     ['a lost previous declaration', killed, withoutPrevious, /leads back/],
     ['a change that is only reported', STORIES.restart, withoutDrift, /only when it is true/],
