@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
+import { fetchOutbound } from '@reknit/outbound';
 import { BackupError } from '../errors.js';
 import { type BackupClock, pause } from '../time.js';
 import { failureOfAnswer, failureOfNetwork, failureOfRefusal, S3Failure } from './s3-failure.js';
@@ -143,9 +144,7 @@ export class S3Client {
     const headers = { ...signedHeaders(unsigned, { credentials, region, time: clock.wall() }), 'accept-encoding': 'identity' };
     const ending = new AbortController();
     const wait = <Result>(work: () => Promise<Result>): Promise<Result> => this.#wait(work, ending, signal);
-    const response = await wait(() =>
-      fetch(url, { method, headers, body: body ?? null, redirect: 'manual', signal: ending.signal }),
-    );
+    const response = await wait(() => fetchOutbound(url, { method, headers, body, signal: ending.signal }));
     this.#hasAnswered = true;
     const reader = response.body?.getReader();
     async function* chunks(): Chunks {

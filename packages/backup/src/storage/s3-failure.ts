@@ -1,5 +1,7 @@
 // Says what a failed S3 request means: its fault, its message with the cure, and whether another attempt can help. Pure.
+
 import { createRedactor } from '@reknit/base';
+import { NoRouteError } from '@reknit/outbound';
 import { BackupError, type BackupFault, codeOf, messageOf } from '../errors.js';
 import type { S3Credentials } from './s3-signature.js';
 import { textOf } from './s3-xml.js';
@@ -79,6 +81,8 @@ export function failureOfRefusal(url: string, { status, headers, body }: Refusal
 
 /** @param server.hasAnswered a refused connection is a restart if the server has answered before, and else a wrong endpoint */
 export function failureOfNetwork(url: string, error: unknown, server: { readonly hasAnswered: boolean }): S3Failure {
+  if (error instanceof NoRouteError)
+    return new S3Failure('storage-away', `The S3 server of ${url} cannot be reached: ${error.message}.`, { isTransient: true });
   let cause = error;
   while (cause instanceof Error && cause.cause instanceof Error) cause = cause.cause;
   const code = codeOf(cause) ?? '';

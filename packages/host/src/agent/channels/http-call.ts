@@ -3,6 +3,7 @@
 import { STATUS_CODES } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Millis } from '@reknit/base';
+import { fetchOutbound, NoRouteError } from '@reknit/outbound';
 import { RefusalError } from '@reknit/recovery';
 import type { PageFormat } from './formats/format.js';
 import { type Destination, type Environment, resolveDestination } from './values.js';
@@ -39,7 +40,7 @@ export async function callUrl(
   let url = new URL(`${given.origin}${given.pathname}${given.search}`);
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const response = await fetch(url, { ...call, headers, redirect: 'manual', signal }).catch((error: unknown) => {
+    const response = await fetchOutbound(url, { ...call, headers, signal }, environment).catch((error: unknown) => {
       throw new Error(
         signal.aborted ? `it did not answer within ${TIMEOUT_MS / 1000} s; check the service` : whyUnreachable(error),
       );
@@ -102,15 +103,18 @@ function whyRefused(status: number): string {
   if (status === 404 || status === 405 || status === 410) return `${answer}; check the URL`;
   if (status === 400 || status === 415 || status === 422)
     return `${answer}; check  format:  and  secret: , or use a  command:  for a service that has no format`;
+  if (status === 407) return `${answer}; check the user and the password in HTTP_PROXY`;
   if (status === 429) return `${answer}; try again later`;
   return `${answer}; check the service`;
 }
 
 function whyUnreachable(error: unknown): string {
+  if (error instanceof NoRouteError) return error.message;
   const { code, message } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
   if (message === 'bad port') return 'its port is reserved for another protocol; use another port';
   if (code === 'ECONNREFUSED') return 'the connection was refused; check the host and the port, and that the service runs';
-  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return `its host name was not found (${code}); check the URL and DNS`;
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
+    return `its host name was not found (${code}); check the URL and DNS, or set HTTPS_PROXY if this machine needs a proxy`;
   if (/CERT|SIGNATURE/.test(code ?? ''))
     return `its certificate is not trusted (${code}); renew it, or name its authority in NODE_EXTRA_CA_CERTS`;
   return `the connection failed${code === undefined ? '' : ` (${code})`}; check the URL and the network`;

@@ -1,0 +1,2 @@
+export { fetchOutbound } from './fetch-outbound.js';
+export { NoRouteError } from './outbound-request.js';

@@ -1,0 +1,107 @@
+// A server for which a proxy is set. Many machines set one for the internet and forget their own network in NO_PROXY, so both
+// routes are tried. The second is taken only if the first gave no connection, and so no request is sent twice.
+import { Agent, type IncomingMessage, request } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import type { Millis } from '@reknit/base';
+import { connectDirectly, connectThrough, proxyAuthorization } from './connections.js';
+import { NoRouteError, type OutboundRequest } from './outbound-request.js';
+import type { ProxySetting } from './proxy-variables.js';
+
+/** A firewall may drop the packets, and a page has ten seconds for both routes. */
+const CONNECT_MS_MAX: Millis = 4000;
+/** Many servers close an idle connection after five seconds. */
+const IDLE_MS_MAX: Millis = 4000;
+const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
+
+/** Its message is a code, because other texts may repeat the URL. */
+class ConnectError extends Error {}
+
+interface Route {
+  readonly name: string;
+  readonly agent: Agent;
+  /** The proxy that reads the request, which it cannot in a tunnel. */
+  readonly reader?: URL | undefined;
+}
+
+export class ProxiedServer {
+  readonly #variable: string;
+  /** The one that has worked last comes first. */
+  #routes: readonly Route[];
+
+  constructor(server: URL, { variable, url: proxy }: ProxySetting) {
+    const isPlain = server.protocol === 'http:';
+    const direct: Route = { name: 'directly', agent: agentWith((signal) => connectDirectly(server, signal)) };
+    const proxied: Route = {
+      name: `through the proxy in ${variable}`,
+      reader: isPlain ? proxy : undefined,
+      agent: agentWith(async (signal) => {
+        if (proxy === undefined) throw Object.assign(new Error(variable), { code: 'expected a URL such as http://proxy:3128' });
+        return await connectThrough(proxy, server, signal);
+      }),
+    };
+    this.#variable = variable;
+    // Without TLS, a proxy's refusal looks like an answer of the server, and the direct route would never be tried.
+    this.#routes = isPlain ? [direct, proxied] : [proxied, direct];
+  }
+
+  async fetch(url: URL, outbound: OutboundRequest): Promise<Response> {
+    const failures: string[] = [];
+    for (const route of this.#routes) {
+      try {
+        const response = responseOf(await send(route, url, outbound));
+        const others = this.#routes.filter((each) => each !== route);
+        this.#routes = route.reader !== undefined && !response.ok ? [...others, route] : [route, ...others];
+        return response;
+      } catch (cause) {
+        if (!(cause instanceof ConnectError)) throw new Error('the request failed', { cause });
+        failures.push(`${route.name} (${cause.message})`);
+      }
+    }
+    const cure = /CERT|SIGNATURE/.test(failures.join())
+      ? 'renew the certificate, or name its authority in NODE_EXTRA_CA_CERTS'
+      : `check the address and the password in ${this.#variable}, and that the proxy allows this server`;
+    throw new NoRouteError(`there is no connection ${failures.join(' or ')}; ${cure}`);
+  }
+}
+
+function agentWith(open: (signal: AbortSignal) => Promise<Socket>): Agent {
+  const createConnection = (_options: unknown, done: (error: Error | null, socket?: Socket) => void): void => {
+    const signal = AbortSignal.timeout(CONNECT_MS_MAX);
+    open(signal).then(
+      (socket) => done(null, socket),
+      ({ code = 'failed' }: NodeJS.ErrnoException) => done(new ConnectError(signal.aborted ? 'no answer' : code)),
+    );
+  };
+  return Object.assign(new Agent({ keepAlive: true, timeout: IDLE_MS_MAX }), { createConnection });
+}
+
+function send({ agent, reader }: Route, url: URL, { method, body, signal, ...given }: OutboundRequest): Promise<IncomingMessage> {
+  const path = `${reader === undefined ? '' : url.origin}${url.pathname}${url.search}`;
+  const own = Object.fromEntries(new Headers(given.headers));
+  const headers = { 'user-agent': 'node', ...own, host: url.host, ...(reader && proxyAuthorization(reader)) };
+  return new Promise((resolve, reject) =>
+    request({ agent, method, path, headers, signal }, resolve).on('error', reject).end(body),
+  );
+}
+
+function responseOf(answer: IncomingMessage): Response {
+  const { statusCode: status = 500 } = answer;
+  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  const isEmpty = STATUSES_WITHOUT_BODY.includes(status);
+  if (isEmpty) answer.resume();
+  return new Response(isEmpty ? null : streamOf(answer), { status, headers });
+}
+
+/** `Readable.toWeb` is experimental in Node.js 20. */
+function streamOf(answer: Readable): ReadableStream<Uint8Array> {
+  const chunks = answer[Symbol.asyncIterator]();
+  return new ReadableStream({
+    pull: async (controller) => {
+      const { done, value } = await chunks.next();
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel: () => void answer.destroy(),
+  });
+}
