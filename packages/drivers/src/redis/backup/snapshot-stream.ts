@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import { ChunkReader, type Chunks } from '@reknit/backup/files';
 import type { Millis } from '@reknit/base';
 import type { Endpoint } from '../connection.js';
+import { parseInfo } from '../observation.js';
 
 export interface SnapshotSource extends Endpoint {
   /** They are tried in turn. */
@@ -28,6 +29,10 @@ export async function openSnapshot({ address, port, passwords }: SnapshotSource,
     return readLine(reader);
   };
   for (const password of passwords) if ((await ask('AUTH', 'default', password)) === '+OK') break;
+  const size = /^\$(\d+)$/.exec(await ask('INFO', 'server'))?.[1];
+  const version = size === undefined ? undefined : parseInfo(await reader.take(Number(size))).valkey_version;
+  // Without a version, Valkey 9 sends the format of Redis 7.2, and gives up at a key that it cannot hold. Older servers may refuse this.
+  if (version !== undefined) await ask('REPLCONF', 'version', version);
   const agreed = await ask('REPLCONF', 'capa', 'eof', 'rdb-only', '1');
   const opening = agreed === '+OK' ? await ask('SYNC') : agreed;
   if (opening.startsWith('$EOF:')) return untilMark(reader.rest(), Buffer.from(opening.slice('$EOF:'.length)));
