@@ -1,7 +1,9 @@
 // The driver of `driver: redis` against servers that are full, busy, or changed by hand.
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { matches } from '../../packages/drivers/src/proxy/sentinel/pattern.js';
 import { call, PATIENCE, probe, type RedisInstance, redisInstances, replicated } from '../support/redis-instances.js';
 
 const verify = (server: RedisInstance) => server.driver.verifyWrite(server.peer, call());
@@ -210,4 +212,37 @@ test('writes that only the memory holds are saved when the files are repaired', 
   await a.stop();
   await a.start();
   expect(await a.send('GET', 'kept')).toBe('1');
+});
+
+test('behind a sentinel, a replica closes its clients at a new primary, and three more times while they write to it', async () => {
+  const { a, b, c } = await replicated();
+  b.hasSentinel = true;
+  b.reopen();
+  const survives = async (instance, action) => {
+    const client = instance.client();
+    await client.ping();
+    await action(client);
+    return await client.ping().then(Boolean, () => false);
+  };
+  for (const each of [b, c]) await each.driver.detach(call());
+  expect([await survives(b, () => b.follow(a)), await survives(c, () => c.follow(a))]).toEqual([false, true]);
+  const outcomes = [];
+  for (const command of ['GET', 'INCR', 'GET', 'INCR', 'INCR', 'INCR']) {
+    await b.driver.inspect(call());
+    const inspect = () => b.driver.inspect(call());
+    outcomes.push(await survives(b, (client) => client.call(command, 'kept').then(inspect, inspect)));
+  }
+  expect(outcomes).toEqual([true, false, true, false, false, true]);
+});
+
+test("the sentinel's patterns match the same channels as those of Redis", async () => {
+  const [a] = await redisInstances();
+  await a.found();
+  const channels = ['+odown', '+sdown', '+slave', '-sdown'];
+  await a.send('MSET', ...channels.flatMap((each) => [each, '']));
+  for (const pattern of ['[-+]sdown', '[^+]*', '+[a-p]*', '+[t-p]*n', '\\+s*', '[\\-]?down', '*[e', '[]*', 'sdown', '\\*'])
+    expect(
+      channels.filter((each) => matches(pattern, each)),
+      pattern,
+    ).toEqual((await a.send('KEYS', pattern)).sort());
 });

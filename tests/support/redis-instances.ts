@@ -23,6 +23,7 @@ export class RedisInstance {
   settings: RedisSettings['settings'];
   backup: RedisSettings['backup'];
   password: string = PASSWORD;
+  hasSentinel = false;
   ids: { readonly uid: number; readonly gid: number } | undefined;
   driver!: DatabaseDriver<RedisSettings>;
   #opened!: { settings: RedisSettings };
@@ -61,6 +62,7 @@ export class RedisInstance {
       self: this.peer,
       peers: this.#peers,
       mode: 'async' as const,
+      hasSentinel: this.hasSentinel,
       settings: this.#declared,
       launch,
     };

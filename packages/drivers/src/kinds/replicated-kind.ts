@@ -15,6 +15,8 @@ export interface ReplicatedInstance<Settings> {
   readonly peers: readonly Peer[];
   /** Whether clients may come through Reknit's proxy, and so appear with the address of a host. */
   readonly hasProxy?: boolean;
+  /** Whether clients may find it through a sentinel. */
+  readonly hasSentinel?: boolean;
   /** The kind's own fields and `backup`, with `${port}` and the other variables filled in. A reload changes them. */
   readonly settings: Settings;
   /**

@@ -80,8 +80,8 @@ export class ReplicationDrivers {
 
   #describe(subject: string, process: 'present' | 'next'): string {
     const processes = this.#processes();
-    const { peers, mode, proxyPort } = processes.policy(subject).replication ?? {};
-    return JSON.stringify([processes.declarationOf(subject, process).instance, peers, mode, proxyPort]);
+    const { peers, mode, proxyPort, sentinelPort } = processes.policy(subject).replication ?? {};
+    return JSON.stringify([processes.declarationOf(subject, process).instance, peers, mode, proxyPort, sentinelPort]);
   }
 
   #opened(subject: string, process: 'present' | 'next'): Opened {
@@ -91,7 +91,7 @@ export class ReplicationDrivers {
     known?.driver.close();
     const processes = this.#processes();
     const { component, instance: declared } = processes.declarationOf(subject, process);
-    const { peers = [], mode = 'async', proxyPort } = processes.policy(subject).replication ?? {};
+    const { peers = [], mode = 'async', proxyPort, sentinelPort } = processes.policy(subject).replication ?? {};
     const kind = ownValue(KINDS, component.driver);
     const self = component.replication?.peers.find((peer) => peer.subject === subject);
     assert(isReplicatedKind(kind) && self !== undefined, 'only an instance of a database has a role', () => subject);
@@ -101,6 +101,7 @@ export class ReplicationDrivers {
       self,
       peers,
       hasProxy: proxyPort !== undefined,
+      hasSentinel: sentinelPort !== undefined,
       settings: declared.target?.settings,
       launch: () => prepareLaunch(declared).options,
     };

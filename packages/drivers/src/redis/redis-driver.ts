@@ -37,6 +37,7 @@ import {
 import { serversIn } from './other-server.js';
 import { planReload, planUpgrade } from './reload.js';
 import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
+import { DISCONNECT_CLIENTS, StrayClients } from './stray-clients.js';
 
 const OBSERVE_MS_MAX: Millis = 2000;
 const CHANGE_MS_MAX: Millis = 5000;
@@ -50,11 +51,6 @@ const PAUSE_MS: Millis = 90_000;
 const READY_PAUSES_MS: readonly Millis[] = [0, 20, 40, 80, 160];
 
 const EVENTS = 'notify-keyspace-events';
-
-const DISCONNECT_CLIENTS: readonly Command[] = [
-  ['CLIENT', 'KILL', 'TYPE', 'normal'],
-  ['CLIENT', 'KILL', 'TYPE', 'pubsub'],
-];
 
 function unlessUnreachable(error: unknown): undefined {
   if (!failedWith(error, 'unreachable')) throw error;
@@ -72,6 +68,7 @@ interface Changes {
 export class RedisDriver implements DatabaseDriver<RedisSettings> {
   readonly #instance: ReplicatedInstance<RedisSettings>;
   readonly #server: Connection;
+  readonly #strays: StrayClients | undefined;
   #knownDirectory: DataDirectory | undefined;
   /** A change of files cannot be cancelled halfway, so the next call waits for it. */
   #writing: Promise<unknown> = Promise.resolve();
@@ -86,6 +83,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     this.#instance = instance;
     this.#server = new Connection(instance.self, () => this.#logins(), 'reknit-agent');
+    this.#strays = instance.hasSentinel ? new StrayClients() : undefined;
   }
 
   observe(isRunning: boolean, call: Call): Promise<Observation> {
@@ -163,8 +161,9 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       // Without a password a replica would not log in at all.
       const login = { user: replicationUser(dataset), password: this.#password() || 'none' };
       await changes.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
+      const disconnect = isRepeated ? [] : (this.#strays?.atNewPrimary() ?? []);
       // Redis ignores this if it names the present upstream, so a copy that is under way goes on.
-      await changes.send(['REPLICAOF', primary.address, `${primary.port}`]);
+      await changes.send(['REPLICAOF', primary.address, `${primary.port}`], ...disconnect);
       await changes.send(['CLIENT', 'UNPAUSE']);
       if (isRepeated) await this.#explainRefusal(primary, login, call);
       return 'ok';
@@ -264,6 +263,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     return this.#within(OBSERVE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       if (info.slave_read_only === '0') await changes.send(['CONFIG', 'SET', 'replica-read-only', 'yes']);
+      await changes.send(...(this.#strays?.atInspection(info) ?? []));
       if (!this.#isUpgraded) await this.#upgrade(changes);
       const inForce = await this.#inForce(...INSPECTED_SETTINGS);
       const users = (await this.#server.send(['ACL', 'LIST'])) as readonly string[];

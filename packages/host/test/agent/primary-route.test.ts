@@ -245,8 +245,8 @@ describe('the sentinel', () => {
       const [asker, subscriber] = [client(protocol), client(protocol)];
       const heard: string[] = [];
       subscriber.on('message', (_channel, text) => heard.push(text)).on('pmessage', (pattern) => heard.push(pattern));
-      await subscriber.subscribe('+switch-master', '+sdown');
-      await subscriber.psubscribe('*down', '?switch*', '*');
+      await subscriber.subscribe('+switch-master', '+tilt');
+      await subscriber.psubscribe('*tilt', '?switch*', '*');
       await subscriber.punsubscribe('*');
       const primary = (name = 'db') => asker.call('SENTINEL', 'get-master-addr-by-name', name);
       expect(await primary()).toBeNull();
@@ -264,6 +264,31 @@ describe('the sentinel', () => {
       await expect(asker.call('SENTINEL', 'failover', 'db')).rejects.toThrow('reknit switchover db');
     },
   );
+
+  test('announces a replica that comes and goes, and a primary that pauses or changes', async () => {
+    const { a, b, databasePort: port, client } = await site();
+    const heard: string[] = [];
+    await client()
+      .on('pmessage', (_pattern, channel, text) => heard.push(`${channel} ${text.split(' ')[0]}`))
+      .psubscribe('[-+]*');
+    const offer = (...states: boolean[]) => {
+      b.state.replicas = states.map((isStreaming) => ({ address: '127.0.0.2', port, isStreaming }));
+    };
+    a.serve(1);
+    for (const [change, ...events] of [
+      [() => offer(false), '+slave slave'],
+      [() => offer(true), '+slave-reconf-done slave'],
+      [() => offer(), '+sdown slave'],
+      [() => offer(true), '-sdown slave'],
+      [() => a.serve(undefined), '+sdown master', '+odown master'],
+      [() => a.serve(2), '-sdown master', '-odown master'],
+      [() => b.serve(3), '+switch-master db', '+slave slave', '+sdown slave'],
+    ]) {
+      heard.length = 0;
+      change();
+      await expect.poll(() => heard, PATIENCE).toEqual(events);
+    }
+  });
 
   test('goes on without the agents, and then offers a replica while it accepts connections', async () => {
     const { a, b, databasePort, lines, client } = await site();

@@ -17,11 +17,12 @@ export interface Topology {
 /** Clients choose their commands by the version. */
 export const VERSION = '7.0.0';
 
-const idOf = ({ address, port }: Address): string => createHash('sha1').update(`${address} ${port}`).digest('hex');
+export const nameOf = ({ address, port }: Address): string => `${address}:${port}`;
+export const idOf = ({ address, port }: Address): string => createHash('sha1').update(`${address} ${port}`).digest('hex');
 
 const describe = (server: Address, fields: Readonly<Record<string, string>>): Reply => ({
   fields: {
-    name: `${server.address}:${server.port}`,
+    name: nameOf(server),
     ip: server.address,
     port: `${server.port}`,
     runid: idOf(server),

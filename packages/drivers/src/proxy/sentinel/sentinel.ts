@@ -7,6 +7,7 @@ import { Peers } from '../peers.js';
 import { isSameAddress } from '../route-protocol.js';
 import type { Target } from '../target.js';
 import type { Topology } from './discovery.js';
+import { Announcer } from './events.js';
 import { watchReplicas } from './replica-watch.js';
 import { Session } from './session.js';
 
@@ -42,18 +43,22 @@ export async function startSentinel(
     sessions.add(session);
     socket.once('close', () => sessions.delete(session));
   };
-  const announce = (next: Target): void => {
-    const [from, to] = [target?.primary, next.primary];
+  const announcer = new Announcer((channel, message) => {
+    for (const session of sessions) session.publish(channel, message);
+  });
+  const onTarget = (next: Target): void => {
     target = next;
-    if (from === undefined || isSameAddress(from, to)) return;
-    for (const session of sessions)
-      session.publish('+switch-master', `${name} ${from.address} ${from.port} ${to.address} ${to.port}`);
+    announcer.update(topology());
   };
   const servers = await listen(settings, accept, log);
   const stopping = new AbortController();
-  followPrimary(settings, { peers, onTarget: announce, log, signal: stopping.signal });
+  followPrimary(settings, { peers, onTarget, log, signal: stopping.signal });
   peers.watchEach(stopping.signal, (each, until) => {
-    void watchReplicas(routeAt(settings, each), peers, (replicas) => offered.set(each, replicas), until);
+    const onReplicas = (replicas: readonly ReadableReplica[]): void => {
+      offered.set(each, replicas);
+      announcer.update(topology());
+    };
+    void watchReplicas(routeAt(settings, each), peers, onReplicas, until);
   });
   return () => {
     stopping.abort();

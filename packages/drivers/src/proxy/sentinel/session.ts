@@ -1,6 +1,7 @@
 // One client's connection to a sentinel. It needs no password, because it learns no more than the routes tell everybody.
 import type { Socket } from 'node:net';
 import { discover, infoOf, type Topology, VERSION } from './discovery.js';
+import { matches } from './pattern.js';
 import { decode, encode, type Protocol, type Reply } from './resp.js';
 
 /** Sentinel has about 40 channels. */
@@ -116,18 +117,4 @@ export class Session {
     this.#send(reply);
     this.#socket.pause().destroySoon();
   }
-}
-
-/** It knows `*` and `?`. It keeps the lengths of the channel's prefixes that match so far, so no pattern makes it backtrack. */
-function matches(pattern: string, channel: string): boolean {
-  let ends = [0];
-  for (const sign of pattern) {
-    const [first] = ends;
-    if (first === undefined) return false;
-    ends =
-      sign === '*'
-        ? Array.from({ length: channel.length - first + 1 }, (_, more) => first + more)
-        : ends.filter((at) => at < channel.length && (sign === '?' || sign === channel[at])).map((at) => at + 1);
-  }
-  return ends.includes(channel.length);
 }
