@@ -11,6 +11,7 @@ const PROGRAMS = {
   agent: 'host/dist/agent/index.js',
   dashboard: 'operations/dist/dashboard/server.js',
   program: 'cli/dist/program.js',
+  tasks: 'cli/dist/tasks.js',
 };
 
 const packages = fileURLToPath(new URL('../packages/', import.meta.url));

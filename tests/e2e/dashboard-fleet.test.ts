@@ -40,7 +40,7 @@ describe('a fleet with TLS', () => {
           hosts: ['b'],
           recover: { mode: 'passive' },
         },
-        web: { driver: 'process', command: [bench.path('sleep'), '1000'], hosts: ['b'], verify: [{ soak: '200ms' }] },
+        web: { driver: 'process', command: [bench.path('sleep'), '1000'], hosts: ['b'], verify: [{ soak: '1s' }] },
       },
     };
     bench.write('reknit.yaml', file);
@@ -106,6 +106,19 @@ describe('a fleet with TLS', () => {
       operation = await page.ask('GET /api/operation', { id: operation.id, after: operation.sequence });
     }
     expect(operation.state).toBe('succeeded');
+  });
+
+  test.each(['web-1', 'web'])('the outcome of the restart of %s is known after the death of both agents', async (target) => {
+    const agents = () => ['a', 'b'].map((host) => readAgentFile(bench.path(host))!.process.pid);
+    const killed = agents();
+    const { operation } = await page.act({ kind: 'restart', target });
+    for (const pid of killed) process.kill(pid, 'SIGKILL');
+    await expect.poll(() => agents().filter((pid) => killed.includes(pid)), WITHIN).toEqual([]);
+    page = new DashboardClient(bench.json<Login>('dashboard', '--data', 'a'), readFileSync(bench.path('ca.pem')));
+    await expect
+      .poll(async () => (await page.ask('GET /api/actions')).actions[0]?.operation, WITHIN)
+      .toMatchObject({ id: operation.id, state: 'succeeded', message: `${target} is restarted and verified` });
+    await expect.poll(async () => (await page.ask('GET /api/overview')).health, WITHIN).toBe('healthy');
   });
 
   test('an action needs no control socket on either host, and its late outcome comes back', async () => {

@@ -1,7 +1,7 @@
 // Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { readAgentFile } from '@reknit/host/agent';
+import { agentLogPath, connectAgent, readAgentFile } from '@reknit/host/agent';
 import { readAgentConfig } from '@reknit/operations/cluster';
 import { beforeAll, expect, test } from 'vitest';
 import { Site } from '../support/apply-site.js';
@@ -123,11 +123,31 @@ test('a rollout goes on after the death of the command and of the controller', a
   expect(await site.versions()).toEqual(['v3', 'v3']);
 });
 
+test("a program's command is forwarded to the host that has its subject or incident", async () => {
+  await expect.poll(async () => (await onA('status')).code, COMMAND_PACE).toBe(0);
+  const agent = await connectAgent(site.path('a'));
+  const { id, request } = await agent.restart('web-2', { by: 'ada' });
+  expect(request?.by).toBe('ada@a');
+  await expect.poll(async () => (await agent.incident(id)).phase.kind, COMMAND_PACE).toBe('resolved');
+  agent.close();
+});
+
+test.each(['web-2', 'web'])('the restart of %s on another host is followed across the death of its agent', async (target) => {
+  const [, before] = await pids();
+  site.write('r3/hold-v3-web-2');
+  const restarting = onA('restart', target, '--host', 'b');
+  await expect.poll(async () => (await pids())[1] ?? before, { timeout: 60_000 }).not.toBe(before);
+  process.kill(readAgentFile(site.path('b'))!.process.pid, 'SIGKILL');
+  rmSync(site.path('r3/hold-v3-web-2'));
+  expect(await restarting).toMatchObject({ code: 0, errors: '', output: expect.stringMatching(/web-2 .*verified/) });
+});
+
 test('a host is stopped from another, and takes no command while it is down or has not allowed it', async () => {
   const stopped = await onA('down', '--host', 'b');
   expect(stopped).toMatchObject({ code: 0, output: expect.stringMatching(/Stopped.*reknit up +on that host/s) });
   expect(await hostB.ended()).toMatchObject({ code: 0, output: expect.stringContaining('stopped by another command') });
   await expect.poll(() => site.processes(site.path('b/agent'))).toEqual([]);
+  expect(readFileSync(agentLogPath(site.path('b')), 'utf8'), 'no command has come as arguments').not.toContain('runs \\"reknit');
   expectFailure(await onA('history', '--host', 'b'), 3, /host b .*does not answer/);
   expect(await apply()).toMatchObject({ code: 1, errors: expect.stringContaining('host b is left out') });
   declare('v3', { remoteCommands: false });

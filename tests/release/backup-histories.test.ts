@@ -158,7 +158,7 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
       .poll(() => ['var', 'var/db-1'].flatMap((each) => fs.readdirSync(site.path(each))).join(), { ...PATIENCE, interval: 10 })
       .toContain('reknit-replaced');
     process.kill(site.agent(), 'SIGKILL');
-    expectFailure(await restoring, 1, 'the next agent completes the restore');
+    expect(await restoring).toMatchObject({ code: 0, output: expect.stringContaining('To undo this') });
     await serving();
     await notes().toEqual(['early']);
     await verified();

@@ -33,12 +33,12 @@ test.each(CASES)('a restore on $host completes and can be undone after a kill wh
       const mistake = databases.all[0]!.log.at(-10)!;
       const holders = () => databases.all.filter(({ log }) => log.includes(mistake)).length;
       place.calls.length = 0;
-      const interrupted = restore(host, request).catch(String);
+      const interrupted = restore(host, request).then(({ outcome }) => outcome, String);
       while (!STEPS[step]!(site)) await world.wait(5);
       await world.apply({ kind: 'kill-agent', host });
       await world.wait(500);
       await world.apply({ kind: 'start-hosts', hosts: [host] });
-      expect(await interrupted).toContain('the next agent completes the restore');
+      expect(await interrupted).toContain(step in BEFORE_THE_RECORD ? 'the agent has exited during the restore' : 'restored');
       await world.wait(20_000);
       if (step in BEFORE_THE_RECORD) {
         expect([holders(), databases.all.some(({ staged }) => staged.size > 0)]).toEqual([3, false]);

@@ -51,7 +51,8 @@ export class ReknitCommand extends Command {
   /** Sets an action that returns the exit code. */
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
     return this.action(async (...words) => {
-      const run = () => this.#inNamedDirectory(async () => (await this.#runOnHosts()) ?? action(...words));
+      const withFlags = (flags: object) => action(...this.processedArgs, flags, this);
+      const run = () => this.#inNamedDirectory(async () => (await this.#runOnHosts(withFlags)) ?? action(...words));
       const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
       try {
         this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
@@ -77,7 +78,7 @@ export class ReknitCommand extends Command {
     return this;
   }
 
-  /** Lets the command run on other hosts of a fleet. Their agents must list it too. */
+  /** Lets the command run on other hosts of a fleet. Its action then gets the flag `remote`. */
   routes(routing: Routing = {}): this {
     this.#routing = routing;
     const usual = routing.byTarget === true ? 'the hosts that run the target' : 'this host';
@@ -107,31 +108,19 @@ export class ReknitCommand extends Command {
     return this.#takesDatabase ? this.getOptionValue('component') : undefined;
   }
 
-  async #runOnHosts(): Promise<number | undefined> {
-    const flags = this.opts();
-    if (this.#database !== undefined) {
-      const words = (this.parent!.parent ?? this.parent!).args;
-      return await (await import('./commands/on-hosts.js')).runOnDatabaseHost(words, this.#database, flags);
-    }
+  async #runOnHosts(action: (flags: object) => Promise<number>): Promise<number | undefined> {
+    const [flags, words, database] = [this.opts(), (this.parent!.parent ?? this.parent!).args, this.#database];
     if (flags.fleet === true) {
       const dir = await (await import('@reknit/operations/fleet-folder')).findFleetFolder(this.name(), flags);
-      const { args } = this.parent!.parent ?? this.parent!;
-      if (dir !== undefined) return await (await import('./commands/install.js')).runFromFolder(dir, args, flags);
+      if (dir !== undefined) return await (await import('./commands/install.js')).runFromFolder(dir, words, flags);
     }
-    const target = this.#routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
+    const routing = database === undefined ? this.#routing : {};
+    const target = routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
     // A command that has declared `--fleet` by itself also carries it out.
-    const fleet = this.#routing?.fleet === true ? flags.fleet : undefined;
-    if (this.#routing === undefined || (flags.host ?? fleet ?? target) === undefined) return undefined;
-    const isNearest = !this.#locators.has('data');
-    const data = flags.data ?? (flags.file === undefined ? undefined : await directoryOfFile(flags.file));
-    return await (await import('./commands/on-hosts.js')).runOnHosts({
-      words: (this.parent!.parent ?? this.parent!).args,
-      args: this.args,
-      target,
-      data,
-      isNearest,
-      flags,
-    });
+    const fleet = routing?.fleet === true ? flags.fleet : undefined;
+    if (routing === undefined || (flags.host ?? fleet ?? target ?? database) === undefined) return undefined;
+    const isNearest = database === undefined && !this.#locators.has('data');
+    return await (await import('./commands/on-hosts.js')).runOnHosts({ words, action, target, database, isNearest, flags });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

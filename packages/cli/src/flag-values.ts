@@ -1,5 +1,7 @@
 // Parsers for the values of flags. An error says what is wrong and what would be right.
+
 import { formatDuration, parseLenientDuration } from '@reknit/base';
+import type { RemoteHost } from '@reknit/operations/cluster';
 import { invalidError, type OperationError } from '@reknit/operations/common';
 
 /** The help text of --endpoints in every command. */
@@ -68,7 +70,12 @@ export interface JsonFlag {
   readonly json?: boolean | undefined;
 }
 
+/** on-hosts.ts adds this to the flags of a command for another host. */
+export interface HostFlag {
+  readonly remote?: RemoteHost | undefined;
+}
+
 /** The options of every command that queries a cluster. */
-export interface QueryOptions extends JsonFlag {
+export interface QueryOptions extends JsonFlag, HostFlag {
   readonly endpoints?: string;
 }

@@ -1,6 +1,8 @@
 // The entry point of the `reknit` command. `node` and `agent` run all the time in a cluster, so they load only their own code.
 // `node` gets its arguments unparsed, because etcd's flags follow Go's rules.
+
 import process from 'node:process';
+import { workerData } from 'node:worker_threads';
 import { EXIT } from './exit-codes.js';
 import { loadDashboard } from './load-dashboard.js';
 import { packed } from './packed.js';
@@ -11,6 +13,8 @@ const given = process.argv.slice(2);
 const [command, ...words] = given.join(' ') === 'help node' ? ['node', '--help'] : given;
 
 async function run(): Promise<number> {
+  // An agent starts this script as a thread, for the task of another host.
+  if (workerData?.task) return (await packed('tasks', () => import('./tasks.js'))).serveTask(workerData.task).then(() => EXIT.ok);
   if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words, ownVersion());
   const configFile = command === 'agent' ? agentConfigFile(words.filter((word) => word !== '--json')) : undefined;
   if (configFile !== undefined)

@@ -1,7 +1,6 @@
 import type { HostEvidence, SubjectReport } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { hostViews } from '../src/dashboard/host-views.js';
-import { withoutBareFlags } from '../src/dashboard/route-action.js';
 
 const host = (name: string, ageMs: number, more: Partial<SubjectReport> = {}): HostEvidence => ({
   name,
@@ -18,13 +17,4 @@ test.each([
   ['does run twice', [host('a', 0), host('b', 0)], ['a', 'b']],
 ])('an instance that %s is shown where it is', (_, hosts, expected) => {
   expect(hostViews(hosts, [], undefined).flatMap(({ name, subjects }) => subjects.map(() => name))).toEqual(expected);
-});
-
-test.each([
-  ['accept the outage with --force', 'accept the outage in a terminal with  reknit restart n1 --force'],
-  ['correct that first, or add --force', 'correct that first, or force it in a terminal with  reknit restart n1 --force'],
-  ['type the command on a host that has it, or name that host with  --host', 'use the dashboard of a host that has it'],
-])('the page is not told to %s', (message, expected) => {
-  const reword = (text: string): string => withoutBareFlags(text, { kind: 'restart', target: 'n1' });
-  expect([reword(message), reword(expected)]).toEqual([expected, expected]);
 });

@@ -1,6 +1,6 @@
 // `reknit apply`, `scale`, `rollback` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
 
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { isUnderWay, originIn } from '@reknit/host/agent';
 import {
@@ -13,69 +13,111 @@ import {
   rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
-import { isApplied, isCancelled, nearbyFleetFolder, notRestarted, readAgentConfig } from '@reknit/operations/cluster';
-import { formatElapsed, invalidError, OperationError, sleep } from '@reknit/operations/common';
+import {
+  followRollout,
+  isApplied,
+  isCancelled,
+  nearbyFleetFolder,
+  nearestDirectory,
+  notRestarted,
+  readAgentConfig,
+  refreshed,
+  task,
+} from '@reknit/operations/cluster';
+import { formatElapsed, invalidError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
+import type { HostFlag } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js';
 import { createTerminal, terminalFor } from '../output/terminal.js';
 import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
-import { requireCallersFile } from './callers-file.js';
+import { CALLERS_FILE, requireCallersFile } from './callers-file.js';
 
-interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun' | 'wait'> {
+interface ChangeFlags extends HostFlag, Pick<ChangeOptions, 'data' | 'dryRun' | 'wait'> {
   readonly json?: boolean | undefined;
   readonly file?: string;
+  readonly host?: string;
   readonly cancel?: boolean;
   /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
   readonly forAllFrom?: string;
 }
 
-export function apply({ file, cancel, ...flags }: ChangeFlags): Promise<number> {
-  if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
-  if (file === undefined) {
-    const flag = flags.forAllFrom ? '-f reknit.yaml --fleet' : nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
-    throw new OperationError('no file was given', `use  reknit apply ${flag}`, 'invalid');
-  }
-  requireCallersFile(file);
-  return show(flags, (options) => applyFile(file, options));
+const WHOLE = v.pipe(v.number(), v.integer(), v.minValue(0));
+const CHANGE = v.variant('kind', [
+  v.object({ kind: v.picklist(['apply', 'cancel']) }),
+  v.object({ kind: v.literal('restart'), name: v.string() }),
+  v.object({ kind: v.literal('scale'), name: v.string(), instances: WHOLE }),
+  v.object({ kind: v.literal('rollback'), revision: v.optional(WHOLE) }),
+]);
+const REQUEST = v.object({ ...CALLERS_FILE.entries, change: CHANGE, dryRun: v.exactOptional(v.boolean()) });
+type Request = v.InferOutput<typeof REQUEST>;
+
+export function apply(flags: ChangeFlags): Promise<number> {
+  if (flags.cancel === true || flags.file !== undefined) return show({ kind: flags.cancel ? 'cancel' : 'apply' }, flags);
+  const flag = flags.forAllFrom ? '-f reknit.yaml --fleet' : nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
+  throw invalidError('no file was given', `use  reknit apply ${flag}`);
 }
 
-export function restart(dataDir: string, name: string, flags: ChangeFlags): Promise<number> {
-  if (flags.wait === false && originIn(process.env)?.isFollowed === true)
-    throw new OperationError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host', 'invalid');
-  return show(flags, (options) => restartComponent(dataDir, name, options));
+export function restart(name: string, flags: ChangeFlags): Promise<number> {
+  if (flags.wait === false && originOf(flags)?.isFollowed === true)
+    throw invalidError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host');
+  return show({ kind: 'restart', name }, flags);
 }
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
-  show(flags, (options) => scaleComponent(name, instances, options));
+  show({ kind: 'scale', name, instances }, flags);
 
 export const rollback = (revision: number | undefined, flags: ChangeFlags): Promise<number> =>
-  show(flags, (options) => rollBack(revision, options));
+  show({ kind: 'rollback', revision }, flags).catch((error: unknown) => {
+    // One number means something else on each host.
+    if (!(error instanceof NoCommonRollout) || revision === undefined) throw error;
+    throw invalidError(`the hosts have no common revisions, because ${error.reason}`, 'use  reknit rollback --host NAME');
+  });
 
-/**
- * @param words the name of the command, and its arguments as the parser has checked them
- * @returns the exit code, or undefined if the hosts have to be changed one after the other
- */
+const originOf = ({ remote }: HostFlag) => remote?.origin ?? originIn(process.env);
+
+function changeHere({ change, ...options }: Request & ChangeOptions): Promise<ChangeResult> {
+  if (change.kind === 'restart') return restartComponent(nearestDirectory(options.data), change.name, options);
+  if (change.kind === 'scale') return scaleComponent(change.name, change.instances, options);
+  if (change.kind === 'rollback') return rollBack(change.revision, options);
+  if (change.kind === 'cancel') return cancelRollout(options.file, options);
+  requireCallersFile(options);
+  return applyFile(options.file!, options);
+}
+
+const ignore = (): void => undefined;
+
+/** The caller follows the rollout, because a task ends with its agent. */
+export const BEGIN_CHANGE = task(
+  'begin-change',
+  REQUEST,
+  (request: Request, tell: (plan: Parameters<ChangeOptions['onPlanned']>) => unknown) =>
+    changeHere({ ...request, wait: false, onPlanned: (...plan) => tell(plan), onProgress: ignore, onAgentLost: ignore }),
+);
+
+async function changeOnHost(change: Request['change'], flags: ChangeFlags): Promise<ChangeResult> {
+  const { remote, wait = true } = flags;
+  const options = { ...printingOptions(flags), change };
+  if (remote === undefined) return await changeHere(options);
+  const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned(...plan));
+  return wait && begun.rollout ? { ...begun, rollout: await followRollout(remote, begun.rollout, options) } : begun;
+}
+
+/** @returns the exit code, or undefined if the hosts have to be changed one after the other */
 export async function rollOutInFleet(
-  words: readonly string[],
+  action: (flags: ChangeFlags) => Promise<number>,
   own: string,
-  typed: ChangeFlags & { readonly data: string },
+  flags: ChangeFlags & { readonly data: string },
 ): Promise<number | undefined> {
-  const [name, first, second] = words;
-  const flags = { ...typed, forAllFrom: own };
-  if (flags.cancel === true) return readAgentConfig(flags.data)?.rollout?.isOfFleet ? await apply(typed) : undefined;
+  if (flags.cancel === true) return readAgentConfig(flags.data)?.rollout?.isOfFleet ? await action(flags) : undefined;
   try {
-    if (name === 'restart') return await restart(flags.data, first!, flags);
-    if (name === 'scale') return await scale(first!, Number(second), flags);
-    return await (name === 'rollback' ? rollback(first === undefined ? undefined : Number(first), flags) : apply(flags));
+    return await action({ ...flags, forAllFrom: own });
   } catch (error) {
     if (!(error instanceof NoCommonRollout)) throw error;
-    // One number means something else on each host.
-    if (name === 'rollback' && first !== undefined)
-      throw invalidError(`the hosts have no common revisions, because ${error.reason}`, 'use  reknit rollback --host NAME');
     const { line } = createTerminal(flags.json === true ? process.stderr : process.stdout);
     line(`  warning: each host is changed by itself, because ${error.reason}`);
     line('  No host waits for a job on another, and a failure undoes only its own host.');
@@ -84,8 +126,10 @@ export async function rollOutInFleet(
 }
 
 /** The reader of a remote command is on another host, where this host's directory means nothing. */
-function cancelCommandFor(dataDir: string): string {
-  const host = originIn(process.env) === undefined ? undefined : readAgentConfig(dataDir)?.gossip?.host;
+function cancelCommandFor(dataDir: string, flags: ChangeFlags): string {
+  const folder = process.env.REKNIT_FLEET_FOLDER;
+  if (folder) return `reknit apply --cancel --fleet${folder === 'fleet' ? '' : ` -f ${shellWord(join(folder, 'reknit.yaml'))}`}`;
+  const host = originOf(flags) && flags.host;
   if (host !== undefined) return `reknit apply --cancel --host ${shellWord(host)}`;
   return `reknit apply --cancel${dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(dataDir)}`}`;
 }
@@ -105,7 +149,7 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
       if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store) !== undefined) return;
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
-      cancelCommand = cancelCommandFor(plan.dataDir);
+      cancelCommand = cancelCommandFor(plan.dataDir, flags);
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
@@ -126,13 +170,10 @@ function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string):
     jsonDocument<'apply'>({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces, store, host });
 }
 
-async function show(
-  flags: ChangeFlags,
-  change: (options: ChangeOptions) => Promise<ChangeResult>,
-  isSuccess = isApplied,
-): Promise<number> {
+async function show(change: Request['change'], flags: ChangeFlags): Promise<number> {
+  const isSuccess = change.kind === 'cancel' ? isCancelled : isApplied;
   const terminal = terminalFor(flags);
-  const result = await change(printingOptions(flags));
+  const result = await changeOnHost(change, flags);
   const { dataDir, rollout, hosts, behind } = result;
   if (rollout !== undefined) showOutcome(terminal, rollout);
   if (flags.forAllFrom === undefined) printDocument(flags, result);
@@ -140,8 +181,8 @@ async function show(
   const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
   for (const { host, reason } of behind)
     createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);
-  const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
-  const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
+  const isFollowed = originOf(flags)?.isFollowed === true && rollout?.phase === 'applied';
+  const pauseMs = isFollowed ? pauseAfter(await refreshed(flags.remote ?? dataDir), rollout) : 0;
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
   await sleep(pauseMs);

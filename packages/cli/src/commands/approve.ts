@@ -15,7 +15,8 @@ export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOpt
   const terminal = terminalFor(flags);
   const { incident, ok } = await approvePlan(id, {
     ...flags,
-    by: userName(),
+    endpoints: flags.remote ?? flags.endpoints,
+    by: userName(flags),
     onEvent: (event) => printEvent(terminal, event),
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
@@ -25,8 +26,8 @@ export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOpt
 }
 
 export async function reject(id: string, options: QueryOptions & { readonly reason: string }): Promise<number> {
-  const incident = await askAgent(options.endpoints, undefined, (agent) =>
-    agent.reject(id, { by: userName(), reason: options.reason }),
+  const incident = await askAgent(options.remote ?? options.endpoints, undefined, (agent) =>
+    agent.reject(id, { by: userName(options), reason: options.reason }),
   );
   const rest = isFailover(incident)
     ? `stays without a primary; to get the plan offered again, run  reknit approve ${incident.id}`
@@ -35,7 +36,9 @@ export async function reject(id: string, options: QueryOptions & { readonly reas
 }
 
 export async function acknowledge(id: string, options: QueryOptions): Promise<number> {
-  const incident = await askAgent(options.endpoints, undefined, (agent) => agent.acknowledge(id, userName()));
+  const incident = await askAgent(options.remote ?? options.endpoints, undefined, (agent) =>
+    agent.acknowledge(id, userName(options)),
+  );
   return tell(incident, options, 'acknowledged: no more pages will be sent');
 }
 

@@ -4,13 +4,13 @@ import { backUpDatabase, restoreDatabase } from '@reknit/operations/cluster';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
 import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
-import type { JsonFlag } from '../flag-values.js';
+import type { HostFlag, JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { succeed, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
-interface Flags extends JsonFlag {
+interface Flags extends JsonFlag, HostFlag {
   readonly component: string;
   readonly data?: string;
   readonly file?: string;
@@ -35,7 +35,7 @@ export async function backup(
   const terminal = terminalFor(flags);
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
   const job = flags.newPlace === true ? 'new-place' : command;
-  const listing = await backUpDatabase(component, job, { onProgress }).finally(terminal.endProgress);
+  const listing = await backUpDatabase(component, job, { onProgress }, flags.remote).finally(terminal.endProgress);
   const { backups, verified, problem } = listing;
   const ok = command !== 'list' || problem === undefined;
   if (flags.json === true) jsonDocument<'database-backup'>({ format: 1, command, component, ok, ...listing });
@@ -79,9 +79,9 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   const { component, into } = flags;
   const terminal = terminalFor(flags);
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
-  const options = { ...flags, to: flags.to?.time, by: userName(), onProgress };
+  const options = { ...flags, to: flags.to?.time, by: userName(flags), onProgress };
   if (flags.confirm === component) terminal.line('  Once the agent has begun the restore, Ctrl-C does not cancel it.');
-  const result = await restoreDatabase(component, options).finally(terminal.endProgress);
+  const result = await restoreDatabase(component, options, flags.remote).finally(terminal.endProgress);
   const { outcome, time, tookMs, warnings, startCommand, undoTo, undoHistory, newHistory } = result;
   const next = outcome === 'planned' ? approvalOf(flags, result) : undefined;
   if (flags.json === true) jsonDocument<'database-restore'>({ format: 1, component, ...result, next });

@@ -1,6 +1,9 @@
 // `reknit history`: the revisions of the declaration, the newest last.
+
 import { type History, listRevisions } from '@reknit/operations/apply';
+import { task } from '@reknit/operations/cluster';
 import { dateTime } from '@reknit/operations/common';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -11,8 +14,10 @@ type Entry = History['revisions'][number];
 
 const OUTCOMES: Partial<Record<Entry['outcome'], string>> = { restored: 'rolled back', restoring: 'rolling back' };
 
+export const HISTORY = task('history', v.object({}), ({ data }: { readonly data?: string }) => listRevisions(data));
+
 export async function history(options: JsonFlag & { readonly data?: string }): Promise<number> {
-  const found = listRevisions(options.data);
+  const found = await HISTORY.run(options);
   const terminal = terminalFor(options);
   if (options.json === true) jsonDocument<'history'>({ format: 1, ...found });
   const rows = found.revisions.map((each) => [

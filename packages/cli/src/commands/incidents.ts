@@ -1,8 +1,17 @@
 // `reknit incidents` and `reknit incident ID`.
 
-import { type FoundCluster, findCluster, findIncident, queryAgent, readIncidents, sourceNote } from '@reknit/operations/cluster';
+import {
+  type FoundCluster,
+  findCluster,
+  findIncident,
+  queryAgent,
+  readIncidents,
+  sourceNote,
+  task,
+} from '@reknit/operations/cluster';
 import { dateTime, formatElapsed, plural } from '@reknit/operations/common';
 import { type Incident, isFinal, isPlannedChange, type SubjectStatus } from '@reknit/recovery';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { describeIncident } from '../output/incident-details.js';
@@ -14,11 +23,27 @@ import { type Terminal, terminalFor } from '../output/terminal.js';
 
 const LAST_DEFAULT = 20;
 
+export const INCIDENTS = task('incidents', v.object({ last: v.number() }), async (input: QueryOptions & { last: number }) => {
+  const cluster = findCluster(input.endpoints);
+  const known = await readIncidents(cluster, { last: input.last });
+  return { ...known, note: sourceNote(known.source, cluster) };
+});
+
+export const INCIDENT = task(
+  'incident',
+  v.object({ id: v.string() }),
+  async ({ id, endpoints }: QueryOptions & { id: string }) => {
+    const cluster = findCluster(endpoints);
+    const { source, incidents: all } = await readIncidents(cluster, { id });
+    const found = findIncident(all, id);
+    return { source, found, note: sourceNote(source, cluster), state: await presentState(cluster, found) };
+  },
+);
+
 export async function incidents(options: QueryOptions & { readonly last?: number }): Promise<number> {
-  const cluster = findCluster(options.endpoints);
-  const { source, total, incidents: shown } = await readIncidents(cluster, { last: options.last ?? LAST_DEFAULT });
+  const { source, total, note, incidents: shown } = await INCIDENTS.run({ last: LAST_DEFAULT, ...options });
   if (options.json === true) jsonDocument<'incidents'>({ format: 1, source, total, incidents: shown });
-  const terminal = withSourceNote(terminalFor(options), sourceNote(source, cluster));
+  const terminal = withSourceNote(terminalFor(options), note);
   const faults = shown.filter((each) => !isPlannedChange(each));
   const changes = shown.filter(isPlannedChange);
   if (faults.length > 0) for (const line of table(terminal.paint, faults)) terminal.line(line);
@@ -77,13 +102,11 @@ function paintPhase(paint: Paint, kind: Incident['phase']['kind']): string {
 }
 
 export async function incident(id: string, options: QueryOptions & { readonly evidence?: boolean }): Promise<number> {
-  const cluster = findCluster(options.endpoints);
-  const { source, incidents: all } = await readIncidents(cluster, { id });
-  const found = findIncident(all, id);
+  const { source, found, note, state } = await INCIDENT.run({ ...options, id });
   if (options.json === true) jsonDocument<'incident'>({ format: 1, source, incident: found });
-  const terminal = withSourceNote(terminalFor(options), sourceNote(source, cluster));
+  const terminal = withSourceNote(terminalFor(options), note);
   if (options.evidence === true) describeIncident(terminal, found);
-  else if (options.json !== true) summariseIncident(terminal, found, await presentState(cluster, found));
+  else if (options.json !== true) summariseIncident(terminal, found, state);
   return EXIT.ok;
 }
 

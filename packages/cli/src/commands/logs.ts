@@ -1,7 +1,9 @@
 // `reknit logs`: the output of instances and members, each line with the name of its source.
-import { deploymentIn, findCluster } from '@reknit/operations/cluster';
+
+import { deploymentIn, findCluster, task } from '@reknit/operations/cluster';
 import { invalidError, orElse, unreachableError } from '@reknit/operations/common';
-import { type LogSource, logSources, readLogs } from '@reknit/operations/logs';
+import { type LogLine, type LogSource, logSources, readLogs } from '@reknit/operations/logs';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonLine } from '../output/json.js';
@@ -15,30 +17,42 @@ export interface LogsFlags extends JsonFlag {
 
 const LINES_DEFAULT = 50;
 
-export async function logs(name: string | undefined, { follow, since, json, ...flags }: LogsFlags): Promise<number> {
+const NUMBER = v.exactOptional(v.number());
+const QUERY = v.object({ name: v.optional(v.string()), follow: v.exactOptional(v.boolean()), lines: NUMBER, since: NUMBER });
+
+/** `width` is that of the longest name. */
+export const LOGS = task(
+  'logs',
+  QUERY,
+  async (query: v.InferOutput<typeof QUERY>, onLine: (line: LogLine & { width: number }) => unknown) => {
+    const { name, follow, since, lines = since === undefined ? LINES_DEFAULT : Number.POSITIVE_INFINITY } = query;
+    const found = findCluster(undefined).dataDir;
+    if (found === undefined) throw unreachableError('no data directory is known here', 'name it with --data');
+    const { dataDir } = deploymentIn(found);
+    let known = logSources(dataDir, name);
+    // A component that is removed meanwhile may come back.
+    const sources = (): readonly LogSource[] => {
+      known = orElse(() => logSources(dataDir, name), known);
+      return known;
+    };
+    const readerGone = new AbortController();
+    process.stdout.once('error', () => readerGone.abort());
+    for await (const each of readLogs(sources, { lines, since, followUntil: follow === true ? readerGone.signal : undefined }))
+      await onLine({ width: Math.max(...known.map(({ subject }) => subject.length)), ...each });
+  },
+);
+
+export async function logs(name: string | undefined, flags: LogsFlags): Promise<number> {
   if (/\.ya?ml$/.test(name ?? '')) throw invalidError('here -f means --follow', `name the file with  --file ${name}`);
-  const found = findCluster(undefined).dataDir;
-  if (found === undefined) throw unreachableError('no data directory is known here', 'name it with --data');
-  const { dataDir } = deploymentIn(found);
-  const { lines = since === undefined ? LINES_DEFAULT : Number.POSITIVE_INFINITY } = flags;
   const { line, paint } = createTerminal();
-  let known = logSources(dataDir, name);
-  // A component that is removed meanwhile may come back.
-  const sources = (): readonly LogSource[] => {
-    known = orElse(() => logSources(dataDir, name), known);
-    return known;
-  };
-  const readerGone = new AbortController();
-  process.stdout.once('error', () => readerGone.abort());
   const undated = new Set<string>();
-  for await (const each of readLogs(sources, { lines, since, followUntil: follow === true ? readerGone.signal : undefined })) {
-    if (since !== undefined && each.at === undefined && !undated.has(each.subject)) {
-      undated.add(each.subject);
-      console.error(`warning: ${each.subject} has lines without a time; they may be older than --since`);
+  await LOGS.run({ ...flags, name }, ({ subject, at, text, width }) => {
+    if (flags.since !== undefined && at === undefined && !undated.has(subject)) {
+      undated.add(subject);
+      console.error(`warning: ${subject} has lines without a time; they may be older than --since`);
     }
-    const width = Math.max(...known.map(({ subject }) => subject.length));
-    if (json === true) jsonLine<'logs'>({ format: 1, ...each, at: each.at ?? null });
-    else line(`${paint.cyan(each.subject.padEnd(width))} | ${each.text}`);
-  }
+    if (flags.json === true) jsonLine<'logs'>({ format: 1, subject, at: at ?? null, text });
+    else line(`${paint.cyan(subject.padEnd(width))} | ${text}`);
+  });
   return EXIT.ok;
 }

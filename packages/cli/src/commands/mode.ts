@@ -20,10 +20,10 @@ export async function mode(name: ModeSetting['mode'], target: string | undefined
   if (name === 'maintenance' && options.for === undefined) throw invalidError('a maintenance needs a duration', 'add  --for 2h');
   if (name !== 'maintenance' && options.for !== undefined)
     throw invalidError(`--for goes with maintenance, not with ${name}`, 'leave it out');
-  const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent, scope) =>
+  const { answer: modes, shortfall } = await changeRestraints(options.remote ?? options.endpoints, target, (agent, scope) =>
     agent.setMode({
       mode: name,
-      by: userName(),
+      by: userName(options),
       ...scope,
       ...(options.for === undefined ? {} : { until: Date.now() + options.for }),
     }),

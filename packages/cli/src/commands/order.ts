@@ -1,7 +1,6 @@
 // `reknit restart`, `reload`, `repair` and `recreate`: they print the incident of an order, and what came of it.
 
-import { directoryOfComponent } from '@reknit/operations/apply';
-import { databaseWarnings, findCluster, type OrderKind } from '@reknit/operations/cluster';
+import { databaseWarnings, declaredAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
@@ -14,23 +13,31 @@ import { type Terminal, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 import { restart } from './apply.js';
 
-export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'>;
+export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string };
 
 const DONE = { repair: 'has been rebuilt from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
-  const dataDir = directoryOfComponent(target, flags.endpoints);
-  if (dataDir !== undefined && flags.force === true)
+  if (flags.forAllFrom !== undefined) return await restart(target, flags);
+  const site = siteOf(flags.remote ?? flags.endpoints);
+  const { nodes = [], components = [] } = declaredAt(site) ?? {};
+  const isComponent = components.some(({ name }) => name === target) && nodes.every(({ name }) => name !== target);
+  if (isComponent && flags.force === true)
     throw new OperationError('--force works on one instance at a time', `name one, such as ${target}-1`, 'invalid');
-  if (dataDir !== undefined && kind === 'restart') return await restart(dataDir, target, flags);
-  if (dataDir !== undefined && flags.wait === false)
+  if (isComponent && kind === 'restart')
+    return await restart(target, typeof site === 'string' ? { ...flags, data: site } : flags);
+  if (isComponent && flags.wait === false)
     throw new OperationError('--no-wait works on one instance at a time', `name one, such as ${target}-1`, 'invalid');
-  const terminal = terminalFor(flags);
-  const options = { ...flags, by: userName(), onEvent: (event: EngineEvent) => printEvent(terminal, event) };
+  return await orderEach(kind, target, isComponent, flags);
+}
+
+async function orderEach(kind: OrderKind, target: string, isComponent: boolean, flags: OrderFlags): Promise<number> {
+  const [terminal, endpoints] = [terminalFor(flags), flags.remote ?? flags.endpoints];
+  const options = { ...flags, endpoints, by: userName(flags), onEvent: (event: EngineEvent) => printEvent(terminal, event) };
   if (kind === 'restart') await warnOfLosses(terminal, target, flags);
   const incidents: Incident[] = [];
   try {
-    for (const subject of await subjectsOfOrder(target, flags.endpoints)) {
+    for (const subject of await subjectsOfOrder(target, endpoints)) {
       const { incident, ok, unfulfilled } = await giveOrder(kind, subject, options);
       incidents.push(incident);
       if (unfulfilled !== undefined)
@@ -45,13 +52,12 @@ export async function order(kind: OrderKind, target: string, flags: OrderFlags):
   } finally {
     const incident = incidents.at(-1);
     if (flags.json === true && incident !== undefined)
-      jsonDocument<'restart'>({ format: 1, incident, ...(dataDir && { incidents }) });
+      jsonDocument<'restart'>({ format: 1, incident, ...(isComponent && { incidents }) });
   }
 }
 
-async function warnOfLosses(terminal: Terminal, target: string, { endpoints, force }: OrderFlags): Promise<void> {
-  const { dataDir } = findCluster(endpoints);
-  for (const text of await databaseWarnings(dataDir, [target], force === true ? 'warn' : 'refuse', [target]))
+async function warnOfLosses(terminal: Terminal, target: string, { remote, endpoints, force }: OrderFlags): Promise<void> {
+  for (const text of await databaseWarnings(siteOf(remote ?? endpoints), [target], force === true ? 'warn' : 'refuse', [target]))
     note(terminal, text);
 }
 

@@ -1,22 +1,26 @@
 // `reknit pages test`: says which channels have accepted a test page.
 import type { ChannelResult } from '@reknit/host/agent';
-import { type PagesOutcome, sendTestPages } from '@reknit/operations/cluster';
+import { type PagesOutcome, sendTestPages, task } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
-import type { JsonFlag } from '../flag-values.js';
+import type { HostFlag, JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import { requireCallersFile } from './callers-file.js';
+import { CALLERS_FILE, type CallersFile, requireCallersFile } from './callers-file.js';
 
 const NO_CHANNEL =
   'no webhook or command is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
 
+export const TEST_PAGES = task('test-pages', CALLERS_FILE, (input: CallersFile) => {
+  requireCallersFile(input);
+  return sendTestPages(input);
+});
+
 export async function pagesTest({
   json = false,
   ...flags
-}: JsonFlag & { readonly file?: string; readonly data?: string }): Promise<number> {
-  if (flags.file !== undefined) requireCallersFile(flags.file);
-  const outcome = await sendTestPages({ ...flags, by: userName() });
+}: JsonFlag & HostFlag & { readonly file?: string; readonly data?: string }): Promise<number> {
+  const outcome = await TEST_PAGES.run({ ...flags, by: userName(), ...flags.remote?.origin });
   const { sentBy, isApplied, channels } = outcome;
   const problem = channels.every(({ kind }) => kind === 'heartbeat') ? NO_CHANNEL : undefined;
   const ok = problem === undefined && channels.every(({ accepted }) => accepted);

@@ -15,15 +15,17 @@ export interface PauseOptions extends QueryOptions {
 }
 
 export async function pause(target: string | undefined, options: PauseOptions): Promise<number> {
-  const changed = await changeRestraints(options.endpoints, target, (agent, scope) =>
-    agent.pause(options.for, { ...scope, by: userName() }),
+  const changed = await changeRestraints(options.remote ?? options.endpoints, target, (agent, scope) =>
+    agent.pause(options.for, { ...scope, by: userName(options) }),
   );
   show(changed.answer, options, 'Automatic repairs have resumed.');
   return exitCodeWith(changed.shortfall);
 }
 
 export async function resume(target: string | undefined, options: QueryOptions): Promise<number> {
-  const changed = await changeRestraints(options.endpoints, target, (agent, scope) => agent.resume({ ...scope, by: userName() }));
+  const changed = await changeRestraints(options.remote ?? options.endpoints, target, (agent, scope) =>
+    agent.resume({ ...scope, by: userName(options) }),
+  );
   const obstacle = whyNotResumed(changed.status);
   const isObserving = changed.status.modes.some(({ mode }) => mode === 'observe' || mode === 'passive');
   show(

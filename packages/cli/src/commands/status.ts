@@ -3,18 +3,21 @@
 import type { AgentStatus } from '@reknit/host/agent';
 import {
   type ClusterStatus,
+  declaredAt,
   type FoundCluster,
   findCluster,
   layoutIn,
   type MemberView,
-  readAgentConfig,
   readStatus,
   silentAgentSentence,
+  siteOf,
   subjectAt,
+  task,
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
 import { isPlannedChange, noticesAmong } from '@reknit/recovery';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines, databaseBackupLines } from '../output/backup-status.js';
@@ -35,8 +38,11 @@ export interface StatusOptions extends QueryOptions {
   readonly local?: boolean;
 }
 
+type Report = ClusterStatus & { readonly instances: readonly InstanceRow[] };
+
 /** The report when no cluster was found. */
-const NOWHERE: ClusterStatus = {
+const NOWHERE: Report = {
+  instances: [],
   health: 'unreachable',
   conditions: [],
   cluster: { endpoints: [], dataDir: undefined },
@@ -46,10 +52,19 @@ const NOWHERE: ClusterStatus = {
   upgrade: undefined,
 };
 
+export const STATUS = task(
+  'status',
+  v.object({ local: v.exactOptional(v.boolean()) }),
+  async (options: StatusOptions): Promise<Report> => {
+    const report = await readStatus(addressed(options), options.local === true ? 'local' : 'fleet');
+    return { ...report, instances: report.agent === undefined ? [] : instancesOf(report.agent, report.members) };
+  },
+);
+
 export async function status(options: StatusOptions): Promise<number> {
-  const report = await readStatus(addressed(options), options.local === true ? 'local' : 'fleet');
+  const report = await STATUS.run(options);
   if (options.json === true) jsonDocument<'status'>(reportJson(report));
-  else show(createTerminal(), report);
+  else show(createTerminal(), { ...report, cluster: options.remote ?? report.cluster });
   if (report.health === 'unreachable') return EXIT.unreachable;
   return report.health === 'healthy' ? EXIT.ok : EXIT.failed;
 }
@@ -65,7 +80,17 @@ function addressed({ endpoints, json }: QueryOptions): FoundCluster {
   }
 }
 
-function reportJson({ health, conditions, cluster, members, agent, silentPid, plan, upgrade }: ClusterStatus): Output<'status'> {
+function reportJson({
+  health,
+  conditions,
+  cluster,
+  members,
+  agent,
+  silentPid,
+  plan,
+  upgrade,
+  instances,
+}: Report): Output<'status'> {
   return {
     format: 1,
     health,
@@ -82,7 +107,7 @@ function reportJson({ health, conditions, cluster, members, agent, silentPid, pl
         ...(subject === undefined ? {} : { process: processJson(subject) }),
       };
     }),
-    instances: agent === undefined ? [] : instancesOf(agent, members),
+    instances,
     agent: agent === undefined ? null : agentJson(agent),
     ...(silentPid === undefined ? {} : { silentAgent: { pid: silentPid } }),
     plan: plan ?? null,
@@ -128,13 +153,12 @@ const processJson = ({
 
 const UPGRADED = 'every member and agent runs the new version; when you no longer need to roll back, run  reknit upgrade finish';
 
-function show(terminal: Terminal, report: ClusterStatus): void {
+function show(terminal: Terminal, report: Report): void {
   const { paint } = terminal;
-  const { health, conditions, members, agent, cluster, plan, upgrade } = report;
+  const { health, conditions, members, agent, cluster, plan, upgrade, instances } = report;
   for (const line of conditionLines(paint, health, conditions)) terminal.line(line);
   terminal.line();
-  const instances = agent === undefined ? [] : instancesOf(agent, members);
-  const components = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir)?.components;
+  const components = declaredAt(siteOf(cluster))?.components;
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
     instances.length === 0 ? [] : instanceTable(paint, instances, components),

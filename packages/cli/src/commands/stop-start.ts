@@ -1,24 +1,31 @@
 // `reknit stop` and `reknit start`: they print one line for each instance.
 
-import { databaseWarnings, findCluster } from '@reknit/operations/cluster';
+import { databaseWarnings, siteOf } from '@reknit/operations/cluster';
 import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { EXIT } from '../exit-codes.js';
-import type { JsonFlag } from '../flag-values.js';
+import type { HostFlag, JsonFlag } from '../flag-values.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
-type Flags = JsonFlag & { readonly host?: string };
+type Flags = JsonFlag & HostFlag & { readonly host?: string };
 
 export async function stop(target: string, flags: Flags): Promise<number> {
-  for (const text of await databaseWarnings(findCluster(undefined).dataDir, [target])) note(terminalFor(flags), text);
-  return show(await stopInstances(target, { by: userName() }), flags);
+  for (const text of await databaseWarnings(siteOf(flags.remote), [target])) note(terminalFor(flags), text);
+  return show(await stopInstances(target, { endpoints: flags.remote, by: userName(flags) }), flags);
 }
 
 export async function start(target: string, flags: Flags): Promise<number> {
   const terminal = terminalFor(flags);
-  return show(await startInstances(target, { by: userName(), onEvent: (event) => printEvent(terminal, event) }), flags);
+  return show(
+    await startInstances(target, {
+      endpoints: flags.remote,
+      by: userName(flags),
+      onEvent: (event) => printEvent(terminal, event),
+    }),
+    flags,
+  );
 }
 
 const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';

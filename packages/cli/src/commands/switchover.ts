@@ -2,7 +2,7 @@
 import { describeUnreplicated, switchOver, unreplicatedBy } from '@reknit/operations/cluster';
 import { formatElapsed } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
-import type { JsonFlag } from '../flag-values.js';
+import type { HostFlag, JsonFlag } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
@@ -10,11 +10,11 @@ import { userName } from '../user-name.js';
 
 export async function switchover(
   name: string,
-  flags: JsonFlag & { readonly to?: string; readonly dryRun?: boolean },
+  flags: JsonFlag & HostFlag & { readonly to?: string; readonly dryRun?: boolean },
 ): Promise<number> {
   const terminal = terminalFor(flags);
   const { line, paint } = terminal;
-  const known = await unreplicatedBy(name);
+  const known = await unreplicatedBy(name, flags.remote);
   for (const text of known) note(terminal, describeUnreplicated(name, text));
   if (flags.dryRun === true) {
     if (flags.json === true) jsonDocument<'switchover'>({ format: 1, component: name, dryRun: true, unreplicated: known });
@@ -22,7 +22,8 @@ export async function switchover(
     return EXIT.ok;
   }
   line(`  switching ${name} over${flags.to === undefined ? '' : ` to ${flags.to}`}…`);
-  const { from, to, host, epoch, tookMs, unreplicated: lost = [] } = await switchOver(name, { to: flags.to, by: userName() });
+  const request = { to: flags.to, by: userName(flags) };
+  const { from, to, host, epoch, tookMs, unreplicated: lost = [] } = await switchOver(name, request, flags.remote);
   const unreplicated = [...new Set([...known, ...lost])];
   for (const text of lost.filter((each) => !known.includes(each))) note(terminal, `warning: ${to} does not have ${text}`);
   if (flags.json === true)

@@ -1,6 +1,6 @@
 // `reknit why [COMPONENT]`: what is wrong, and the decisions and incidents in their order.
 
-import { explain, findCluster } from '@reknit/operations/cluster';
+import { explain, findCluster, task } from '@reknit/operations/cluster';
 import { dateTime } from '@reknit/operations/common';
 import {
   conditionsNamed,
@@ -12,6 +12,7 @@ import {
   problemsAmong,
   type Why,
 } from '@reknit/recovery';
+import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { causeLines, labelledLines, lossLines, noticeLines } from '../output/causes.js';
@@ -20,8 +21,14 @@ import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
 
+export const WHY = task(
+  'why',
+  v.object({ component: v.optional(v.string()) }),
+  (input: QueryOptions & { component?: string | undefined }) => explain(findCluster(input.endpoints), input.component),
+);
+
 export async function why(component: string | undefined, options: QueryOptions): Promise<number> {
-  const answer = await explain(findCluster(options.endpoints), component);
+  const answer = await WHY.run({ ...options, component });
   if (options.json === true) jsonDocument<'why'>({ format: 1, ...answer });
   else show(createTerminal(), answer);
   return EXIT.ok;

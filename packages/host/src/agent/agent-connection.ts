@@ -25,15 +25,15 @@ export class AgentClient {
   readonly closed: Promise<void>;
   onEvent: (event: EngineEvent) => void = () => undefined;
   readonly #transport: Transport;
-  readonly #pid: number;
+  readonly #name: string;
   readonly #pending: Map<number, (answer: FromAgent | undefined) => void> = new Map();
   #nextId = 1;
   #isOpen = true;
   #resolveClosed: () => void = () => undefined;
 
-  constructor(transport: Transport, pid: number) {
+  constructor(transport: Transport, name: string) {
     this.#transport = transport;
-    this.#pid = pid;
+    this.#name = name;
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
     });
@@ -56,7 +56,7 @@ export class AgentClient {
   };
 
   outdated(unknown: string): AgentError {
-    return new AgentError('outdated', `the agent (pid ${this.#pid}) is of an older version, which does not know ${unknown}`);
+    return new AgentError('outdated', `the agent (${this.#name}) is of an older version, which does not know ${unknown}`);
   }
 
   close(): void {
@@ -152,7 +152,7 @@ export function connectInProcess(agent: CommandTarget & { readonly pid: number }
   };
   const client: AgentClient = new AgentClient(
     { send: ({ id, command }) => void session.answer(id, copy(command)), close },
-    agent.pid,
+    `pid ${agent.pid}`,
   );
   return connectionOf(client);
 }

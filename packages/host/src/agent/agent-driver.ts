@@ -9,12 +9,14 @@ import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
 import { secureNetwork } from './agent-tls.js';
-import type { Dispatch } from './commands/entry.js';
+import type { AgentParts } from './commands/entry.js';
+import type { CommandTarget } from './commands/session.js';
 import type { KnownNames } from './desired/instance-names.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import type { AgentPlatform } from './platform.js';
+import { forward } from './remote/run-on-host.js';
 import { type CommandServer, type CommandServerOptions, commandServer } from './remote/serve-commands.js';
 import { RosterKeeper } from './roster/roster-keeper.js';
 
@@ -26,6 +28,7 @@ export interface AgentDriver {
   readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
+  readonly forward: AgentParts['forward'];
   /** This is undefined without `fleet.remoteCommands`. */
   readonly roster: RosterKeeper | undefined;
   /** Takes up the hosts and the members that the configuration names now. */
@@ -59,7 +62,7 @@ export async function createAgentDriver(
     createFencingWatchdog,
   }: DriverPlatform,
   engine: () => Engine | undefined,
-  dispatch: Dispatch,
+  target: CommandTarget,
   names: (host: string) => Promise<KnownNames>,
 ): Promise<AgentDriver> {
   const { nodes, dataDir } = config;
@@ -86,15 +89,16 @@ export async function createAgentDriver(
   const surplus = leavingSubjects(config.rollout);
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
-  const commands = serveCommands(config, { runtime, secret, host, dispatch, names: () => names(host) });
+  const commands = serveCommands(config, { runtime, secret, host, ...target, names: () => names(host) });
   const roster =
     config.gossip?.remoteCommands === true && configFile !== undefined
       ? new RosterKeeper(config, configFile, runtime)
       : undefined;
+  const network = tls === undefined ? runtime.network : secureNetwork(tls, runtime.log);
   const gossip = createGossip(config, {
     roster,
     onCommand: commands?.accept,
-    runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
+    runtime: { ...runtime, network },
     instruments: { ...instruments, ask: askAsWitness ?? instruments.ask },
     secret,
     host,
@@ -113,6 +117,7 @@ export async function createAgentDriver(
       gossip?.changeHosts(config.gossip!);
       nodeDrivers[0]?.changeMembers(config.nodes, otherUrlsOf(config));
     },
+    forward: (to, command) => forward({ ...runtime, network, secret }, config, to, command),
     afterDown: commands?.afterDown ?? ((exit) => exit()),
     fencingWatchdog: createFencingWatchdog({
       runtime,

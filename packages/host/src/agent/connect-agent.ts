@@ -20,7 +20,7 @@ export function connectAgent(dataDir: string, network: Network = createNodeNetwo
   const challenge = newChallenge();
   return new Promise((resolve, reject) => {
     const send = (message: ToAgent): void => session.send([encodeFrame(message)]);
-    const client = new AgentClient({ send, close: () => session.close() }, file.process.pid);
+    const client = new AgentClient({ send, close: () => session.close() }, `pid ${file.process.pid}`);
     const onChallenge = (message: FromAgent): void => {
       if (typeof message.challenge !== 'string') return session.close();
       onMessage = onProof;

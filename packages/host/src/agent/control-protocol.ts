@@ -27,6 +27,8 @@ export interface FromAgent {
 
 /** The answer to a command that the agent does not know. Clients recognise an older agent by it, so it must not change. */
 export const UNKNOWN_COMMAND = 'unknown command, or one with wrong arguments';
+/** A follower waits after this answer, so it must not change either. */
+export const STILL_STARTING = 'the agent is still starting; try again';
 
 export type Role = 'agent' | 'client';
 

@@ -62,7 +62,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     { config, components },
     platform,
     () => running.engine,
-    dispatch,
+    { dispatch, events },
     async (host) => {
       const known = () => knownNames(config.dataDir, host, specification.declaration.components);
       // The upgrade may have been finished a moment ago.
@@ -158,6 +158,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   };
   const address = controlAddress(config.dataDir);
   running.dispatch = createDispatch({
+    config,
+    forward: drivers.forward,
     engine,
     runtime,
     rollouts,
@@ -170,6 +172,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     describe: () => ({ ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report(), dashboardUrl: dashboard?.url }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),
     stop: () => drivers.afterDown(agent.stop),
+    hasStopped: () => stopped,
   });
   const server = await startControlServer({ network: runtime.network, clock, address, secret, events, dispatch });
   try {

@@ -29,11 +29,13 @@ export { backupCredentials } from './backup/secrets.js';
 export { type CertificateCheck, type CertificateProblem, checkCertificates } from './certificate-check.js';
 export { type ChannelResult, type PagesTest, testPages } from './channels/test-pages.js';
 export { findPageProblems, pageSecrets } from './channels/values.js';
-export type { ActionRequest, Dispatch, PrepareAction } from './commands/entry.js';
+export type { ActionRequest, Dispatch, PrepareAction, TaskRequest } from './commands/entry.js';
+export { hostsIn } from './commands/forward.js';
 export type { LogQuery, ReadLogs } from './commands/log-lines.js';
 export type { Operation, Progress, Work } from './commands/long-operations.js';
-export type { AgentStatus } from './commands/results.js';
+export type { AgentStatus, Declared } from './commands/results.js';
 export { connectAgent } from './connect-agent.js';
+export { STILL_STARTING } from './control-protocol.js';
 export { createAgent, type RunningAgent } from './create-agent.js';
 export type { DashboardServer, DashboardSources, LoadDashboard } from './dashboard/listener.js';
 export type { Grant } from './dashboard/tokens.js';
@@ -46,8 +48,8 @@ export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.j
 export type { RolloutReport } from './desired/specification.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
-export { type Origin, originIn } from './remote/channel.js';
-export { askForNames, type Peer, peerAt, type RemoteCommand } from './remote/run-on-host.js';
+export { OlderHost, type Origin, originIn, type RemoteCommand } from './remote/arguments.js';
+export { askForNames, declarationOf, type Peer, peerAt } from './remote/run-on-host.js';
 export {
   addressIn,
   clientUrl,

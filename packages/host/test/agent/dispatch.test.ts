@@ -1,9 +1,11 @@
 // The command table behind `dispatch`, with the real engine in virtual time.
+
 import { sleep } from '@reknit/runtime';
 import { createWorld } from '@reknit/runtime/simulated';
 import { toJsonSchema } from '@valibot/to-json-schema';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
+import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { connectInProcess } from '../../src/agent/agent-connection.js';
 import { createDispatch } from '../../src/agent/commands/dispatch.js';
 import { type AgentParts, type Caller, command } from '../../src/agent/commands/entry.js';
@@ -12,6 +14,8 @@ import { COMMANDS } from '../../src/agent/commands/table.js';
 import { UNKNOWN_COMMAND } from '../../src/agent/control-protocol.js';
 import { EventLog } from '../../src/agent/event-log.js';
 import { VirtualHost } from './support/virtual-host.js';
+
+const LONG_MS = 3_600_000;
 
 /** No other file knows this command. */
 const restartLater = command({
@@ -22,17 +26,25 @@ const restartLater = command({
   changes: true,
   handle: ({ subject, inMs, isRefused }, { operations, engine, runtime }) =>
     operations.start('the restart', async (report) => {
-      if (!isRefused) report({ message: 'waiting' });
+      if (!isRefused) report({ message: 'waiting', checkpoint: inMs === LONG_MS ? { kind: 'restart-later' } : undefined });
       await sleep(runtime.clock, inMs);
       if (isRefused) throw new Error('not now');
       return { message: 'ordered', incident: (await engine.restart(subject, { by: 'ada', force: false })).id };
     }),
+  resume: () => async () => ({ message: 'continued' }),
 });
 
-async function startAgent() {
+async function startAgent(config: object = { dataDir: scratchDirectory() }) {
   const host = await new VirtualHost({ web: '' }).start();
   const { random, log } = createWorld({ seed: 'dispatch' }).machine('a').boot();
-  const parts = { engine: host.engine, runtime: { clock: host.clock, random, log } } as unknown as AgentParts;
+  const parts = {
+    engine: host.engine,
+    runtime: { clock: host.clock, random, log },
+    config: { nodes: [{ name: 'web-1' }], ...config },
+    specification: { declaration: { components: [] } },
+    forward: async (to: string) => `sent to ${to}`,
+    hasStopped: () => false,
+  } as unknown as AgentParts;
   const dispatch = createDispatch(parts, { ...COMMANDS, 'restart-later': restartLater });
   const connect = (caller?: Caller) => connectInProcess({ dispatch, events: new EventLog(), pid: 1 }, caller);
   const later = (input: object, caller?: Caller): Promise<Operation> =>
@@ -101,12 +113,73 @@ test('a handler gets the known fields of a command and no others', () => {
   expect(v.parse(COMMANDS.resume.input, { by: 'x', subject: 'n1' })).toEqual({ by: 'x', subject: 'n1' });
 });
 
-test('pages change something only through an action, peers also through the rollout of a fleet, and viewers nothing', () => {
+test('the next agent tells the outcome of an operation, continues it from a checkpoint, or calls it interrupted', async () => {
+  const config = { dataDir: scratchDirectory() };
+  const { host, later } = await startAgent(config);
+  const begun = await Promise.all([10, LONG_MS, 60_000].map((inMs) => later({ inMs })));
+  await host.clock.advance(1000);
+  for (const _ of ['second', 'third']) {
+    const { read } = await startAgent(config);
+    expect(await Promise.all(begun.map(({ id }) => read(id)))).toMatchObject([
+      { state: 'succeeded', message: 'ordered' },
+      { state: 'succeeded', message: 'continued' },
+      { state: 'failed', message: expect.stringContaining('the agent has exited during the restart') },
+    ]);
+  }
+});
+
+async function agentBesideHostB(remoteCommands: boolean, ageMs = 0) {
+  const agent = await startAgent({ dataDir: scratchDirectory(), gossip: { host: 'a', remoteCommands } });
+  const subjects = ['db', 'web'].map((component) => ({ subject: `${component}-1`, component, activity: 'serving' }));
+  agent.host.engine.evidence = () => ({ hosts: [{ name: 'b', ageMs, report: { subjects } }] }) as never;
+  return agent;
+}
+
+test.each([
+  { kind: 'restart', subject: 'db-1', force: false },
+  { kind: 'pause', subject: 'db-1', forMs: 5 },
+  { kind: 'acknowledge', id: 'db-1-mfx1' },
+  { kind: 'switchover', component: 'db' },
+  { kind: 'operation', id: '01@b', after: 0 },
+])('$kind is forwarded only for the socket, and only with remoteCommands', async (fields) => {
+  const sent = { ...fields, by: 'ada' };
+  const { dispatch } = await agentBesideHostB(true);
+  expect(await dispatch(sent, 'socket')).toBe('sent to b');
+  for (const caller of ['page', 'viewer', 'action', 'peer'] as const)
+    await expect(dispatch(sent, caller), caller).rejects.toThrow();
+  await expect(dispatch(sent, 'socket', { isSubscribed: true })).rejects.toThrow();
+  await expect((await agentBesideHostB(false)).dispatch(sent, 'socket')).rejects.toThrow();
+});
+
+test('a command stays here if its subject runs here too, or if the other host no longer reports', async () => {
+  expect(await (await agentBesideHostB(true)).later({ inMs: 1 })).toMatchObject({ id: expect.stringMatching(/@a$/) });
+  await expect((await agentBesideHostB(true, 60_000)).later({ inMs: 1, subject: 'db-1' })).rejects.toThrow('is known here');
+});
+
+test('a peer cannot stop a member', async () => {
+  await expect((await startAgent()).connect('peer').plannedStop('web-1', 1000)).rejects.toThrow('only its own host can stop');
+});
+
+test('pages change something only through an action, viewers nothing, and peers only what a command with --host does', () => {
   const openTo = (caller: Caller) =>
     Object.entries(COMMANDS).flatMap(([kind, { callers }]) => (callers.includes(caller) ? kind : []));
-  expect([openTo('page'), openTo('peer'), openTo('viewer')]).toEqual([
-    ['act', 'operation'],
-    ['fleet-change', 'fleet-order', 'log-lines', 'act', 'operation', 'roster'],
-    ['operation'],
+  expect([openTo('page'), openTo('viewer')]).toEqual([['act', 'operation'], ['operation']]);
+  expect(openTo('peer')).toEqual([
+    ...[
+      'status',
+      'declaration',
+      'task',
+      'incidents',
+      'incident',
+      'planned-stop',
+      'restart',
+      'mend',
+      'reload',
+      'approve',
+      'reject',
+    ],
+    ...['acknowledge', 'mode', 'pause', 'resume', 'fleet-change', 'fleet-order', 'rollout', 'switchover', 'database-backup'],
+    ...['restore-database', 'restore-database-from', 'log-lines', 'act', 'operation', 'plan-stop', 'stop-component', 'roster'],
+    ...['stop-all', 'subscribe'],
   ]);
 });

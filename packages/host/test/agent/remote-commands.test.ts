@@ -1,9 +1,11 @@
 // The sessions for commands from other hosts, on a real socket. A small script stands for `reknit`.
-import { writeFileSync } from 'node:fs';
+
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import { EventLog } from '../../src/agent/event-log.js';
 import { PeerSessions } from '../../src/agent/gossip/peer-sessions.js';
 import { NAMES_MARK } from '../../src/agent/remote/channel.js';
 import { peerOver } from '../../src/agent/remote/run-on-host.js';
@@ -11,6 +13,9 @@ import { commandServer } from '../../src/agent/remote/serve-commands.js';
 import { parseAgentConfig, runOnHost } from '../../src/index.js';
 
 const SCRIPT = `
+const { task } = require('node:worker_threads').workerData ?? {};
+if (task?.name === 'throws') throw new Error('a defect');
+if (task) return require('node:net').createServer().listen(task.input, () => console.log(process.env.REKNIT_DATA));
 const words = process.argv.slice(2);
 console.log(words[1] === 'much' ? 'ä'.repeat(5e6) : JSON.stringify([words, JSON.parse(process.env.REKNIT_ORIGIN)]));
 console.error(process.pid);
@@ -28,7 +33,9 @@ async function listen(takesCommands = true): Promise<{ readonly address: string;
   const { accept: onCommand } = commandServer({
     runtime,
     secret,
-    dispatch: () => Promise.reject(new Error('every call is refused')),
+    dispatch: (command, _, connection) =>
+      command.kind === 'task' ? connection.runTask(command) : Promise.reject(new Error('it is refused')),
+    events: new EventLog(),
     takesNoCommands: !takesCommands,
     names: async () => ({ host: 'b' }),
     dataDir: '/data',
@@ -119,4 +126,15 @@ test('a command ends with its session', async () => {
   sessions.close();
   await expect(code).rejects.toMatchObject({ code: 'lost' });
   await expect.poll(() => runtime.processes.identify(Number(output.stderr))).toBeUndefined();
+});
+
+test('a task ends with its session, and its defect does not end the agent', async () => {
+  const { address, sessions } = await listen();
+  const [peer, input, output] = [peerOver({ ...runtime, secret }, address), join(scratchDirectory(), 'held'), [] as string[]];
+  await expect(peer.call('task', { name: 'throws', input, by: 'me@a' })).rejects.toThrow('a defect');
+  const running = peer.call('task', { name: 'listens', input, by: 'me@a' }, (_, text) => output.push(text));
+  await expect.poll(() => [output, existsSync(input)]).toEqual([['/data\n'], true]);
+  sessions.close();
+  await expect(running).rejects.toMatchObject({ code: 'lost' });
+  await expect.poll(() => existsSync(input)).toBe(false);
 });

@@ -19,7 +19,7 @@ export interface Entry extends Omit<Piece, 'text'> {
   readonly sha256: string;
 }
 
-interface Manifest {
+export interface Manifest {
   readonly format: 1;
   readonly version: string;
   readonly at: string;

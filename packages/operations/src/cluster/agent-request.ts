@@ -2,10 +2,9 @@
 import { shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/drivers';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
-import { OperationError, unreachableError } from '../common/operation-error.js';
-import { configuredSubjects, readAgentConfig } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
-import { type ClusterChoice, findCluster } from './find-cluster.js';
+import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
+import type { ClusterChoice } from './find-cluster.js';
+import { agentAt, declaredAt, type Site, siteOf } from './site.js';
 
 /**
  * @param target the component that it is about; undefined: all
@@ -16,10 +15,10 @@ export async function askAgent<Answer>(
   target: string | undefined,
   ask: (agent: AgentConnection) => Promise<Answer>,
 ): Promise<Answer> {
-  const { dataDir } = findCluster(endpoints);
-  requireComponent(dataDir, target);
-  const agent = dataDir === undefined ? undefined : await findAgent(dataDir);
-  if (agent === undefined) throw nobodyToAsk(dataDir);
+  const site = siteOf(endpoints);
+  requireComponent(site, target);
+  const agent = await agentAt(site);
+  if (agent === undefined) throw nobodyToAsk(site);
   try {
     return await ask(agent);
   } catch (error) {
@@ -45,7 +44,7 @@ export function changeRestraints<Answer>(
   target: string | undefined,
   change: (agent: AgentConnection, scope: { readonly subject?: string }) => Promise<Answer>,
 ): Promise<ChangedRestraints<Answer>> {
-  const [first, ...others] = target === undefined ? [] : instancesNamed(findCluster(endpoints).dataDir, target);
+  const [first, ...others] = target === undefined ? [] : instancesNamed(siteOf(endpoints), target);
   return askAgent(endpoints, target, async (agent) => {
     let answer = await change(agent, first === undefined ? {} : { subject: first });
     for (const subject of others) answer = await change(agent, { subject });
@@ -54,22 +53,26 @@ export function changeRestraints<Answer>(
   });
 }
 
-const nobodyToAsk = (dataDir: string | undefined): OperationError =>
-  dataDir === undefined
+function nobodyToAsk(site: Site | undefined): OperationError {
+  if (typeof site === 'object') return unreachableError(`host ${site.name} does not answer`, `see  reknit why host/${site.name}`);
+  return site === undefined
     ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')
-    : unreachableError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${shellWord(dataDir)}`);
+    : unreachableError(`no agent answers in ${site}`, `start one with  reknit up --data ${shellWord(site)}`);
+}
 
 /**
  * Returns the instances of a component, or else the instance or member of that name. If the configuration is unknown here, the agent
  * checks the name.
  * @throws OperationError if there is no such name
  */
-export function subjectsNamed(dataDir: string | undefined, name: string): readonly string[] {
-  const names = dataDir === undefined ? undefined : configuredSubjects(dataDir);
-  if (dataDir === undefined || names === undefined || names.includes(name)) return [name];
-  const component = readAgentConfig(dataDir)?.components?.find((each) => each.name === name);
+export function subjectsNamed(site: Site | undefined, name: string): readonly string[] {
+  const { nodes, components = [] } = declaredAt(site) ?? {};
+  const names = nodes?.map((node) => node.name).concat(components.flatMap(subjectsOf));
+  if (site === undefined || names === undefined || names.includes(name)) return [name];
+  const component = components.find((each) => each.name === name);
   if (component !== undefined) return subjectsOf(component);
-  throw new UnknownComponent({ dataDir, name }, names);
+  if (typeof site === 'string') throw new UnknownComponent({ dataDir: site, name }, names);
+  throw invalidError(`host ${site.name} has no component "${name}"`, `it has ${names.join(', ') || 'none'}`);
 }
 
 /** This host has no such name. Another host of its fleet may. */
@@ -87,12 +90,12 @@ export class UnknownComponent extends OperationError {
 }
 
 /** Works like `subjectsNamed`, but refuses a component that is scaled to 0. */
-export function instancesNamed(dataDir: string | undefined, name: string): readonly string[] {
-  const subjects = subjectsNamed(dataDir, name);
+export function instancesNamed(site: Site | undefined, name: string): readonly string[] {
+  const subjects = subjectsNamed(site, name);
   if (subjects.length === 0) throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
   return subjects;
 }
 
-export function requireComponent(dataDir: string | undefined, component: string | undefined): void {
-  if (component !== undefined) subjectsNamed(dataDir, component);
+export function requireComponent(site: Site | undefined, component: string | undefined): void {
+  if (component !== undefined) subjectsNamed(site, component);
 }

@@ -1,11 +1,13 @@
 // Backs up and restores a database. Its agent does the work, so that goes on if the caller ends.
 import { resolve } from 'node:path';
-import { type AgentConnection, AgentError } from '@reknit/host/agent';
+import type { Operation } from '@reknit/host/agent';
 import { type BackupListing, type DatabaseRestore, FRESH_MS, isHistoryName } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
+import { followOperation } from './follow.js';
+import { siteOf } from './site.js';
 import { requireDatabase } from './switchover.js';
 
 interface Watching {
@@ -55,7 +57,7 @@ export function backUpDatabase(
 ): Promise<BackupListing> {
   requireDatabase(component, cluster);
   return askAgent(cluster, component, async (agent) =>
-    resultOf(agent, await agent.call('database-backup', { component, job }), watching),
+    resultOf(cluster, await agent.call('database-backup', { component, job }), watching, `see  reknit why ${component}`),
   );
 }
 
@@ -74,17 +76,8 @@ export function restoreDatabase(
   const from = sourceOf(options);
   const request = { component, by, to, from, history, force, into: into && resolve(into), isApproved: confirm !== undefined };
   const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
-  return askAgent(cluster, component, async (agent) => {
-    const operation = await agent.call(kind, request);
-    return resultOf<DatabaseRestore>(agent, operation, options).catch((error: unknown) => {
-      if (!(error instanceof AgentError)) throw error;
-      if (error.code === 'refused')
-        throw from === undefined ? error : new OperationError(withFlags(error.message), 'see  reknit restore --help');
-      if (confirm === undefined) throw error;
-      const next = `once the primary was told to stop, the next agent completes the restore, and  reknit backup list --component ${component}  shows how to undo it`;
-      throw new AgentError(error.code, `${error.message}; ${next}`);
-    });
-  });
+  const cure = from === undefined ? `see  reknit why ${component}` : FLAGS_OF_SOURCE;
+  return askAgent(cluster, component, async (agent) => resultOf(cluster, await agent.call(kind, request), options, cure));
 }
 
 function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile }: DatabaseRestoreOptions) {
@@ -106,26 +99,16 @@ function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, ca
 }
 
 /** The drivers' cures name the fields of `backup:`, which do not apply to `--from`. */
-const withFlags = (message: string): string =>
-  message
-    .replace(/ ?, or give the (new )?key a new place( in {2}to:)?/, '')
-    .replace(/backup\.keyFile|keyFile:/g, '--key-file')
-    .replace('backup.oldKeyFiles', '--old-key-file')
-    .replace('put that key back', 'name that key with  --key-file')
-    .replace('caFile:', '--ca-file')
-    .replace('  to:', '  --from');
+const FLAGS_OF_SOURCE = '--from ignores  backup: , and takes --key-file, --old-key-file and --ca-file instead';
 
 async function resultOf<Result>(
-  agent: AgentConnection,
-  { id }: { readonly id: string },
+  cluster: ClusterChoice,
+  begun: Operation,
   { onProgress }: Watching,
+  cure: string,
 ): Promise<Result> {
-  for (let after = 0; ; ) {
-    const { state, sequence, message, result } = await agent.call('operation', { id, after });
-    // The entry of the command table gives it this type.
-    if (state === 'succeeded') return result as Result;
-    if (state === 'failed') throw new AgentError('refused', message.replace(/\.$/, ''));
-    if (sequence !== after) onProgress?.(message);
-    after = sequence;
-  }
+  const { state, message, result } = await followOperation(siteOf(cluster)!, begun, (running) => onProgress?.(running.message));
+  if (state === 'failed') throw new OperationError(message.endsWith('.') ? message.slice(0, -1) : message, cure);
+  // The entry of the command table gives it this type.
+  return result as Result;
 }

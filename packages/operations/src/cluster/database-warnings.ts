@@ -1,9 +1,13 @@
 // Names what a database would lose by a stop or by a change of primary, before a command causes one.
+
 import { databaseUpdate, type ProcessComponent } from '@reknit/drivers';
+import type { AgentConnection } from '@reknit/host/agent';
 import type { SubjectStatus } from '@reknit/recovery';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import { askAgent } from './agent-request.js';
 import { queryAgent } from './query-agent.js';
+import { declaredAt, type Site } from './site.js';
 
 export const describeUnreplicated = (component: string, text: string): string =>
   `warning: the next primary of ${component} will not have ${text}`;
@@ -28,16 +32,17 @@ const refuseUnsaved = (subject: string, why: string, pid: number | undefined): O
  * @throws OperationError
  */
 export async function databaseWarnings(
-  dataDir: string | undefined,
+  site: Site | undefined,
   stopped: readonly string[] | 'the host',
   unsaved: 'refuse' | 'warn' = 'refuse',
   inPlace: readonly string[] = [],
 ): Promise<readonly string[]> {
-  if (dataDir === undefined || stopped.length === 0) return [];
-  const components = readAgentConfig(dataDir)?.components ?? [];
+  if (site === undefined || stopped.length === 0) return [];
+  const components = declaredAt(site)?.components ?? [];
   if (instancesAmong(components, stopped).length === 0) return [];
   // An agent that is just exiting must not fail the command.
-  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
+  const read = (agent: AgentConnection) => agent.status().catch(() => undefined);
+  const status = typeof site === 'string' ? (await queryAgent(site, read)).answer : await askAgent(site, undefined, read);
   return warningsOfDatabases({ components, subjects: status?.subjects ?? [] }, stopped, unsaved, inPlace);
 }
 

@@ -2,14 +2,28 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { subjectsOf } from '@reknit/drivers';
-import { type AgentConfig, AgentError, type Peer, peerAt, type RemoteCommand, type Rollout } from '@reknit/host/agent';
-import type { HealthEvidence } from '@reknit/recovery';
+import {
+  type AgentConfig,
+  AgentError,
+  declarationOf,
+  hostsIn,
+  OlderHost,
+  type Origin,
+  type Peer,
+  peerAt,
+  type RemoteCommand,
+  type Rollout,
+  STILL_STARTING,
+} from '@reknit/host/agent';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import type { UnknownComponent } from './agent-request.js';
 import { NoDeployment } from './nearby-fleet.js';
 import { queryAgent } from './query-agent.js';
+import { declaredAt, type RemoteHost, type Site } from './site.js';
+
+export { hostsIn };
 
 export interface Addressee {
   readonly host?: string | undefined;
@@ -51,6 +65,20 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
   return { own, hosts, ask, run: (name, command) => ask(name, (peer) => peer.run(command)) };
 }
 
+export const addressOn = ({ ask }: Route, name: string): Pick<RemoteHost, 'name' | 'connect'> => ({
+  name,
+  connect: () => ask(name, (peer) => peer.connect()).catch(() => undefined),
+});
+
+/** The command dials the host itself, so it also works while the agent of its own host is down. @throws OperationError */
+export async function reach(route: Route, host: string, origin: Origin): Promise<RemoteHost | OlderHost> {
+  const declared = await route.ask(host, declarationOf);
+  if (declared === undefined) return new OlderHost((command) => route.run(host, command), origin);
+  const runTask: RemoteHost['runTask'] = (name, input, onOutput) =>
+    route.ask(host, (peer) => peer.call('task', { name, input, by: origin.by }, (_, text) => onOutput(text)));
+  return { ...addressOn(route, host), origin, declared, runTask, endpoints: [], dataDir: undefined };
+}
+
 /** Returns a better error if other hosts have the name. */
 export async function withItsHosts(error: UnknownComponent): Promise<OperationError> {
   const { dataDir, name } = error.asked;
@@ -80,23 +108,6 @@ async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all
   return all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right));
 }
 
-/** A host that has never reported is found by what the others say of the places. */
-export function hostsIn(hosts: HealthEvidence['hosts'], target: string): readonly string[] {
-  const all = hosts.flatMap(({ name, isLocal, report }) =>
-    (report?.subjects ?? []).map((each) => ({ ...each, isLocal, host: each.activity === 'elsewhere' ? each.placedOn : name })),
-  );
-  // The last report of a lost host still claims what has moved since, so this host's own knowledge of a subject comes first.
-  const current = all.filter(
-    (each) => each.isLocal || !all.some((own) => own.isLocal && own.subject === each.subject && own.host),
-  );
-  const named = current.filter(({ subject, component }) => subject === target || component === target);
-  // The id of an incident begins with its subject, and has two more parts.
-  const ofIncident = current.filter(
-    ({ subject }) => target.startsWith(`${subject}-`) && /^[a-z]\w*(-\w*)?$/.test(target.slice(subject.length + 1)),
-  );
-  return (named.length > 0 ? named : ofIncident).flatMap(({ host }) => host ?? []);
-}
-
 async function askPeer<Answer>(
   config: AgentConfig,
   host: string,
@@ -107,7 +118,7 @@ async function askPeer<Answer>(
     return await request(peerAt(config, address));
   } catch (error) {
     // A refusal names its own cure.
-    if (!(error instanceof AgentError) || error.code === 'refused') throw error;
+    if (!(error instanceof AgentError) || (error.code === 'refused' && error.message !== STILL_STARTING)) throw error;
     const code = error.code === 'not-running' || error.code === 'lost' ? 'unreachable' : 'failed';
     throw new OperationError(`host ${host} (${address}): ${error.message}`, `see  reknit why host/${host}`, code);
   }
@@ -123,9 +134,9 @@ export function digestOfFile(path: string): string {
 }
 
 /** An agent pauses between its own instances only. This is the time that must pass before the next host stops one. */
-export function pauseAfter(dataDir: string, { steps = [] }: Rollout): number {
+export function pauseAfter(site: Site, { steps = [] }: Rollout): number {
   const started = steps.filter(({ action, outcome }) => outcome === 'done' && (action === 'restart' || action === 'start'));
-  const components = (readAgentConfig(dataDir)?.components ?? []).filter((each) =>
+  const components = (declaredAt(site)?.components ?? []).filter((each) =>
     started.some(({ subject }) => subjectsOf(each).includes(subject)),
   );
   return Math.max(0, ...components.map((each) => pauseOf(each, each.ports[0])));

@@ -1,45 +1,59 @@
 // Follows one incident until the engine has finished with it.
 
-import type { AgentConnection } from '@reknit/host/agent';
+import { EventEmitter, on } from 'node:events';
+import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed, SUPERSEDED } from '@reknit/recovery';
+import { sleep } from '../common/sleep.js';
 import { ONLY_NEW_EVENTS } from './agent-launcher.js';
+import { follow } from './follow.js';
+import type { Site } from './site.js';
 
 const isSuperseded = ({ phase }: Incident): boolean => phase.kind === 'expired' && phase.reason === SUPERSEDED;
+const isOver = (incident: Incident): boolean => isClosed(incident) && !isSuperseded(incident);
 
-export class IncidentFollower {
-  readonly #agent: AgentConnection;
-  readonly #report: (event: EngineEvent) => void;
-  readonly #heard: EngineEvent[] = [];
-  #onEvent: (event: EngineEvent) => void = (event) => void this.#heard.push(event);
+const LOOK_EVERY_MS = 250;
 
-  private constructor(agent: AgentConnection, report: (event: EngineEvent) => void) {
-    this.#agent = agent;
-    this.#report = report;
+interface Subscription {
+  readonly agent: AgentConnection;
+  readonly events: AsyncIterable<[EngineEvent?]>;
+  readonly onEvent: (event: EngineEvent) => void;
+}
+
+/** Call this before sending the order, so that no event is missed. */
+export async function subscribe(agent: AgentConnection, onEvent: Subscription['onEvent']): Promise<Subscription> {
+  const heard = new EventEmitter();
+  const events = on(heard, 'event') as Subscription['events'];
+  await agent.subscribe((event) => heard.emit('event', event), ONLY_NEW_EVENTS);
+  void agent.closed.then(() => heard.emit('event'));
+  return { agent, events, onEvent };
+}
+
+/** A later agent has none of the events, so its record is read instead. @returns the last record */
+export function followIncident(site: Site, begun: Incident, first?: Subscription): Promise<Incident> {
+  const watch = (agent: AgentConnection, last: Incident) =>
+    agent === first?.agent ? fromEvents(first, last) : fromRecords(agent, last);
+  return follow(site, { name: `incident ${begun.id}`, begun, watch }, first?.agent);
+}
+
+async function* fromEvents({ events, onEvent }: Subscription, begun: Incident): AsyncIterable<Incident> {
+  let latest = begun;
+  for await (const [event] of events) {
+    if (event === undefined) throw new AgentError('lost', 'the connection to the agent has ended');
+    const { about } = event;
+    const same = isSuperseded(latest) ? 'subject' : 'id';
+    if (about.kind === 'decision' || about.incident[same] !== latest[same]) continue;
+    latest = about.incident;
+    onEvent(event);
+    yield latest;
+    if (isOver(latest) || (about.kind === 'progress' && about.relay === 'gives-up')) return;
   }
+}
 
-  /** Call this before sending the request, so that no event is missed. */
-  static async on(agent: AgentConnection, report: (event: EngineEvent) => void): Promise<IncidentFollower> {
-    const follower = new IncidentFollower(agent, report);
-    await agent.subscribe((event) => follower.#onEvent(event), ONLY_NEW_EVENTS);
-    return follower;
-  }
-
-  /** @returns its last record; if the agent ends meanwhile, the last that was heard of it */
-  end(begun: Incident): Promise<Incident> {
-    return new Promise((resolve) => {
-      let latest = begun;
-      this.#onEvent = (event) => {
-        const { about } = event;
-        if (about.kind === 'decision') return;
-        const isFollowed = isSuperseded(latest) ? about.incident.subject === latest.subject : about.incident.id === latest.id;
-        if (!isFollowed) return;
-        latest = about.incident;
-        this.#report(event);
-        if ((isClosed(latest) && !isSuperseded(latest)) || (about.kind === 'progress' && about.relay === 'gives-up'))
-          resolve(latest);
-      };
-      for (const event of this.#heard) this.#onEvent(event);
-      void this.#agent.closed.then(() => resolve(latest));
-    });
+async function* fromRecords(agent: AgentConnection, last: Incident): AsyncIterable<Incident> {
+  for (let latest = last; ; await sleep(LOOK_EVERY_MS)) {
+    const successor = isSuperseded(latest) && (await agent.incidents()).findLast(({ subject }) => subject === last.subject);
+    latest = successor || (await agent.incident(latest.id));
+    yield latest;
+    if (isOver(latest)) return;
   }
 }

@@ -1,12 +1,14 @@
 // Drains, undrains and rebalances the hosts of a fleet. The agents do the work, and these functions only ask for it and watch.
 import { messageOf } from '@reknit/base';
+import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import type { MoveStep, MovesReport } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { sleep, uptimeMs } from '../common/sleep.js';
 import { readAgentConfig } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
 import { askAgent } from './agent-request.js';
 import { findCluster } from './find-cluster.js';
+import { follow } from './follow.js';
+import { agentAt, type Site, siteOf } from './site.js';
 import { isAnythingRunning } from './supervised-cluster.js';
 
 export interface MovesOptions {
@@ -26,15 +28,16 @@ export interface MovesOutcome {
 const LOOK_EVERY_MS = 500;
 /** Reports lag behind the store, so a failure must last this long before it is believed. */
 const FAILURE_SETTLES_MS = 3000;
-/** This covers the replacement of the agent, and an election of the store. */
-const SILENCE_MS_MAX = 30_000;
 const NO_PROGRESS_MS_MAX = 10 * 60_000;
 
 /** @param host is this host by default @throws OperationError */
 export async function drainHost(host: string | undefined, options: MovesOptions): Promise<MovesOutcome> {
   const { by, dryRun = false } = options;
   requireFleet(host);
-  return await follow(await askAgent(undefined, undefined, (agent) => agent.call('drain-host', { host, by, dryRun })), options);
+  return await followMoves(
+    await askAgent(undefined, undefined, (agent) => agent.call('drain-host', { host, by, dryRun })),
+    options,
+  );
 }
 
 /** @throws OperationError */
@@ -51,17 +54,20 @@ export async function undrainHost(
 export async function rebalance(options: MovesOptions): Promise<MovesOutcome> {
   const { by, dryRun = false } = options;
   requireFleet(undefined);
-  return await follow(await askAgent(undefined, undefined, (agent) => agent.call('rebalance', { by, dryRun })), options);
+  return await followMoves(await askAgent(undefined, undefined, (agent) => agent.call('rebalance', { by, dryRun })), options);
 }
 
 /** Says what a stop of this host would hand over. @throws OperationError */
 export async function planStop(
-  dataDir: string,
+  site: Site,
   { handsOver }: { readonly handsOver: boolean },
 ): Promise<{ readonly wasRunning: boolean; readonly moves: readonly MoveStep[] }> {
-  const agent = handsOver ? await findAgent(dataDir) : undefined;
+  const agent = handsOver ? await agentAt(site) : undefined;
   try {
-    return { wasRunning: await isAnythingRunning(dataDir), moves: (await agent?.call('plan-stop', {})) ?? [] };
+    return {
+      wasRunning: typeof site === 'object' || (await isAnythingRunning(site)),
+      moves: (await agent?.call('plan-stop', {})) ?? [],
+    };
   } catch (error) {
     throw new OperationError(`a stop would hand nothing over: ${messageOf(error)}`, 'see  reknit status');
   } finally {
@@ -80,37 +86,32 @@ function requireFleet(host: string | undefined): void {
 }
 
 const isOver = ({ state }: MoveStep): boolean => state === 'moved' || state === 'stays' || state === 'failed';
+const isDone = ({ state }: MoveStep): boolean => state === 'moved' || state === 'stays';
 const hasFailed = ({ state }: MoveStep): boolean => state === 'failed';
 
-async function follow(first: MovesReport, { dryRun, onStep }: MovesOptions): Promise<MovesOutcome> {
-  if (dryRun === true) return { ok: !first.steps.some(hasFailed), host: first.host, steps: first.steps };
+async function followMoves(begun: MovesReport, { dryRun, onStep }: MovesOptions): Promise<MovesOutcome> {
+  if (dryRun === true) return { ok: !begun.steps.some(hasFailed), host: begun.host, steps: begun.steps };
   const seen = new Map<string, string>();
   let changedAt = uptimeMs();
-  for (let report = await update(first); ; report = await update(report)) {
-    const { host, steps } = report;
+  const isFinal = ({ steps }: MovesReport): boolean => {
     for (const step of steps.filter((each) => seen.get(each.subject) !== progressOf(each))) {
       seen.set(step.subject, progressOf(step));
       changedAt = uptimeMs();
       if (!hasFailed(step)) onStep?.(step);
     }
-    const ok = steps.every(isOver) && !steps.some(hasFailed);
-    if (ok || uptimeMs() - changedAt > (steps.every(isOver) ? FAILURE_SETTLES_MS : NO_PROGRESS_MS_MAX))
-      return { ok, host, steps };
-    await sleep(LOOK_EVERY_MS);
+    return steps.every(isDone) || uptimeMs() - changedAt > (steps.every(isOver) ? FAILURE_SETTLES_MS : NO_PROGRESS_MS_MAX);
+  };
+  async function* watch(agent: AgentConnection, last: MovesReport): AsyncIterable<MovesReport> {
+    for (let report = last; ; await sleep(LOOK_EVERY_MS)) {
+      // The record is in the store, so an agent that cannot read it is as good as lost.
+      report = await agent.call('moves', report).catch((error) => Promise.reject(new AgentError('lost', messageOf(error))));
+      yield report;
+      if (isFinal(report)) return;
+    }
   }
+  const { host, steps } = await follow(siteOf(undefined)!, { name: 'the moves', begun, watch });
+  return { ok: steps.every(isDone), host, steps };
 }
 
 /** The text of a failure may contain a time that keeps changing. */
 const progressOf = ({ state, to, detail }: MoveStep): string => (state === 'failed' ? state : `${state} ${to} ${detail}`);
-
-async function update(report: MovesReport): Promise<MovesReport> {
-  for (const deadline = uptimeMs() + SILENCE_MS_MAX; ; await sleep(LOOK_EVERY_MS)) {
-    try {
-      return await askAgent(undefined, undefined, (agent) => agent.call('moves', report));
-    } catch (error) {
-      if (!(error instanceof OperationError)) throw error;
-      if (uptimeMs() > deadline)
-        throw new OperationError(`the outcome is unknown: ${error.message}`, 'the hosts go on by themselves', error.code);
-    }
-  }
-}

@@ -1,13 +1,18 @@
 // Gives the agent an order or an approval, and follows the incident that carries it out.
+
+import { subjectsOf } from '@reknit/drivers';
 import { type AgentConnection, AgentError, checkCertificates } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
+import * as v from 'valibot';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
-import { IncidentFollower } from './follow-incident.js';
+import { followIncident, subscribe } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
 import { outdatedAgent } from './rollout-client.js';
+import { declaredAt, remoteOf, siteOf } from './site.js';
+import { task } from './task.js';
 import { refuseUndoneJob } from './undone-job.js';
 
 export interface OrderOptions {
@@ -32,7 +37,7 @@ export interface OrderResult {
 
 /** A component stands for those of its instances that are on this host. If none is, the agent says where they are. */
 export async function subjectsOfOrder(target: string, endpoints: ClusterChoice): Promise<readonly string[]> {
-  const names = instancesNamed(findCluster(endpoints).dataDir, target);
+  const names = instancesNamed(siteOf(endpoints), target);
   if (names.length === 1) return names;
   const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
   const here = names.filter((name) => !subjects.some(({ subject, state }) => subject === name && state === 'elsewhere'));
@@ -42,18 +47,37 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
 export function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
   const { wait = true, force = false, endpoints, by } = options;
   return askAgent(endpoints, target, async (agent) => {
-    if (kind === 'restart' && !force) await refuseUndoneJob(findCluster(endpoints).dataDir, target);
-    if (kind !== 'reload' && !force) await keepWorkingCertificate(agent, target, endpoints);
-    const follower = wait ? await IncidentFollower.on(agent, options.onEvent) : undefined;
+    const component = declaredAt(siteOf(endpoints))?.components?.find((each) => subjectsOf(each).includes(target));
+    if (kind !== 'reload' && !force && (component === undefined || component.policy.oneShot === true))
+      await CHECK_ORDER.run({ kind, target, endpoints, remote: remoteOf(endpoints) });
+    const subscription = await subscribe(agent, options.onEvent);
     const begun = await send(agent, kind, target, { by, force });
     options.onBegun?.(begun);
-    if (follower === undefined) return { incident: begun, ok: isSuccess(kind, begun, wait) };
-    const ended = await follower.end(begun);
-    const after = await stateOf(agent, target).catch(() => undefined);
-    const unfulfilled = whyUnfulfilled({ kind, begun, ended, after });
-    return { incident: ended, ok: isSuccess(kind, ended, wait) && unfulfilled === undefined, unfulfilled };
+    if (!wait) return { incident: begun, ok: isSuccess(kind, begun, wait) };
+    return await judgeOrder(kind, begun, await followIncident(siteOf(endpoints)!, begun, subscription), endpoints);
   });
 }
+
+export async function judgeOrder(
+  kind: OrderKind | 'approve',
+  begun: Incident,
+  ended: Incident,
+  endpoints: ClusterChoice,
+): Promise<OrderResult> {
+  const after = kind === 'reload' ? await stateOf(endpoints, begun.subject).catch(() => undefined) : undefined;
+  const unfulfilled = kind === 'approve' ? undefined : whyUnfulfilled({ kind, begun, ended, after });
+  return { incident: ended, ok: isSuccess(kind, ended, true) && unfulfilled === undefined, unfulfilled };
+}
+
+/** Refuses an order for a job or a member that the files of its host speak against. */
+export const CHECK_ORDER = task(
+  'check-order',
+  v.object({ kind: v.string(), target: v.string() }),
+  async ({ kind, target, endpoints }: { kind: string; target: string; endpoints?: ClusterChoice }) => {
+    if (kind === 'restart') await refuseUndoneJob(findCluster(endpoints).dataDir, target);
+    await keepWorkingCertificate(kind, target, endpoints);
+  },
+);
 
 function send(
   agent: AgentConnection,
@@ -77,23 +101,27 @@ export interface ApprovalOptions extends Omit<OrderOptions, 'force' | 'onBegun'>
 export function approvePlan(id: string, options: ApprovalOptions): Promise<OrderResult> {
   const { plan: fingerprint, wait = true, by } = options;
   return askAgent(options.endpoints, undefined, async (agent) => {
-    const follower = wait ? await IncidentFollower.on(agent, options.onEvent) : undefined;
+    const subscription = await subscribe(agent, options.onEvent);
     const approved = await agent.approve(id, { by, ...(fingerprint === undefined ? {} : { fingerprint }) });
     options.onApproved(approved);
-    const incident = follower === undefined || isClosed(approved) ? approved : await follower.end(approved);
+    const incident =
+      !wait || isClosed(approved) ? approved : await followIncident(siteOf(options.endpoints)!, approved, subscription);
     return { incident, ok: isSuccess('approve', incident, wait) };
   });
 }
 
-const stateOf = async (agent: AgentConnection, target: string) =>
-  (await agent.status()).subjects.find(({ subject }) => subject === target);
+const stateOf = async (endpoints: ClusterChoice, target: string) =>
+  (await askAgent(endpoints, target, (agent) => agent.status())).subjects.find(({ subject }) => subject === target);
 
 /** A running member has kept its working certificate, and its next process would have only the files. @throws OperationError */
-async function keepWorkingCertificate(agent: AgentConnection, target: string, endpoints: ClusterChoice): Promise<void> {
+async function keepWorkingCertificate(kind: string, target: string, endpoints: ClusterChoice): Promise<void> {
   const { dataDir } = findCluster(endpoints);
   const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
   if (config?.nodes.some(({ name }) => name === target) !== true) return;
   const problem = checkCertificates(config, Date.now())?.problems.find(({ kind }) => kind !== 'expiring');
-  if (problem === undefined || (await stateOf(agent, target))?.state !== 'living') return;
-  throw new OperationError(`${target} is left running, because ${problem.text}`, 'correct that first, or add --force');
+  if (problem === undefined || (await stateOf(endpoints, target))?.state !== 'living') return;
+  throw new OperationError(
+    `${target} is left running, because ${problem.text}`,
+    `correct that first, or use  reknit ${kind} ${target} --force`,
+  );
 }

@@ -5,24 +5,20 @@ import {
   AgentError,
   type ApplyAnswer,
   type ApplyRequest,
-  isStopping,
   isUnderWay,
   type Rollout,
   type RolloutReport,
 } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
-import { sleep, uptimeMs } from '../common/sleep.js';
 import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
+import { follow } from './follow.js';
+import type { Site } from './site.js';
 
 export interface RolloutCallbacks {
   readonly onProgress: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
   readonly onAgentLost: () => void;
 }
-
-/** `reknit up` or the watchdog starts another agent well within this time. */
-const AGENT_BACK_WITHIN_MS = 30_000;
-const RECONNECT_PAUSE_MS = { first: 50, max: 1000 };
 
 export const sendDeclaration = (dataDir: string, request: ApplyRequest): Promise<ApplyAnswer> =>
   requestRollout(dataDir, (agent) => agent.apply(request));
@@ -66,61 +62,31 @@ export const outdatedAgent = ({ message }: AgentError): OperationError =>
   );
 
 /** @returns the rollout as it has ended */
-export async function followRollout(dataDir: string, begun: Rollout, watcher: RolloutCallbacks): Promise<Rollout> {
-  let agent = await findAgent(dataDir);
-  for (;;) {
-    const ended = agent === undefined ? undefined : await followWith(agent, begun, watcher);
-    if (ended !== undefined) return ended;
-    const recorded = readAgentConfig(dataDir)?.rollout;
-    if (recorded?.revision === begun.revision && !isUnderWay(recorded)) {
-      watcher.onProgress(recorded, {});
+export function followRollout(site: Site, begun: Rollout, { onProgress, onAgentLost }: RolloutCallbacks): Promise<Rollout> {
+  return follow(site, {
+    name: `revision ${begun.revision}`,
+    begun,
+    async *watch(agent) {
+      for (let report = await agent.rollout(0); ; report = await agent.rollout(report.sequence)) {
+        const rollout = rolloutIn(report, begun);
+        onProgress(rollout, report);
+        yield rollout;
+        if (!isUnderWay(rollout)) return;
+      }
+    },
+    onAgentLost() {
+      const recorded = typeof site === 'string' ? readAgentConfig(site)?.rollout : undefined;
+      if (recorded?.revision !== begun.revision || isUnderWay(recorded)) return void onAgentLost();
+      onProgress(recorded, {});
       return recorded;
-    }
-    watcher.onAgentLost();
-    agent = await awaitAgent(dataDir, begun);
-  }
+    },
+  });
 }
 
-/** Returns undefined if the agent is lost first. */
-async function followWith(
-  agent: AgentConnection,
-  begun: Rollout,
-  { onProgress }: RolloutCallbacks,
-): Promise<Rollout | undefined> {
-  try {
-    for (let after = 0; ; ) {
-      const { sequence, restraint, waitingFor, isPausing, ...report }: RolloutReport = await agent.rollout(after);
-      const rollout = (begun.isOfFleet && report.ofFleet) || report.rollout;
-      if (begun.isOfFleet && (rollout?.revision ?? 0) < begun.revision)
-        throw new OperationError(
-          `revision ${begun.revision} has begun without this host`,
-          'follow it with  reknit status  on another',
-        );
-      if (rollout?.revision !== begun.revision)
-        throw new OperationError(`revision ${begun.revision} was replaced by another one`, 'see what runs with  reknit status');
-      onProgress(rollout, { restraint, waitingFor, isPausing });
-      if (!isUnderWay(rollout)) return rollout;
-      after = sequence;
-    }
-  } catch (error) {
-    if (error instanceof AgentError && error.code === 'lost') return undefined;
-    throw error;
-  } finally {
-    agent.close();
-  }
-}
-
-async function awaitAgent(dataDir: string, { revision, isOfFleet }: Rollout): Promise<AgentConnection> {
-  const deadline = uptimeMs() + AGENT_BACK_WITHIN_MS;
-  for (let pauseMs = RECONNECT_PAUSE_MS.first; uptimeMs() < deadline; pauseMs = Math.min(2 * pauseMs, RECONNECT_PAUSE_MS.max)) {
-    await sleep(pauseMs);
-    const agent = await findAgent(dataDir);
-    if (agent !== undefined) return agent;
-    if (isStopping(dataDir)) break;
-  }
-  throw new OperationError(
-    `the agent has ended in the middle of revision ${revision}, and no other one has started`,
-    `${isOfFleet ? 'the other hosts go on, and this one catches up after' : 'the next one goes on with it:'}  reknit up -f FILE --data ${shellWord(dataDir)}`,
-    'unreachable',
-  );
+function rolloutIn(report: RolloutReport, { revision, isOfFleet }: Rollout): Rollout {
+  const rollout = (isOfFleet && report.ofFleet) || report.rollout;
+  if (rollout?.revision === revision) return rollout;
+  throw isOfFleet && (rollout?.revision ?? 0) < revision
+    ? new OperationError(`revision ${revision} has begun without this host`, 'follow it with  reknit status  on another')
+    : new OperationError(`revision ${revision} was replaced by another one`, 'see what runs with  reknit status');
 }

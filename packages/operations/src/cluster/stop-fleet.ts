@@ -1,11 +1,15 @@
 // Stops a whole fleet, and moves nothing. Every host is checked first. The programs of all hosts then stop in the order of their
 // dependencies while the store still serves, and the members and agents stop last.
-import { messageOf, parseJson } from '@reknit/base';
+import { messageOf } from '@reknit/base';
+import { type AgentConnection, OlderHost } from '@reknit/host/agent';
+import type { MoveStep } from '@reknit/recovery';
 import { OperationError, unreachableError } from '../common/operation-error.js';
-import { configuredComponents } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
-import type { Route } from './fleet-commands.js';
+import { ONLY_NEW_EVENTS } from './agent-launcher.js';
+import { databaseWarnings } from './database-warnings.js';
+import { type Route, reach } from './fleet-commands.js';
+import { follow } from './follow.js';
 import { queryAgent } from './query-agent.js';
+import { agentAt, declaredAt, type RemoteHost, type Site } from './site.js';
 
 export interface HostStop {
   readonly host: string;
@@ -26,9 +30,12 @@ interface FleetStop {
   readonly tell: (text: string) => void;
 }
 
-/** An older version ends with this code, because it knows neither flag. Its `down` moves nothing anyway. */
-const USAGE_ERROR = 2;
-const DOWN = ['down', '--no-handover'];
+/** One host's part in the stop. */
+interface Part {
+  readonly components: readonly Dependant[];
+  stopComponents(names: readonly string[]): Promise<unknown>;
+  stop(): Promise<unknown>;
+}
 
 /** A host that cannot be reached holds no other back. @throws OperationError if a host refuses, and then nothing has stopped */
 export async function stopFleet(stop: FleetStop): Promise<readonly HostStop[]> {
@@ -36,68 +43,74 @@ export async function stopFleet(stop: FleetStop): Promise<readonly HostStop[]> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
   if (answer === undefined) throw unreachableError(`no agent answers in ${dataDir}`, 'type the command on a host that runs');
   const evidence = answer.evidence?.hosts ?? [];
-  const checks = await Promise.all(route.hosts.map((host) => run(stop, host, [...DOWN, '--dry-run', '--json'])));
-  const refusal = checks.find(({ code }) => code !== undefined && code !== 0 && code !== USAGE_ERROR);
-  if (refusal !== undefined) throw new OperationError(`host ${refusal.host} refuses`, refusal.text);
-  const current = checks.filter(({ code }) => code === 0);
+  const parts = await Promise.all(route.hosts.map((host) => prepare(stop, host)));
   if (!dryRun) {
-    await stopPrograms(stop, current);
+    await stopPrograms(
+      stop,
+      parts.filter((part) => typeof part === 'object'),
+    );
     tell('stopping the members and the agents');
   }
-  const stopHost = async ({ host, code, text }: Ran): Promise<HostStop> => {
+  const stopHost = async (host: string, part: Part | string): Promise<HostStop> => {
     const { hasLeft, report } = evidence.find(({ name }) => name === host) ?? {};
-    if (code === undefined)
-      return hasLeft && report?.isStopping ? { host, outcome: 'not-running' } : { host, outcome: 'failed', detail: text };
-    if (dryRun) return { host, outcome: 'planned' };
-    const down = await run(stop, host, code === 0 ? DOWN : ['down']);
-    return down.code === 0 ? { host, outcome: 'stopped' } : { host, outcome: 'failed', detail: down.text };
+    const failed = (error: unknown): HostStop => ({ host, outcome: 'failed', detail: messageOf(error) });
+    if (typeof part === 'string') return hasLeft && report?.isStopping ? { host, outcome: 'not-running' } : failed(part);
+    return dryRun ? { host, outcome: 'planned' } : await part.stop().then(() => ({ host, outcome: 'stopped' }), failed);
   };
-  return await Promise.all(checks.map(stopHost));
+  return await Promise.all(route.hosts.map((host, at) => stopHost(host, parts[at]!)));
+}
+
+/** Returns the reason if the host cannot be reached. @throws OperationError if it refuses */
+async function prepare({ route, by }: FleetStop, name: string): Promise<Part | string> {
+  const host = await reach(route, name, { by }).catch(messageOf);
+  const refuse = (error: unknown) => Promise.reject(new OperationError(`host ${name} refuses`, messageOf(error)));
+  if (typeof host === 'string') return host;
+  if (host instanceof OlderHost) return await host.prepareStop().catch(refuse);
+  await databaseWarnings(host, 'the host').catch(refuse);
+  return {
+    components: dependenciesIn(host),
+    stopComponents: (names) => stopComponents(host, names, `reknit down (${by})`),
+    stop: () => stopOtherHost(host, { by: `reknit down (${by})`, handsOver: false }),
+  };
+}
+
+/** If the agent dies meanwhile, the next one is asked again. @throws OperationError */
+export function stopOtherHost(
+  host: RemoteHost,
+  request: { by: string; handsOver: boolean },
+  tell?: (text: string) => void,
+): Promise<readonly MoveStep[]> {
+  async function* watch(agent: AgentConnection): AsyncIterable<readonly MoveStep[]> {
+    await agent.subscribe(({ text }) => tell?.(text), ONLY_NEW_EVENTS);
+    const { outcomes, moves = [] } = await agent.call('stop-all', request);
+    const left = Object.keys(outcomes).filter((subject) => outcomes[subject] === 'still-there');
+    if (left.length > 0) throw new OperationError(`${left.join(', ')} has not exited`, `run  reknit down  on host ${host.name}`);
+    yield moves;
+  }
+  return follow(host, { name: 'the stop', begun: [], watch });
 }
 
 /** Lists the components that may run on this host. Only their hosts know what they depend on. */
-export const dependenciesIn = (dataDir: string): readonly Dependant[] =>
-  configuredComponents(dataDir)
+export const dependenciesIn = (site: Site): readonly Dependant[] =>
+  (declaredAt(site)?.components ?? [])
     .filter(({ instances }) => instances > 0)
     .map(({ name, policy }) => ({ name, dependsOn: policy.dependsOn }));
 
 /** One host's part in one stage of the stop. */
-export async function stopComponents(dataDir: string, names: readonly string[], by: string): Promise<void> {
-  const agent = await findAgent(dataDir);
+export async function stopComponents(site: Site, names: readonly string[], by: string): Promise<void> {
+  const agent = await agentAt(site);
   await Promise.all(names.map((component) => agent?.call('stop-component', { component, by }))).finally(() => agent?.close());
 }
 
-async function stopPrograms(stop: FleetStop, checks: readonly Ran[]): Promise<void> {
-  let left = checks.flatMap(({ output }): readonly Dependant[] => Object(parseJson(output)).components ?? []);
+async function stopPrograms(stop: FleetStop, parts: readonly Part[]): Promise<void> {
+  let left = parts.flatMap(({ components }) => components);
   for (;;) {
     const needed = new Set(left.flatMap(({ dependsOn }) => dependsOn));
     const names = [...new Set(left.map(({ name }) => name))].filter((name) => !needed.has(name));
     // The `down` that follows stops and reports whatever is left, also a circle of dependencies.
     if (names.length === 0) return;
     stop.tell(`stopping ${names.join(', ')}`);
-    await Promise.all(checks.map(({ host }) => run(stop, host, [...DOWN, `--only=${names.join()}`])));
+    await Promise.allSettled(parts.map((part) => part.stopComponents(names)));
     left = left.filter(({ name }) => needed.has(name));
-  }
-}
-
-interface Ran {
-  readonly host: string;
-  /** It is undefined if the host cannot be reached. */
-  readonly code: number | undefined;
-  readonly output: string;
-  /** Its error. */
-  readonly text: string;
-}
-
-async function run({ route, by }: FleetStop, host: string, words: readonly string[]): Promise<Ran> {
-  const printed = { stdout: '', stderr: '' };
-  const onOutput = (stream: 'stdout' | 'stderr', text: string): void => {
-    printed[stream] += text;
-  };
-  try {
-    const code = await route.run(host, { words, origin: { by }, onOutput });
-    return { host, code, output: printed.stdout, text: printed.stderr.trim().replace(/^reknit: /, '') };
-  } catch (error) {
-    return { host, code: undefined, output: '', text: messageOf(error) };
   }
 }

@@ -1,10 +1,9 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
 import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
 import { invalidError, OperationError } from '../common/operation-error.js';
-import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
-import { findCluster } from './find-cluster.js';
 import { giveOrder, type OrderOptions } from './orders.js';
+import { declaredAt, type Site, siteOf } from './site.js';
 
 export interface InstanceOutcome {
   readonly name: string;
@@ -25,11 +24,14 @@ const elsewhere = ({ subject, reason }: Subject): InstanceOutcome => ({
   detail: `it ${reason}; run this command there`,
 });
 
-export function stopInstances(target: string, { by }: Pick<OrderOptions, 'by'>): Promise<readonly InstanceOutcome[]> {
-  const { dataDir } = findCluster(undefined);
-  const names = instancesNamed(dataDir, target);
-  refuseUnstoppable(dataDir, target, names);
-  return askAgent(undefined, target, async (agent) => {
+export function stopInstances(
+  target: string,
+  { by, endpoints }: Pick<OrderOptions, 'by' | 'endpoints'>,
+): Promise<readonly InstanceOutcome[]> {
+  const site = siteOf(endpoints);
+  const names = instancesNamed(site, target);
+  refuseUnstoppable(site, target, names);
+  return askAgent(endpoints, target, async (agent) => {
     const { subjects, declaration: { rollout } = {} } = await agent.status();
     // A removal waits for a job that is running, and names this command to end it.
     if (isUnderWay(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
@@ -46,8 +48,8 @@ export function stopInstances(target: string, { by }: Pick<OrderOptions, 'by'>):
   });
 }
 
-function refuseUnstoppable(dataDir: string | undefined, target: string, names: readonly string[]): void {
-  const { nodes = [], components = [] } = (dataDir === undefined ? undefined : readAgentConfig(dataDir)) ?? {};
+function refuseUnstoppable(site: Site | undefined, target: string, names: readonly string[]): void {
+  const { nodes = [], components = [] } = declaredAt(site) ?? {};
   if (nodes.some(({ name }) => name === target))
     throw invalidError(`${target} is a member of the store`, `use  reknit restart ${target} , or  reknit down  for this host`);
   if (components.some(({ name, observe }) => observe !== undefined && names[0]?.replace(/-\d+$/, '') === name))
@@ -56,10 +58,10 @@ function refuseUnstoppable(dataDir: string | undefined, target: string, names: r
 
 /** Starts and verifies those instances that are down. One that fails does not hold the others back. */
 export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
-  const names = instancesNamed(findCluster(undefined).dataDir, target);
+  const names = instancesNamed(siteOf(options.endpoints), target);
   const outcomes: InstanceOutcome[] = [];
   for (const name of names) {
-    const { subjects } = await askAgent(undefined, name, (agent) => agent.status());
+    const { subjects } = await askAgent(options.endpoints, name, (agent) => agent.status());
     const now = subjects.find(({ subject }) => subject === name);
     if (now?.state === 'elsewhere') outcomes.push(elsewhere(now));
     else if (now === undefined || isDown(now)) outcomes.push(await start(name, options));

@@ -1,9 +1,9 @@
 // Changes the primary of a database on request.
 import type { Switchover } from '@reknit/recovery';
 import { invalidError } from '../common/operation-error.js';
-import { readAgentConfig } from './agent-config.js';
 import { askAgent, subjectsNamed } from './agent-request.js';
-import { type ClusterChoice, findCluster } from './find-cluster.js';
+import type { ClusterChoice } from './find-cluster.js';
+import { declaredAt, siteOf } from './site.js';
 
 export interface SwitchoverRequest {
   /** A host or an instance. By default the primary chooses its most advanced replica. */
@@ -20,20 +20,19 @@ export function switchOver(name: string, request: SwitchoverRequest, cluster?: C
 /** Returns what a switchover would lose, as of a few seconds ago. @throws OperationError */
 export async function unreplicatedBy(name: string, cluster?: ClusterChoice): Promise<readonly string[]> {
   requireDatabase(name, cluster);
-  const instances = subjectsNamed(findCluster(cluster).dataDir, name);
+  const instances = subjectsNamed(siteOf(cluster), name);
   const { subjects } = await askAgent(cluster, name, (agent) => agent.status());
   return subjects.find(({ subject, unreplicated }) => instances.includes(subject) && unreplicated)?.unreplicated ?? [];
 }
 
 export function requireDatabase(name: string, cluster: ClusterChoice): void {
-  const { dataDir } = findCluster(cluster);
-  const components = (dataDir === undefined ? undefined : readAgentConfig(dataDir))?.components;
+  const components = declaredAt(siteOf(cluster))?.components;
   const databases = components?.filter(({ replication }) => replication !== undefined).map((each) => each.name);
   if (databases?.includes(name) === false)
     throw invalidError(
       `this host has no database "${name}"`,
       databases.length === 0
-        ? 'type the command on a host that runs an instance of it, or name that host with  --host'
+        ? 'ask a host that runs an instance of it; in a terminal,  --host NAME  does that'
         : `there ${databases.length === 1 ? 'is' : 'are'} ${databases.join(', ')}`,
     );
 }

@@ -1,5 +1,6 @@
 // The actions of the page. Each calls the operation that its command calls, and puts the progress and the outcome into words.
-import { currentStep, type DashboardSources, isUnderWay, type Progress, type Rollout } from '@reknit/host/agent';
+
+import { currentStep, type DashboardSources, isUnderWay, type Operation, type Progress, type Rollout } from '@reknit/host/agent';
 import type { EngineEvent } from '@reknit/recovery';
 import * as v from 'valibot';
 import { askAgent, type ChangedRestraints, changeRestraints } from '../cluster/agent-request.js';
@@ -12,10 +13,14 @@ import {
   restartComponent,
   rollBack,
 } from '../cluster/apply.js';
+import { follow } from '../cluster/change.js';
+import { hostsFor } from '../cluster/changed-hosts.js';
 import { databaseWarnings } from '../cluster/database-warnings.js';
+import { deploymentIn } from '../cluster/deployment.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
-import { approvePlan, giveOrder, type OrderResult } from '../cluster/orders.js';
+import { followIncident } from '../cluster/follow-incident.js';
+import { approvePlan, giveOrder, judgeOrder, type OrderResult } from '../cluster/orders.js';
 import { isApplied, isCancelled, notRestarted } from '../cluster/rollout-client.js';
 import { switchOver } from '../cluster/switchover.js';
 import { OperationError } from '../common/operation-error.js';
@@ -28,16 +33,22 @@ export interface Actor {
   /** Another host is changed after this one. */
   readonly isFollowed: boolean;
   /** The page gets its answer with the first report. */
-  readonly report: (progress: Progress) => void;
+  readonly report: (progress: Progress & { readonly begun?: Begun | undefined }) => void;
 }
+
+/** Work that goes on without this agent. The next one follows it to its end. `left` names the hosts whose turn has not come. */
+export type Begun = { readonly left?: readonly string[] } & (
+  | { readonly order: keyof typeof DONE; readonly incident: OrderResult['incident'] }
+  | { readonly rollout: Rollout; readonly goal: RolloutGoal }
+  | { readonly host: string; readonly operation: Operation }
+);
+
+const DONE = { approve: 'is repaired', restart: 'is restarted' };
 
 export interface ActionEntry<Input = object> {
   readonly input: v.GenericSchema<unknown, Input>;
-  /**
-   * With a target, the action runs on the hosts that have it, and only then may another host ask for it. `command` and `flags` say
-   * the same to an older agent. Without this, it runs on the host that serves the page.
-   */
-  route?(input: Input): { readonly target: string | undefined; readonly command: string; readonly flags?: readonly string[] };
+  /** With a target, the action runs on the hosts that have it, and only then may another host ask for it. */
+  target?(input: Input): string | undefined;
   run(input: Input, actor: Actor): Promise<Progress>;
 }
 
@@ -52,20 +63,24 @@ const PAUSE_MS_MAX = 24 * 3_600_000;
 export const ACTIONS = {
   approve: action({
     input: v.object({ id: NAME, fingerprint: NAME }),
-    route: ({ id, fingerprint }) => ({ target: id, command: 'approve', flags: [`--plan=${fingerprint}`] }),
+    target: ({ id }) => id,
     async run({ id, fingerprint: plan }, actor) {
       const result = await approvePlan(id, {
         ...orderOptions(actor),
         plan,
         onApproved: (incident) =>
-          actor.report({ message: `the plan for ${incident.subject} is approved`, incident: incident.id }),
+          actor.report({
+            message: `the plan for ${incident.subject} is approved`,
+            incident: incident.id,
+            begun: { order: 'approve', incident },
+          }),
       });
-      return outcomeOfOrder(result, 'is repaired');
+      return outcomeOfOrder(result, DONE.approve);
     },
   }),
   reject: action({
     input: v.object({ id: NAME, reason: v.pipe(v.string(), v.regex(/^[^\0]{1,1000}$/)) }),
-    route: ({ id, reason }) => ({ target: id, command: 'reject', flags: [`--reason=${reason}`] }),
+    target: ({ id }) => id,
     async run({ id, reason }, { cluster, by }) {
       const incident = await askAgent(cluster, undefined, (agent) => agent.reject(id, { by, reason }));
       return { message: `the plan for ${incident.subject} is rejected`, incident: incident.id };
@@ -73,7 +88,7 @@ export const ACTIONS = {
   }),
   acknowledge: action({
     input: v.object({ id: NAME }),
-    route: ({ id }) => ({ target: id, command: 'ack' }),
+    target: ({ id }) => id,
     async run({ id }, { cluster, by }) {
       const incident = await askAgent(cluster, undefined, (agent) => agent.acknowledge(id, by));
       return { message: 'nobody is paged for this incident any more', incident: incident.id };
@@ -82,7 +97,7 @@ export const ACTIONS = {
   /** A component is restarted instance by instance, as a rollout. */
   restart: action({
     input: v.object({ target: NAME }),
-    route: ({ target }) => ({ target, command: 'restart' }),
+    target: ({ target }) => target,
     async run({ target }, actor) {
       const begun = `${target} is being restarted`;
       const dataDir = directoryOfComponent(target, actor.cluster);
@@ -95,19 +110,20 @@ export const ACTIONS = {
         });
       // This refuses to stop a database whose writes nobody can save.
       await databaseWarnings(actor.cluster.dataDir, [target]);
-      const onBegun = ({ id }: OrderResult['incident']): void => actor.report({ message: begun, incident: id });
-      return outcomeOfOrder(await giveOrder('restart', target, { ...orderOptions(actor), onBegun }), 'is restarted');
+      const onBegun = (incident: OrderResult['incident']): void =>
+        actor.report({ message: begun, incident: incident.id, begun: { order: 'restart', incident } });
+      return outcomeOfOrder(await giveOrder('restart', target, { ...orderOptions(actor), onBegun }), DONE.restart);
     },
   }),
   pause: action({
     input: v.object({ target: v.exactOptional(NAME), forMs: whole(PAUSE_MS_MAX) }),
-    route: ({ target, forMs }) => ({ target, command: 'pause', flags: [`--for=${Math.ceil(forMs / 1000)}s`] }),
+    target: ({ target }) => target,
     run: ({ target, forMs }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.pause(forMs, { ...scope, by })).then(pauseHas('begun', target)),
   }),
   resume: action({
     input: v.object({ target: v.exactOptional(NAME) }),
-    route: ({ target }) => ({ target, command: 'resume' }),
+    target: ({ target }) => target,
     run: ({ target }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.resume({ ...scope, by })).then(pauseHas('ended', target)),
   }),
@@ -126,7 +142,7 @@ export const ACTIONS = {
       rollOut((options) => cancelRollout(undefined, options), actor, {
         begun: 'the rollout is being cancelled',
         done: 'the rollout is cancelled',
-        isSuccess: isCancelled,
+        cancels: true,
       }),
   }),
   /** `to` is a host or an instance. Without it the primary chooses. */
@@ -170,16 +186,20 @@ function outcomeOfOrder({ ok, unfulfilled, incident: { id, subject, phase } }: O
 interface RolloutGoal {
   readonly begun: string;
   readonly done: string;
-  readonly isSuccess?: (rollout: Rollout) => boolean;
+  readonly cancels?: true;
 }
 
 const ignore = (): void => undefined;
 
-function changeOptions({ sources, by, report }: Actor, begun: string): ChangeOptions {
+function changeOptions({ sources, by, report }: Actor, goal: RolloutGoal): ChangeOptions {
+  const { begun } = goal;
   const onProgress: ChangeOptions['onProgress'] = (rollout, { restraint, waitingFor }) => {
     const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
     const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
-    report({ message: step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}` });
+    report({
+      message: step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}`,
+      begun: { rollout, goal },
+    });
   };
   return { data: sources.config.dataDir, by, onPlanned: ignore, onProgress, onAgentLost: ignore };
 }
@@ -195,17 +215,30 @@ export const restartOnAllHosts = (component: string, actor: Actor): Promise<Prog
 async function rollOut(
   change: (options: ChangeOptions) => Promise<ChangeResult>,
   actor: Actor,
-  { begun, done, isSuccess = isApplied }: RolloutGoal,
+  goal: RolloutGoal,
 ): Promise<Progress> {
   const { config, runtime } = actor.sources;
-  const { rollout, behind } = await change(changeOptions(actor, begun));
-  if (rollout !== undefined && !isSuccess(rollout)) throw failureOf(rollout);
+  const { rollout, behind } = await change(changeOptions(actor, goal));
+  if (rollout !== undefined && !(goal.cancels ? isCancelled : isApplied)(rollout)) throw failureOf(rollout);
   if (behind[0]) throw new OperationError(`host ${behind[0].host} is left out: ${behind[0].reason}`, 'see  reknit status');
   if (rollout === undefined) return { message: 'nothing had to change' };
   const [skipped] = notRestarted(rollout);
   if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
   if (actor.isFollowed) await new Promise<void>((resolve) => runtime.clock.after(pauseAfter(config.dataDir, rollout), resolve));
-  return { message: done };
+  return { message: goal.done };
+}
+
+/** Follows what an earlier agent of this host has begun. @throws OperationError */
+export async function resumeHere(begun: Exclude<Begun, { host: string }>, actor: Actor): Promise<Progress> {
+  const { dataDir } = actor.sources.config;
+  if ('order' in begun) {
+    const ended = await followIncident(dataDir, begun.incident);
+    return outcomeOfOrder(await judgeOrder(begun.order, begun.incident, ended, actor.cluster), DONE[begun.order]);
+  }
+  const { rollout, goal } = begun;
+  const hosts = hostsFor(deploymentIn(dataDir), { fleet: rollout.isOfFleet && !goal.cancels });
+  const answer = { ...rollout, rollout, hosts: [], behind: [], shares: [], subjects: [] };
+  return await rollOut((options) => follow(hosts, answer, options), actor, goal);
 }
 
 function failureOf({ steps = [], cancelledBy, phase }: Rollout): OperationError {

@@ -1,14 +1,22 @@
 // Checks an action, and carries it out here or on the hosts that have its target: one after the other, until the first failure.
-import { AgentError, type DashboardSources, type Peer, type PrepareAction, type Progress } from '@reknit/host/agent';
+
+import {
+  type DashboardSources,
+  OlderHost,
+  type Operation,
+  type PrepareAction,
+  type Progress,
+  type Work,
+} from '@reknit/host/agent';
 import * as v from 'valibot';
 import type { FoundCluster } from '../cluster/find-cluster.js';
-import { hostsIn, type Route, routeOf } from '../cluster/fleet-commands.js';
-import { ACTIONS, type Action, type ActionEntry, type Actor, restartOnAllHosts } from './actions.js';
+import { addressOn, hostsIn, type Route, routeOf } from '../cluster/fleet-commands.js';
+import { followOperation } from '../cluster/follow.js';
+import { ACTIONS, type Action, type ActionEntry, type Actor, type Begun, restartOnAllHosts, resumeHere } from './actions.js';
 import { checked, Refused, refusalOf } from './refusal.js';
 
 const ENTRIES: Readonly<Record<string, ActionEntry>> = ACTIONS;
 const KIND = v.object({ kind: v.picklist(Object.keys(ACTIONS)) });
-const OUTPUT_CHARACTERS_MAX = 1000;
 
 /** @throws Refused */
 export function parseAction(input: unknown): Action {
@@ -19,34 +27,33 @@ export function parseAction(input: unknown): Action {
 
 export const actionPreparer =
   (sources: DashboardSources, cluster: FoundCluster): PrepareAction =>
-  async ({ action: input, by, isFollowed = false }, caller) => {
+  async ({ action: input, by, isFollowed = false, begun: earlier }, caller) => {
     const action = parseAction(input);
-    const target = ENTRIES[action.kind]!.route?.(action).target;
+    const target = ENTRIES[action.kind]!.target?.(action);
     const name = `the action "${[action.kind, target].join(' ').trim()}"`;
-    if (caller === 'peer') {
-      if (target === undefined) throw new Refused('refused', `${name} is not run for another host; use the dashboard there`);
-      sources.runtime.log.log('info', `runs ${name} for ${by}`);
-    }
+    if (caller === 'peer' && target === undefined)
+      throw new Refused('refused', `${name} is not run for another host; use the dashboard there`);
     // What another host has sent is never sent on, so two hosts that disagree on a place cannot form a loop.
     const isRouted = caller !== 'peer' && target !== undefined && sources.config.gossip !== undefined;
-    const run = (actor: Actor): Promise<Progress> => (isRouted ? runOnHostsOf(target, action, actor) : runHere(action, actor));
-    const refuse = (error: unknown): never => {
-      const { code, message } = refusalOf(error);
-      const reworded = withoutBareFlags(message, action);
-      throw reworded === message ? error : new Refused(code, reworded);
+    const work: Work = (record) => {
+      const report: Actor['report'] = ({ begun, ...progress }) =>
+        record({ ...progress, checkpoint: begun && { kind: 'act', action, by, isFollowed, begun } });
+      const actor = { sources, cluster, by, isFollowed, report };
+      if (earlier !== undefined) return resume(earlier as Begun, actor);
+      return isRouted ? runOnHostsOf(target, action, actor) : runHere(action, actor);
     };
-    return { name, work: (report) => run({ sources, cluster, by, isFollowed, report }).catch(refuse) };
+    return { name, work };
   };
 
-/** A page has no command line to which a flag could be added. Refusals come as text, also from older agents. */
-export function withoutBareFlags(message: string, action: Action): string {
-  const { command = action.kind, target = '' } = ENTRIES[action.kind]!.route?.(action) ?? {};
-  const forced = `in a terminal with  reknit ${command} ${target} --force`;
-  return message
-    .replace(/ with --force\b/, ` ${forced}`)
-    .replace(/ add --force\b/, ` force it ${forced}`)
-    .replace(/, or name that host with +--host\b/, '')
-    .replace('type the command on a host', 'use the dashboard of a host');
+/** Nothing new is begun, because the agent may have been away for long. */
+async function resume(begun: Begun, given: Actor): Promise<Progress> {
+  const actor: Actor = { ...given, report: ({ message, incident }) => given.report({ message, incident }) };
+  const outcome = await ('host' in begun
+    ? followOn((await routeOf(actor.cluster.dataDir, { host: begun.host }))!, begun.host, begun.operation, actor)
+    : resumeHere(begun, actor));
+  if (begun.left?.length)
+    throw new Refused('refused', `the agent has exited meanwhile; not changed: host ${begun.left.join(', ')}`);
+  return outcome;
 }
 
 const runHere = (action: Action, actor: Actor): Promise<Progress> => ENTRIES[action.kind]!.run(action, actor);
@@ -69,12 +76,11 @@ async function runInTurn(route: Route, action: Action, actor: Actor): Promise<Pr
   for (const [at, host] of route.hosts.entries()) {
     const left = route.hosts.slice(at + 1);
     const named = ({ message, incident }: Progress): Progress => ({ message: `host ${host}: ${message}`, incident });
-    const report = (progress: Progress): void => actor.report(named(progress));
+    const report: Actor['report'] = (progress) =>
+      actor.report({ ...named(progress), begun: progress.begun && { ...progress.begun, left } });
     const there = { ...actor, by: `${actor.by}@${route.own}`, isFollowed: left.length > 0, report };
     try {
-      results.push(
-        named(await (host === route.own ? runHere(action, there) : route.ask(host, (peer) => runOn(peer, action, there)))),
-      );
+      results.push(named(await (host === route.own ? runHere(action, there) : runOn(route, host, action, there))));
     } catch (error) {
       const { code, message } = refusalOf(error);
       const reason = message.startsWith(`host ${host} `) ? message : named({ message }).message;
@@ -85,30 +91,20 @@ async function runInTurn(route: Route, action: Action, actor: Actor): Promise<Pr
 }
 
 /** Starts the action as an operation of another agent, and follows that to its end. */
-async function runOn(peer: Peer, action: Action, actor: Actor): Promise<Progress> {
+async function runOn(route: Route, host: string, action: Action, actor: Actor): Promise<Progress> {
   const { by, isFollowed, report } = actor;
-  let operation = await peer.call('act', { action, by, isFollowed });
-  if (operation === undefined) return await runAsArguments(peer, action, actor);
-  while (operation?.state === 'running') {
-    report(operation);
-    operation = await peer.call('operation', { id: operation.id, after: operation.sequence });
-  }
-  if (operation === undefined)
-    throw new AgentError('lost', 'its agent was replaced, and the next one may go on with the command');
-  if (operation.state === 'failed') throw new Refused('refused', operation.message);
-  return operation;
+  const operation = await route.ask(host, (peer) => peer.call('act', { action, by, isFollowed }));
+  if (operation !== undefined) return await followOn(route, host, operation, actor);
+  const older = new OlderHost((command) => route.run(host, command), { by, isFollowed });
+  const failure = await older.act(action, ENTRIES[action.kind]!.target!(action)!, (message) => report({ message }));
+  if (failure !== undefined) throw new Refused('refused', failure);
+  return { message: `the action "${action.kind}" has succeeded` };
 }
 
-/** The fallback for an older agent, which starts `reknit`. Its lines are the progress. */
-async function runAsArguments(peer: Peer, action: Action, { by, isFollowed, report }: Actor): Promise<Progress> {
-  const { command, target, flags = [] } = ENTRIES[action.kind]!.route!(action);
-  const output = { stdout: '', stderr: '' };
-  const lastLine = (): string => output.stdout.trim().split(/\n\s*/).at(-1)!;
-  const onOutput = (stream: keyof typeof output, text: string): void => {
-    output[stream] = (output[stream] + text).slice(-OUTPUT_CHARACTERS_MAX);
-    if (stream === 'stdout') report({ message: lastLine() });
-  };
-  const code = await peer.run({ words: [command, target!, ...flags], origin: { by, isFollowed }, onOutput });
-  if (code === 0) return { message: `reknit ${command} ${target} has succeeded` };
-  throw new Refused('refused', output.stderr.trim() || lastLine() || `the command has exited with ${code}`);
+async function followOn(route: Route, host: string, operation: Operation, { report }: Actor): Promise<Progress> {
+  const ended = await followOperation(addressOn(route, host), operation, (running) =>
+    report({ ...running, begun: { host, operation } }),
+  );
+  if (ended.state === 'failed') throw new Refused('refused', ended.message);
+  return ended;
 }

@@ -1,4 +1,5 @@
 // What each route and stream of api.ts does. The server has checked the origin and the token before.
+
 import { hostname } from 'node:os';
 import { connectInProcess, type DashboardSources, type Grant, type Operation, type PrepareAction } from '@reknit/host/agent';
 import type { Command } from '@reknit/host/commands';
@@ -10,6 +11,7 @@ import { subjectsNamed } from '../cluster/agent-request.js';
 import { listRevisions } from '../cluster/apply.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
+import { followOperation } from '../cluster/follow.js';
 import { orElse } from '../common/files.js';
 import { ActionLog } from './action-log.js';
 import { NAME } from './actions.js';
@@ -113,16 +115,10 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
     const { message, incident } = operation;
     await record({ outcome: 'accepted', message, operation }, 'was asked for');
     if (operation.state === 'running')
-      endOf(operation, grant)
+      followOperation(dataDir, operation)
         .then((ended) => record({ outcome: 'accepted', message, operation: ended }, 'has ended'))
         .catch((error: unknown) => runtime.log.log('warn', `cannot record the end of an action: ${refusalOf(error).message}`));
     return { message, incident, operation };
-  }
-
-  async function endOf(begun: Operation, grant: Grant): Promise<Operation> {
-    let latest = begun;
-    while (latest.state === 'running') latest = await send({ kind: 'operation', id: latest.id, after: latest.sequence }, grant);
-    return latest;
   }
 
   async function withProgress(record: RecordedAction, grant: Grant): Promise<RecordedAction> {

@@ -3,7 +3,6 @@
 import { withSectionsOf } from '@reknit/config/read';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
-import { sharedYamlPath } from '../machines/plan-init.js';
 import {
   areEquivalent,
   type FleetFolder,
@@ -33,14 +32,7 @@ const warn = (text: string): void => warnings.publish(`warning: ${text}`);
 
 /** @returns the exit code @throws OperationError */
 export async function forwardToFleet(dir: string, command: Forwarded): Promise<number> {
-  const { words, use } = command;
-  // A host's data directory means nothing on the operator's machine.
-  const cancel = `apply --cancel --fleet${dir === 'fleet' ? '' : ` -f ${sharedYamlPath(dir)}`}`;
-  const onLine: OnLine = (stream, line) =>
-    command.onLine(
-      stream,
-      line.replace(/apply --cancel --data \S+$/, () => cancel),
-    );
+  const { words, use, onLine } = command;
   const folder = readFleetFolder(dir, command.file, use === 'none' ? 'settings' : 'all');
   if (folder.settings.fleet?.remoteCommands !== true)
     throw invalidError(
@@ -52,9 +44,7 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
   const runner = hosts.find(isActive);
   if (runner === undefined) throw unreachableError(`no running host of ${dir} can be reached`, 'start them with  reknit install');
   onLine('stderr', `The fleet of ${folder.file}, through host ${runner.name}:`);
-  return use === 'none'
-    ? (await runner.reknit(words, { onLine })).code
-    : await applyThrough(runner, hosts, folder, { ...command, onLine });
+  return use === 'none' ? (await runner.reknit(words, { onLine })).code : await applyThrough(runner, hosts, folder, command);
 }
 
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;

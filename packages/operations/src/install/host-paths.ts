@@ -11,9 +11,10 @@ export const LOCKS = { run: '/run/reknit-install.lock', restart: '/run/reknit-in
 
 /**
  * The first lines of each script. `record` has a line "DIGEST PATH" for each file as it was installed, which tells it from an edited
- * one. `pending` exists from the moment that the host's program or settings change until it is healthy with them.
+ * one. `pending` exists from the moment that the host's program or settings change until it is healthy with them. REKNIT_FLEET_FOLDER
+ * tells a command that its reader is on the operator's machine.
  */
-export const variablesOf = ({ configDir, data, program }: FleetFolder): string =>
+export const variablesOf = ({ configDir, data, program, dir }: FleetFolder): string =>
   `etc=${shellWord(configDir)} data=${shellWord(data)} program=${shellWord(program)}
 record="$etc/.installed" pending="$etc/.restart-pending"
-export REKNIT_DATA="$data"`;
+export REKNIT_DATA="$data" REKNIT_FLEET_FOLDER=${shellWord(dir)}`;

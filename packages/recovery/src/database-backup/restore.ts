@@ -4,7 +4,7 @@ import { formatAt, isoTime, type Millis, speaks } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { Call } from '../replication/driver.js';
 import { generationOf, historyOf, MAIN_HISTORY, newHistory } from '../replication/generation.js';
-import { isSuperseded, RESTORED_RECORD_FORMAT, type Restoring, type Undo } from '../replication/record.js';
+import { isSuperseded, RESTORED_RECORD_FORMAT, type Undo } from '../replication/record.js';
 import { isForeign } from '../replication/replica.js';
 import { mayBePrimary } from '../replication/step.js';
 import type { BackupSource } from './driver.js';
@@ -29,6 +29,16 @@ export interface RestoreRequest {
   readonly isApproved?: boolean | undefined;
   /** The backup may be that of another database than the one that runs. */
   readonly force?: boolean | undefined;
+  /** Gets what the next agent needs to report the outcome of a restore in place. That agent passes it as `staged`, and only waits. */
+  readonly onStaged?: (staged: Staged) => void;
+  readonly staged?: Staged;
+}
+
+interface Staged {
+  readonly dataset: string;
+  /** By the wall clock. */
+  readonly begunAt: number;
+  readonly result: DatabaseRestore;
 }
 
 export interface DatabaseRestore {
@@ -66,6 +76,7 @@ interface Context {
 export async function restoreDatabase(request: RestoreRequest, context: Context): Promise<DatabaseRestore> {
   const { ports, calls, call } = context;
   const { into, from } = request;
+  if (request.staged !== undefined) return await completeRestore(request.staged, context);
   const begunAt = ports.clock.now();
   const tookMs = (): Millis => Math.round(ports.clock.now() - begunAt);
   const histories = new Histories(ports, calls, from);
@@ -95,28 +106,37 @@ function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: Ch
 
 /** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
 async function restoreInPlace(
-  { by }: RestoreRequest,
+  { by, onStaged }: RestoreRequest,
   { plan, source }: { readonly plan: DatabaseRestore; readonly source: ChosenHistory },
   context: Context,
 ): Promise<DatabaseRestore> {
   const { ports, call } = context;
+  const begunAt = ports.clock.wall();
   const begun = source.owner === 'self' ? undefined : newHistory(ports.clock.wall(), ports.newId());
   const target = { generation: nextGeneration(ports), history: begun ?? source.name };
   const { time, dataset } = await source.reader.restore({ to: plan.to, target }, call);
   const canUndo = source.owner === 'self' || (source.owner === 'other' && context.isBackedUp);
   const { warnings, undo } = canUndo ? await prepareUndo(source, context) : { ...plan, undo: undefined };
   await requireReplaceable(ports, source.owner);
-  await install({ on: ports.name, dataset, time, by, undo }, context).finally(() => ports.role.requestRestore(undefined));
-  const unstored = plan.hasBackup ? await storeNewestWrites(context, 'the restored data') : [];
-  return {
+  const result: DatabaseRestore = {
     ...plan,
     outcome: 'restored',
     time,
-    warnings: [...warnings, ...unstored],
+    warnings,
     newHistory: plan.hasBackup ? begun : undefined,
     undoTo: undo?.to,
     undoHistory: undo?.history,
   };
+  onStaged?.({ dataset, begunAt, result });
+  ports.role.requestRestore({ on: ports.name, dataset, time, by, undo });
+  return await completeRestore({ dataset, begunAt, result }, context);
+}
+
+async function completeRestore({ dataset, begunAt, result }: Staged, context: Context): Promise<DatabaseRestore> {
+  const { role, clock } = context.ports;
+  await awaitInstalled(dataset, context).finally(() => role.requestRestore(undefined));
+  const unstored = result.hasBackup ? await storeNewestWrites(context, 'the restored data') : [];
+  return { ...result, warnings: [...result.warnings, ...unstored], tookMs: Math.round(clock.wall() - begunAt) };
 }
 
 /** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
@@ -242,11 +262,9 @@ function awaitsAdoption(ports: BackupPorts): boolean {
 }
 
 /** Resolves once a primary has verified a write on the restored data. */
-async function install(restoring: Restoring, { ports, call }: Context): Promise<void> {
+async function awaitInstalled(dataset: string, { ports, call }: Context): Promise<void> {
   const { clock, role } = ports;
-  const { dataset } = restoring;
   let [told, toldAt] = ['', clock.now()];
-  role.requestRestore(restoring);
   for (; !call.signal.aborted; await sleep(clock, LOOK_EVERY_MS)) {
     const [own, { record }] = [role.report(), role];
     if ([own, ...heardOthers(ports)].some(({ term, observation }) => term?.isVerified && observation?.dataset === dataset))

@@ -369,10 +369,11 @@ function brakeQuestion(action: Intent, { subject, incident, view }: WhyNotQuesti
 
 function majority(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { majorityRisk, condition } = question.view;
+  const order = action === 'rebuild' ? 'repair' : action;
   if (majorityRisk !== undefined && condition !== 'down')
     return reasonIf(
       'majority',
-      `a ${action === 'rebuild' ? 'repair' : action} of ${question.subject} ${majorityRisk}; wait for it, or accept the outage with --force`,
+      `a ${order} of ${question.subject} ${majorityRisk}; wait for it, or accept the outage with  reknit ${order} ${question.subject} --force`,
       'reknit status',
     );
   const asked = brakeQuestion(action, question);

@@ -1,8 +1,9 @@
 // The entries of the command table for the backup of a database. Each starts a long operation, whose `result` is the engine's.
+import type { Engine } from '@reknit/recovery';
 import * as v from 'valibot';
 import { command } from './entry.js';
 import { flag, number, oneOf, text } from './fields.js';
-import { OPERATION } from './long-operations.js';
+import { OPERATION, type Work } from './long-operations.js';
 
 const PATH = v.pipe(v.string(), v.startsWith('/'));
 
@@ -16,6 +17,20 @@ const SOURCE = v.object({
   caFile: v.exactOptional(PATH),
 });
 
+type Request = Parameters<ReturnType<Engine['backupOf']>['restore']>[0] & { readonly component: string };
+
+const restoring =
+  (engine: Engine, { component, ...request }: Request): Work =>
+  async (report) => {
+    const onStaged: Request['onStaged'] = (staged) =>
+      report({
+        message: 'the restored data are complete',
+        checkpoint: { kind: 'restore-database', component, by: request.by, staged },
+      });
+    const result = await engine.backupOf(component).restore({ ...request, onStaged }, (message) => report({ message }));
+    return { result, message: result.outcome };
+  };
+
 const RESTORE = command({
   input: v.object({
     component: text(),
@@ -28,21 +43,19 @@ const RESTORE = command({
     force: v.optional(flag()),
   }),
   result: OPERATION,
-  callers: ['socket'],
+  callers: ['socket', 'peer'],
   runsOn: 'component-host',
   changes: true,
-  handle: ({ component, ...request }, { engine, operations }) =>
-    operations.start(`the restore of ${component}`, async (report) => {
-      const result = await engine.backupOf(component).restore(request, (message) => report({ message }));
-      return { result, message: result.outcome };
-    }),
+  handle: (request, { engine, operations }) =>
+    operations.start(`the restore of ${request.component}`, restoring(engine, request)),
+  resume: (request: Request, { engine }) => restoring(engine, request),
 });
 
 export const DATABASE_BACKUP_COMMANDS = {
   'database-backup': command({
     input: v.object({ component: text(), job: oneOf(['now', 'new-place', 'verify', 'list']) }),
     result: OPERATION,
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'component-host',
     changes: false,
     handle: ({ component, job }, { engine, operations }) =>

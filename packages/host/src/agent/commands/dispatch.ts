@@ -1,25 +1,33 @@
 // The one way into the command table, behind the control socket, the dashboard's routes and the link between agents.
+
 import * as v from 'valibot';
 import { AgentError } from '../agent-error.js';
-import { UNKNOWN_COMMAND } from '../control-protocol.js';
+import { STILL_STARTING, UNKNOWN_COMMAND } from '../control-protocol.js';
 import type { AgentParts, CommandEntry, Dispatch } from './entry.js';
+import { type Named, otherHostOf } from './forward.js';
 import { LongOperations } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
 import { COMMANDS } from './table.js';
 
 export function createDispatch(parts: AgentParts, table: Readonly<Record<string, CommandEntry>> = COMMANDS): Dispatch {
-  const operations = new LongOperations(parts.runtime);
+  const operations = new LongOperations(parts.runtime, parts.config, parts.hasStopped);
+  operations.resume((checkpoint) => table[checkpoint.kind]!.resume!(checkpoint as never, parts));
   const known = v.object({ kind: v.picklist(Object.keys(table)) });
-  return async (command, caller) => {
+  return async (command, caller, connection) => {
     const { kind } = parse(known, command);
     const entry = table[kind]!;
     if (!entry.callers.includes(caller))
       throw new AgentError('refused', `"${kind}" is not open to the caller "${caller}", only to ${entry.callers.join(', ')}`);
-    const input: { subject?: string; id?: string } = parse(entry.input, command);
-    if (entry.runsOn === 'subject-host') requireSubject(parts.engine, input.subject);
+    const input: Named & { by?: string } = parse(entry.input, command);
+    // What a peer has sent is never sent on, so no loop can form. An action is routed as a whole, and events tell only of this host.
+    const mayForward = caller === 'socket' && entry.callers.includes('peer') && connection?.isSubscribed !== true;
+    const host = mayForward && parts.config.gossip?.remoteCommands === true ? otherHostOf(entry.runsOn, input, parts) : undefined;
+    if (host !== undefined) return await parts.forward(host, { ...input, kind });
+    if (entry.runsOn !== 'any-host' && input.subject !== undefined) requireSubject(parts.engine, input.subject);
     if (entry.runsOn === 'incident-host') input.id = findIncident(parts.engine.incidents(), input.id!).id;
-    parts.runtime.log.log('debug', 'runs a command', { kind, caller });
-    return await entry.handle(input, { ...parts, caller, operations });
+    const level = caller === 'peer' && input.by !== undefined ? 'info' : 'debug';
+    parts.runtime.log.log(level, 'runs a command', { kind, caller, by: input.by ?? '' });
+    return await entry.handle(input, { ...parts, ...connection, caller, operations });
   };
 }
 
@@ -32,5 +40,5 @@ function parse<Value>(schema: v.GenericSchema<unknown, Value>, command: unknown)
 /** Serves a transport that listens before the agent is complete. */
 export const deferredDispatch =
   (current: () => Dispatch | undefined): Dispatch =>
-  (command, caller) =>
-    current()?.(command, caller) ?? Promise.reject(new AgentError('refused', 'the agent is still starting; try again'));
+  (...call) =>
+    current()?.(...call) ?? Promise.reject(new AgentError('refused', STILL_STARTING));

@@ -6,6 +6,7 @@ import type { Engine, Why } from '@reknit/recovery';
 import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
+import type { AgentConfig } from '../agent-config.js';
 import type { ChannelResult } from '../channels/test-pages.js';
 import type { FleetReply } from '../desired/fleet-messages.js';
 import type { Specification } from '../desired/specification.js';
@@ -27,13 +28,29 @@ export type Caller =
   | 'action';
 
 /** Checks a command and its caller, and runs it. The message of a rejection is meant for the caller. */
-export type Dispatch = (command: unknown, caller: Caller) => Promise<unknown>;
+export type Dispatch = (command: unknown, caller: Caller, connection?: Connection) => Promise<unknown>;
+
+/** What the transport adds to a command. */
+export interface Connection {
+  /** The caller follows the events of this agent. */
+  readonly isSubscribed?: boolean;
+  /** Sends the output of the task to the caller. @returns its exit code */
+  readonly runTask?: ((request: TaskRequest) => Promise<number>) | undefined;
+}
+
+export interface TaskRequest {
+  readonly name: string;
+  readonly input: unknown;
+  readonly by: string;
+}
 
 export interface ActionRequest {
   readonly action: unknown;
   readonly by: string;
   /** Another host is changed after this one. */
   readonly isFollowed?: boolean;
+  /** What an earlier agent has begun for this action. It is then only followed. */
+  readonly begun?: unknown;
 }
 
 /** Checks an action of the dashboard, and returns the work that carries it out. */
@@ -53,6 +70,9 @@ export interface FleetCommands {
 
 /** Handlers reach the machine only through these, so they also run in virtual time. */
 export interface AgentParts {
+  readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip'>;
+  /** Sends a command to the agent of another host. */
+  readonly forward: (host: string, command: { readonly kind: string }) => Promise<unknown>;
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
@@ -73,9 +93,10 @@ export interface AgentParts {
   readonly useStore: (store: ExistingEtcd) => void;
   /** Ends the agent. */
   readonly stop: () => void;
+  readonly hasStopped: () => boolean;
 }
 
-export interface Context extends AgentParts {
+export interface Context extends AgentParts, Connection {
   readonly caller: Caller;
   readonly operations: LongOperations;
 }
@@ -86,13 +107,15 @@ export interface CommandEntry<Input = object, Result extends v.GenericSchema = v
   readonly result: Result;
   readonly callers: readonly Caller[];
   /**
-   * The host that has the input's `subject`, incident `id` or `component`. `dispatch` refuses a subject or an incident that is not
-   * known here, and completes the beginning of an id. A component is checked by whoever changes it.
+   * The host that runs the input's `subject`, declares its `subject` or `component`, or has the incident or the operation of its `id`.
+   * `dispatch` forwards the command there. It refuses an unknown subject or incident, and completes the beginning of an id.
    */
-  readonly runsOn: 'any-host' | 'subject-host' | 'incident-host' | 'component-host';
+  readonly runsOn: 'any-host' | 'subject-host' | 'component-host' | 'incident-host' | 'operation-host';
   /** Whether it can change what runs, or how that is repaired and paged. */
   readonly changes: boolean;
   handle(input: Input, context: Context): NoInfer<v.InferOutput<Result> | Promise<v.InferOutput<Result>>>;
+  /** Continues an operation that an earlier agent has left at this checkpoint. */
+  resume?(checkpoint: never, context: AgentParts): Work;
 }
 
 /** Infers the types of the handler from the schemas. */

@@ -66,7 +66,7 @@ export const MOVE_COMMANDS = {
   'plan-stop': command({
     input: v.object({}),
     result: list(MOVE_STEP),
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'any-host',
     changes: false,
     handle: async (_, { engine }) => (await engine.moves?.planStop()) ?? [],
@@ -75,7 +75,7 @@ export const MOVE_COMMANDS = {
   'stop-component': command({
     input: v.object({ component: NAME, by: NAME }),
     result: v.object({ remaining: texts() }),
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'any-host',
     changes: true,
     async handle({ component, by }, { engine, rollouts }) {

@@ -1,5 +1,6 @@
 // What the commands return. The schemas of `--json` are composed of the same parts.
 
+import type { ProcessComponent } from '@reknit/drivers';
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -34,6 +35,13 @@ export interface AgentStatus extends EngineStatus {
   readonly backup?: BackupReport | undefined;
   /** It is absent unless it was asked for. Agents of earlier versions never send it. */
   readonly evidence?: HealthEvidence | undefined;
+}
+
+/** What one host declares. */
+export interface Declared {
+  readonly dataDir: string;
+  readonly nodes: readonly { readonly name: string }[];
+  readonly components?: readonly ProcessComponent[] | undefined;
 }
 
 const SCOPE = { subject: v.optional(text('absent: everything')), by: text() };

@@ -2,7 +2,7 @@
 import { messageOf } from '@reknit/base';
 import type { FromAgent } from '../control-protocol.js';
 import type { EventLog } from '../event-log.js';
-import type { Caller, Dispatch } from './entry.js';
+import type { Caller, Connection, Dispatch } from './entry.js';
 import type { Command } from './table.js';
 
 export interface CommandTarget {
@@ -20,24 +20,25 @@ export function openSession(
   { dispatch, events }: CommandTarget,
   caller: Caller,
   send: (message: FromAgent) => void,
+  runTask?: Connection['runTask'],
 ): CommandSession {
   let isOpen = true;
-  let unfollow = (): void => undefined;
+  let unfollow: (() => void) | undefined;
   return {
     async answer(id, command) {
       try {
-        send({ id, result: await dispatch(command, caller) });
+        send({ id, result: await dispatch(command, caller, { runTask, isSubscribed: unfollow !== undefined }) });
       } catch (error) {
         return send({ id, error: messageOf(error) });
       }
-      const accepted = command as Command;
-      if (accepted.kind !== 'subscribe' || !isOpen) return;
-      unfollow();
+      const accepted = command as Command | null;
+      if (accepted?.kind !== 'subscribe' || !isOpen) return;
+      unfollow?.();
       unfollow = events.follow(accepted.after, (event) => send({ event }));
     },
     end() {
       isOpen = false;
-      unfollow();
+      unfollow?.();
     },
   };
 }

@@ -12,15 +12,27 @@ import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-mes
 import type { Declaration } from '../desired/rollout.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
 import { stopHost } from '../stop-host.js';
+import { markStopping } from '../stop-mark.js';
 import { DATABASE_BACKUP_COMMANDS } from './database-backup.js';
-import { type Context, command, type Dashboard, type FleetCommands } from './entry.js';
+import { type ActionRequest, type AgentParts, type Context, command, type Dashboard, type FleetCommands } from './entry.js';
 import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
 import { LOG_LINES, LOG_QUERY } from './log-lines.js';
 import { OPERATION } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
-import { APPLY_ANSWER, DASHBOARD_LOGIN, MODE, PAGES_TEST, PAUSE, ROLLOUT_REPORT, STATUS, SWITCHOVER, WHY } from './results.js';
+import {
+  APPLY_ANSWER,
+  DASHBOARD_LOGIN,
+  type Declared,
+  MODE,
+  PAGES_TEST,
+  PAUSE,
+  ROLLOUT_REPORT,
+  STATUS,
+  SWITCHOVER,
+  WHY,
+} from './results.js';
 import { ROSTER_COMMANDS } from './roster-commands.js';
 
 /** The handler's refusal can say what is wrong with such a field, while that of `dispatch` is fixed. */
@@ -45,7 +57,7 @@ export const COMMANDS = {
   status: command({
     input: v.object({ withEvidence: v.exactOptional(flag()) }),
     result: STATUS,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'any-host',
     changes: false,
     async handle({ withEvidence }, { engine, runtime, specification, describe }) {
@@ -53,11 +65,33 @@ export const COMMANDS = {
       return { ...engine.status(), process: runtime.processes.self, declaration: specification.report, evidence, ...describe() };
     },
   }),
+  /** Another host checks a command against this, as a command on this host does against the agent's file. */
+  declaration: command({
+    input: v.object({}),
+    result: anyObject() as v.GenericSchema<Declared>,
+    callers: ['peer'],
+    runsOn: 'any-host',
+    changes: false,
+    handle: (_, { config: { dataDir, nodes }, specification: { declaration } }) => ({
+      dataDir,
+      nodes: nodes.map(({ name }) => ({ name })),
+      components: declaration.components,
+    }),
+  }),
+  /** Runs the part of a command that needs this host's files. The task checks its input, and its output has its result. */
+  task: command({
+    input: v.object({ name: TEXT, input: v.unknown(), by: TEXT }),
+    result: v.object({ code: number() }),
+    callers: ['peer'],
+    runsOn: 'any-host',
+    changes: true,
+    handle: async (request, { runTask }) => ({ code: await runTask!(request) }),
+  }),
   /** The oldest comes first. */
   incidents: command({
     input: v.object({}),
     result: list(INCIDENT),
-    callers: ['socket'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'any-host',
     changes: false,
     handle: (_, { engine }) => engine.incidents(),
@@ -65,7 +99,7 @@ export const COMMANDS = {
   incident: command({
     input: v.object({ id: TEXT }),
     result: INCIDENT,
-    callers: ['socket'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
     changes: false,
     handle: ({ id }, { engine }) => findIncident(engine.incidents(), id),
@@ -89,16 +123,20 @@ export const COMMANDS = {
   'planned-stop': command({
     input: v.object({ subject: TEXT, forMs: DURATION, by: TEXT }),
     result: v.object({ outcome: STOP_OUTCOME }),
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'subject-host',
     changes: true,
-    handle: async ({ subject, forMs, by }, { engine }) => ({ outcome: (await engine.plannedStop(subject, forMs, by))! }),
+    async handle({ subject, forMs, by }, { engine, caller, config }) {
+      if (caller === 'peer' && config.nodes.some(({ name }) => name === subject))
+        throw new AgentError('refused', `${subject} is a member of the store, which only its own host can stop`);
+      return { outcome: (await engine.plannedStop(subject, forMs, by))! };
+    },
   }),
   /** Stops gracefully, starts and verifies. `force` does so even if that costs the majority. */
   restart: command({
     input: v.object({ subject: TEXT, by: TEXT, force: flag() }),
     result: WITH_INCIDENT,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'subject-host',
     changes: true,
     handle: async (order, { engine }) => ({ incident: await engine.restart(order.subject, order) }),
@@ -107,7 +145,7 @@ export const COMMANDS = {
   mend: command({
     input: v.object({ action: oneOf(['repair', 'replace']), subject: TEXT, by: TEXT, force: flag() }),
     result: WITH_INCIDENT,
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'subject-host',
     changes: true,
     handle: async (order, { engine }) => ({ incident: await engine.mend(order.subject, order) }),
@@ -116,7 +154,7 @@ export const COMMANDS = {
   reload: command({
     input: v.object({ subject: TEXT, by: TEXT }),
     result: WITH_INCIDENT,
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'subject-host',
     changes: true,
     handle: async ({ subject, by }, { engine }) => ({
@@ -127,7 +165,7 @@ export const COMMANDS = {
   approve: command({
     input: v.object({ id: TEXT, by: TEXT, fingerprint: v.exactOptional(TEXT) }),
     result: WITH_INCIDENT,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
     changes: true,
     handle: async (answer, { engine }) => ({ incident: await engine.approve(answer.id, answer) }),
@@ -135,7 +173,7 @@ export const COMMANDS = {
   reject: command({
     input: v.object({ id: TEXT, by: TEXT, reason: TEXT }),
     result: WITH_INCIDENT,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
     changes: true,
     handle: ({ id, by, reason }, { engine }) => ({ incident: engine.reject(id, { by }, reason) }),
@@ -144,7 +182,7 @@ export const COMMANDS = {
   acknowledge: command({
     input: v.object({ id: TEXT, by: TEXT }),
     result: WITH_INCIDENT,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
     changes: true,
     handle: ({ id, by }, { engine }) => ({ incident: engine.acknowledge(id, by) }),
@@ -153,8 +191,8 @@ export const COMMANDS = {
   mode: command({
     input: v.object({ ...SCOPE, mode: MODE_NAME, until: v.exactOptional(number()) }),
     result: v.object({ modes: list(MODE) }),
-    callers: ['socket'],
-    runsOn: 'subject-host',
+    callers: ['socket', 'peer'],
+    runsOn: 'component-host',
     changes: true,
     handle: (input, { engine }) =>
       onceShared(engine, { modes: engine.setMode({ ...input, mode: modeOf(input.mode, input.until) }) }),
@@ -163,16 +201,16 @@ export const COMMANDS = {
   pause: command({
     input: v.object({ ...SCOPE, forMs: DURATION }),
     result: PAUSES,
-    callers: ['socket', 'action'],
-    runsOn: 'subject-host',
+    callers: ['socket', 'action', 'peer'],
+    runsOn: 'component-host',
     changes: true,
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.pause(input) }),
   }),
   resume: command({
     input: v.object(SCOPE),
     result: PAUSES,
-    callers: ['socket', 'action'],
-    runsOn: 'subject-host',
+    callers: ['socket', 'action', 'peer'],
+    runsOn: 'component-host',
     changes: true,
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.resume(input) }),
   }),
@@ -230,12 +268,12 @@ export const COMMANDS = {
     changes: true,
     handle: ({ order }, context) => fleetOf(context).answer(order),
   }),
-  /** Restarts its instances one by one, as a rollout. */
+  /** Restarts its instances on this host one by one, as a rollout. */
   'restart-component': command({
     input: v.object({ component: TEXT, by: TEXT }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    runsOn: 'component-host',
+    runsOn: 'any-host',
     changes: true,
     handle: ({ component, by }, { rollouts }) => rollouts.restart(component, by),
   }),
@@ -243,7 +281,7 @@ export const COMMANDS = {
   rollout: command({
     input: v.object({ after: number() }),
     result: ROLLOUT_REPORT,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'any-host',
     changes: false,
     handle: ({ after }, { specification }) => specification.reportAfter(after),
@@ -252,7 +290,7 @@ export const COMMANDS = {
   switchover: command({
     input: v.object({ component: TEXT, to: v.optional(TEXT), by: TEXT }),
     result: SWITCHOVER,
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',
     changes: true,
     handle: (order, { engine }) => engine.switchover(order),
@@ -320,13 +358,15 @@ export const COMMANDS = {
       const { name, work } = await dashboardOf(context).prepareAction(request, context.caller);
       return await context.operations.start(name, work);
     },
+    resume: (request: ActionRequest, parts) => async (report) =>
+      (await dashboardOf(parts).prepareAction(request, 'page')).work(report),
   }),
   /** Answers as soon as the operation's sequence differs from `after`, or else after a few seconds. */
   operation: command({
     input: v.object({ id: TEXT, after: number() }),
     result: OPERATION,
-    callers: ['socket', 'page', 'viewer', 'peer'],
-    runsOn: 'any-host',
+    callers: ['socket', 'page', 'viewer', 'peer', 'action'],
+    runsOn: 'operation-host',
     changes: false,
     handle: ({ id, after }, { operations }) => operations.read(id, after),
   }),
@@ -336,12 +376,14 @@ export const COMMANDS = {
   'stop-all': command({
     input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),
     result: v.object({ outcomes: v.record(v.string(), STOP_OUTCOME), moves: v.optional(list(MOVE_STEP)) }),
-    callers: ['socket'],
+    callers: ['socket', 'peer'],
     runsOn: 'any-host',
     changes: true,
-    async handle(request, { rollouts, engine, runtime, stop }) {
+    async handle(request, { rollouts, engine, runtime, stop, caller, config }) {
       rollouts.interrupt();
       const result = await stopHost(engine, request);
+      // A command on this host leaves the mark itself.
+      if (caller === 'peer') markStopping(config.dataDir);
       // The answer must be sent before the agent stops.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);
       return result;
@@ -351,7 +393,7 @@ export const COMMANDS = {
   subscribe: command({
     input: v.object({ after: number() }),
     result: v.object({ subscribed: flag() }),
-    callers: ['socket', 'action'],
+    callers: ['socket', 'action', 'peer'],
     runsOn: 'any-host',
     changes: false,
     handle: () => ({ subscribed: true }),
@@ -381,7 +423,7 @@ function fleetOf({ fleetRollouts }: Context): FleetCommands {
   return fleetRollouts;
 }
 
-function dashboardOf({ dashboard }: Context): Dashboard {
+function dashboardOf({ dashboard }: AgentParts): Dashboard {
   if (dashboard === undefined) throw new AgentError('refused', 'this agent serves no dashboard');
   return dashboard;
 }

@@ -1,16 +1,18 @@
 // The session on which a command runs on another host. It shares the agents' port, their TLS and their sealed frames.
 //
 //   caller → nonce and MARK    agent → nonce    agent → ready    and then one of
-//   caller → call, a command of the table    agent → result or error
-//   caller → run, the arguments of `reknit`    agent → output …, exit
+//   caller → call …, commands of the table    agent → result or error for each, events once subscribed, the output of a task
+//   caller → run, for older versions (arguments.ts)    agent → output …, exit
 //
 // An agent that takes no commands ends the session at the first frame, as older versions do, because its length is not a nonce's.
 // A session that opens with NAMES_MARK is open without `fleet.remoteCommands` too. Its only result is the names of the instances.
 // The caller sends nothing before `ready` has proved the secret.
+
 import { type ClusterSecret, parseJson, utf8Encode } from '@reknit/base';
 import { type Clock, MAX_FRAME_BYTES, type Session, type Timer } from '@reknit/runtime';
 import * as v from 'valibot';
 import { type End, NONCE_BYTES, type Nonces, Sealer } from '../gossip/seal.js';
+import { ORIGIN } from './arguments.js';
 
 export const MARK = 1;
 export const NAMES_MARK = 2;
@@ -18,24 +20,18 @@ export const NAMES_MARK = 2;
 export const opensCommand = (frame: Uint8Array): boolean =>
   frame.length === NONCE_BYTES + 1 && (frame[NONCE_BYTES] === MARK || frame[NONCE_BYTES] === NAMES_MARK);
 
-const ORIGIN = v.object({
-  by: v.string(),
-  /** The digest of the caller's reknit.yaml. The copy on this host must be equal. */
-  digest: v.optional(v.string()),
-  /** Another host is changed after this one. */
-  isFollowed: v.optional(v.boolean()),
-});
-
-export type Origin = Readonly<v.InferOutput<typeof ORIGIN>>;
 export type Message = v.InferOutput<typeof MESSAGE>;
 
+const ID = v.optional(v.number());
 const MESSAGE = v.variant('kind', [
   // Older agents take only arguments, and leave `takesCalls` out.
   v.object({ kind: v.literal('ready'), takesCalls: v.optional(v.boolean()) }),
   v.object({ kind: v.literal('alive') }),
-  v.object({ kind: v.literal('call'), command: v.unknown() }),
-  v.object({ kind: v.literal('result'), result: v.unknown() }),
-  v.object({ kind: v.literal('error'), text: v.string() }),
+  // An agent of 0.3.0 answers one call in each session, and names no id.
+  v.object({ kind: v.literal('call'), id: ID, command: v.unknown() }),
+  v.object({ kind: v.literal('result'), id: ID, result: v.unknown() }),
+  v.object({ kind: v.literal('error'), id: ID, text: v.string() }),
+  v.object({ kind: v.literal('event'), event: v.any() }),
   v.object({ kind: v.literal('run'), words: v.pipe(v.array(v.string()), v.readonly()), origin: ORIGIN }),
   v.object({ kind: v.literal('output'), stream: v.picklist(['stdout', 'stderr']), text: v.string() }),
   v.object({ kind: v.literal('exit'), code: v.number() }),
@@ -92,12 +88,4 @@ export class Channel {
       this.#timer = this.#nextRound();
     });
   }
-}
-
-/** The command on the other host finds its origin in this variable, as JSON. */
-export const ORIGIN_VARIABLE = 'REKNIT_ORIGIN';
-
-export function originIn(environment: NodeJS.ProcessEnv): Origin | undefined {
-  const origin = v.safeParse(ORIGIN, parseJson(environment[ORIGIN_VARIABLE] ?? ''));
-  return origin.success ? origin.output : undefined;
 }

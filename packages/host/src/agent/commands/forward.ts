@@ -1,0 +1,45 @@
+// Finds the host on which a command runs.
+import { FRESH_MS, type HealthEvidence } from '@reknit/recovery';
+import type { AgentParts, CommandEntry } from './entry.js';
+
+export type Named = Partial<Record<'subject' | 'component' | 'id', string>>;
+
+/** Returns undefined if the command is for this host, or if no host that reports has what it names. */
+export function otherHostOf(
+  runsOn: CommandEntry['runsOn'],
+  { subject, component, id }: Named,
+  parts: AgentParts,
+): string | undefined {
+  const { engine, specification, config } = parts;
+  const name = subject ?? component ?? id;
+  if (runsOn === 'any-host' || name === undefined) return undefined;
+  const stateHere = () => engine.status().subjects.find((each) => each.subject === name)?.state;
+  const isHere = {
+    'subject-host': () => (stateHere() ?? 'elsewhere') !== 'elsewhere',
+    'component-host': () => stateHere() !== undefined || specification.declaration.components.some((each) => each.name === name),
+    'incident-host': () => engine.incidents().some((each) => each.id.startsWith(name)),
+    'operation-host': () => name.endsWith(`@${config.gossip?.host}`),
+  };
+  if (isHere[runsOn]()) return undefined;
+  if (runsOn === 'operation-host') return name.split('@')[1];
+  const hosts = engine.evidence()?.hosts ?? [];
+  const found = hostsIn(hosts, name);
+  return hosts.find((host) => host.isLocal !== true && (host.ageMs ?? Number.NaN) <= FRESH_MS && found.includes(host.name))?.name;
+}
+
+/** A host that has never reported is found by what the others say of the places. */
+export function hostsIn(hosts: HealthEvidence['hosts'], target: string): readonly string[] {
+  const all = hosts.flatMap(({ name, isLocal, report }) =>
+    (report?.subjects ?? []).map((each) => ({ ...each, isLocal, host: each.activity === 'elsewhere' ? each.placedOn : name })),
+  );
+  // The last report of a lost host still claims what has moved since, so this host's own knowledge of a subject comes first.
+  const current = all.filter(
+    (each) => each.isLocal || !all.some((own) => own.isLocal && own.subject === each.subject && own.host),
+  );
+  const named = current.filter(({ subject, component }) => subject === target || component === target);
+  // The id of an incident begins with its subject, and has two more parts.
+  const ofIncident = current.filter(
+    ({ subject }) => target.startsWith(`${subject}-`) && /^[a-z]\w*(-\w*)?$/.test(target.slice(subject.length + 1)),
+  );
+  return (named.length > 0 ? named : ofIncident).flatMap(({ host }) => host ?? []);
+}

@@ -1,0 +1,33 @@
+// Runs a task for another host. A task reads this host's files, which may take seconds, so it gets a thread: a stalled agent would
+// lose its leases. The thread has the agent's own script, which lists the tasks, because they lie on a higher floor.
+import { once } from 'node:events';
+import { realpathSync } from 'node:fs';
+import type { Readable } from 'node:stream';
+import { Worker } from 'node:worker_threads';
+import type { TaskRequest } from '../commands/entry.js';
+
+export interface JobOptions {
+  readonly dataDir: string;
+  readonly host: string;
+  /** The program and the script that start `reknit`. */
+  readonly reknit: readonly [string, ...string[]];
+}
+
+export interface Job extends Readonly<Record<'stdout' | 'stderr', Readable | null>> {
+  /** Resolves with the exit code, once all output is read. */
+  readonly ended: Promise<number>;
+  kill(): void;
+}
+
+const HEAP_MB_MAX = 1024;
+
+export function startTask(task: TaskRequest, { dataDir, reknit }: JobOptions): Job {
+  const thread = new Worker(realpathSync(reknit.at(-1)!), {
+    workerData: { task },
+    env: { ...process.env, REKNIT_DATA: dataDir },
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
+    stdout: true,
+  });
+  const ended = Promise.all([once(thread, 'exit'), once(thread.stdout, 'end')]).then(([[code]]) => code);
+  return { stdout: thread.stdout, stderr: null, ended, kill: () => void thread.terminate() };
+}

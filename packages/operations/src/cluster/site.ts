@@ -1,0 +1,37 @@
+// The agent that an operation is about: that of a data directory here, or that of another host of the fleet.
+import type { AgentConnection, Declared, Origin } from '@reknit/host/agent';
+import { readAgentConfig } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
+import { type ClusterChoice, type FoundCluster, findCluster } from './find-cluster.js';
+
+/** It has no `dataDir`, so no operation can take a file of this host for one of that. */
+export interface RemoteHost extends FoundCluster {
+  readonly name: string;
+  /** Who asks it. */
+  readonly origin: Origin;
+  readonly declared: Declared;
+  /** Resolves with undefined if its agent does not answer. */
+  connect(): Promise<AgentConnection | undefined>;
+  runTask(name: string, input: unknown, onOutput: (text: string) => void): Promise<unknown>;
+}
+
+export type Site = string | RemoteHost;
+export type AgentAddress = string | Pick<RemoteHost, 'name' | 'connect'>;
+
+export const remoteOf = (choice: ClusterChoice): RemoteHost | undefined =>
+  typeof choice === 'object' && 'declared' in choice ? (choice as RemoteHost) : undefined;
+
+export const siteOf = (choice: ClusterChoice): Site | undefined => remoteOf(choice) ?? findCluster(choice).dataDir;
+
+export const declaredAt = (site: Site | undefined): Declared | undefined =>
+  typeof site === 'string' ? readAgentConfig(site) : site?.declared;
+
+export const agentAt = async (site: AgentAddress | undefined): Promise<AgentConnection | undefined> =>
+  await (typeof site === 'string' ? findAgent(site) : site?.connect());
+
+/** Reads the declaration of another host again, after a change. */
+export async function refreshed(site: Site): Promise<Site> {
+  if (typeof site === 'string') return site;
+  const agent = await site.connect();
+  return { ...site, declared: (await agent?.call('declaration', {}).finally(agent.close)) ?? site.declared };
+}
