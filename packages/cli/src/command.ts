@@ -8,6 +8,7 @@ import {
   PROTOCOLS,
   UnknownComponent,
 } from '@reknit/operations/cluster';
+import { findFleetFolder, findFolderToQuery } from '@reknit/operations/fleet-folder';
 import { Command, Option } from 'commander';
 import { ENDPOINTS, oneOf, whole } from './flag-values.js';
 import type { OutputName } from './schemas/outputs.js';
@@ -38,6 +39,7 @@ export class ReknitCommand extends Command {
   readonly #locators: Set<'data' | 'file'> = new Set();
   #routing: Routing | undefined;
   #takesDatabase = false;
+  #asksAnyHost = false;
 
   constructor(name: string | undefined, onExit: (code: number) => void) {
     super(name);
@@ -52,7 +54,8 @@ export class ReknitCommand extends Command {
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
     return this.action(async (...words) => {
       const withFlags = (flags: object) => action(...this.processedArgs, flags, this);
-      const run = () => this.#inNamedDirectory(async () => (await this.#runOnHosts(withFlags)) ?? action(...words));
+      const run = () =>
+        this.#inNamedDirectory(async () => (await this.#runOverSsh()) ?? (await this.#runOnHosts(withFlags)) ?? action(...words));
       const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
       try {
         this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
@@ -88,6 +91,13 @@ export class ReknitCommand extends Command {
     return routing.fleet === true ? this.option('--fleet', FLEET_HELP[routing.isRollout ? 'rollout' : 'loop']) : this;
   }
 
+  /** Lets the command run from the operator's machine, over ssh. */
+  asksAnyHost(): this {
+    this.#asksAnyHost = true;
+    const help = 'where you ran "reknit init": use that fleet, over ssh (the default if nothing was started on this machine)';
+    return this.addOption(new Option('--fleet', help).conflicts('endpoints'));
+  }
+
   /**
    * Adds `--component`, with which the command is about a database, and goes to one of its hosts. Call it after the other options.
    * @param flags those of the command that need `--component`, and those that work either way
@@ -108,19 +118,31 @@ export class ReknitCommand extends Command {
     return this.#takesDatabase ? this.getOptionValue('component') : undefined;
   }
 
+  async #runOverSsh(): Promise<number | undefined> {
+    const flags = this.opts();
+    if (flags.fleet !== true && !this.#asksAnyHost) return undefined;
+    const dir = await (this.#asksAnyHost ? findFolderToQuery(flags) : findFleetFolder(this.name(), flags));
+    if (dir === undefined) return undefined;
+    if (this.#asksAnyHost) return await (await import('./commands/query-fleet.js')).queryFromFolder(dir, this);
+    return await (await import('./commands/install.js')).runFromFolder(dir, (this.parent!.parent ?? this.parent!).args, flags);
+  }
+
   async #runOnHosts(action: (flags: object) => Promise<number>): Promise<number | undefined> {
     const [flags, words, database] = [this.opts(), (this.parent!.parent ?? this.parent!).args, this.#database];
-    if (flags.fleet === true) {
-      const dir = await (await import('@reknit/operations/fleet-folder')).findFleetFolder(this.name(), flags);
-      if (dir !== undefined) return await (await import('./commands/install.js')).runFromFolder(dir, words, flags);
-    }
     const routing = database === undefined ? this.#routing : {};
     const target = routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
     // A command that has declared `--fleet` by itself also carries it out.
-    const fleet = routing?.fleet === true ? flags.fleet : undefined;
+    const fleet = routing?.fleet === true || (this.name() === 'logs' && target === undefined) ? flags.fleet : undefined;
     if (routing === undefined || (flags.host ?? fleet ?? target ?? database) === undefined) return undefined;
     const isNearest = database === undefined && !this.#locators.has('data');
-    return await (await import('./commands/on-hosts.js')).runOnHosts({ words, action, target, database, isNearest, flags });
+    return await (await import('./commands/on-hosts.js')).runOnHosts({
+      words,
+      action,
+      target,
+      database,
+      isNearest,
+      flags: { ...flags, fleet },
+    });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

@@ -237,6 +237,7 @@ function addQueries(program: ReknitCommand): void {
     .queries('status')
     .examples('status', 'status --local', 'status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
     .routes()
+    .asksAnyHost()
     .runs(async (options) => (await import('./commands/status.js')).status(options));
   program
     .command('incidents')
@@ -248,6 +249,7 @@ function addQueries(program: ReknitCommand): void {
     .queries('incidents')
     .examples('incidents', 'incidents --last 3 --json')
     .routes()
+    .asksAnyHost()
     .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
     .command('incident')
@@ -258,6 +260,7 @@ function addQueries(program: ReknitCommand): void {
     .queries('incident')
     .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
     .routes()
+    .asksAnyHost()
     .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
     .command('why')
@@ -267,6 +270,7 @@ function addQueries(program: ReknitCommand): void {
     .queries('why')
     .examples('why', 'why n2 --json')
     .routes()
+    .asksAnyHost()
     .runs(async (component, options) => (await import('./commands/why.js')).why(component, options));
 }
 

@@ -141,7 +141,7 @@ test("on the operator's machine, a command for the fleet says where and how to t
   enter('desk');
   await expect(type('apply --fleet')).rejects.toThrow('where you ran  reknit init');
   await type(INIT);
-  for (const line of ['status', 'history', 'logs web', 'host drain b', 'rebalance', 'restart web', 'rollback --host b'])
+  for (const line of ['restart web', 'rollback --host b'])
     await expect(type(line), line).rejects.toThrow(`ssh HOST reknit ${line}`);
   for (const line of ['apply', 'apply --cancel', 'rollback', 'scale web 2', 'down'])
     await expect(type(line), line).rejects.toThrow(`reknit ${line} --fleet`);
@@ -150,6 +150,22 @@ test("on the operator's machine, a command for the fleet says where and how to t
   enter('desk');
   await type('resume');
   expect(notes.at(-1)).toContain('on this machine, not the fleet of');
+});
+
+test("on the operator's machine, a question goes over ssh unless something was started there", async () => {
+  enter('desk');
+  await type(INIT);
+  writeFileSync('ssh', '#!/bin/sh\nexit 255', { mode: 0o755 });
+  vi.stubEnv('PATH', process.cwd());
+  for (const line of ['status', 'why', 'history', 'logs -f web', 'incidents', 'host drain b', 'rebalance'])
+    await expect(type(line), line).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining('no host of fleet') });
+  await expect(type('host drain')).rejects.toThrow('reknit host drain HOST');
+  await expect(type('logs --host d')).rejects.toThrow('there are a, b, c');
+  await start('tutorial');
+  enter('desk');
+  expect(await type('history')).toBe(0);
+  for (const flag of ['--fleet', '--host b', '-f fleet/reknit.yaml'])
+    await expect(type(`history ${flag}`), flag).rejects.toThrow('no host of fleet');
 });
 
 test("the fleet's folder is found from beside it and from inside, and its file may end its lines with CR", async () => {

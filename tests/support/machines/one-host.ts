@@ -16,6 +16,7 @@ export async function installOneHost(command: string): Promise<void> {
     reknit install --user admin
     echo 'components: { nap: { driver: process, command: sleep 1d, verify: [{ soak: 100ms }] } }' >> fleet/reknit.yaml
     reknit apply --fleet
+    reknit history | grep 'nap added'
     ssh a "pgrep -fx 'sleep 1d'"
     ssh a cat /etc/reknit/reknit.yaml | cmp - fleet/reknit.yaml`);
   expect(JSON.parse(await site.type('reknit install --json'))).toMatchObject({ outcome: 'unchanged' });

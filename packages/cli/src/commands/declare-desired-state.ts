@@ -78,6 +78,7 @@ function addHistory(program: ReknitCommand): void {
     .json('history')
     .examples('history', 'history --json')
     .routes()
+    .asksAnyHost()
     .runs(async (options) => (await import('./history.js')).history(options));
   program
     .command('rollback')

@@ -27,6 +27,7 @@ export function addHosts(program: ReknitCommand): void {
     .locates()
     .json('hosts')
     .examples('host drain b --dry-run', 'host drain b')
+    .asksAnyHost()
     .runs(async (name, options) => (await import('./hosts.js')).drain(name, options));
   host
     .command('undrain')
@@ -39,6 +40,7 @@ export function addHosts(program: ReknitCommand): void {
     .locates()
     .json('hosts')
     .examples('host undrain b')
+    .asksAnyHost()
     .runs(async (name, options) => (await import('./hosts.js')).undrain(name, options));
   program
     .command('rebalance')
@@ -50,6 +52,7 @@ export function addHosts(program: ReknitCommand): void {
     .locates()
     .json('hosts')
     .examples('rebalance --dry-run', 'rebalance')
+    .asksAnyHost()
     .runs(async (options) => (await import('./hosts.js')).rebalance(options));
 }
 

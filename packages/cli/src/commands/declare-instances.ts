@@ -19,6 +19,7 @@ export function addInstances(program: ReknitCommand): void {
     .option('--json', 'print one JSON object per line (see schemas/logs.schema.json)')
     .examples('logs', 'logs -f web', 'logs -n 200 web-1', 'logs --since 10m agent')
     .routes({ byTarget: true })
+    .asksAnyHost()
     .runs(async (name, options) => (await import('./logs.js')).logs(name, options));
   program
     .command('stop')

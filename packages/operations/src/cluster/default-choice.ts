@@ -49,7 +49,7 @@ function check(choice: string, intent: Intent): OperationError | undefined {
     );
   const fleet = nearbyFleetFolder();
   if (fleet !== undefined && orElse(() => readAgentConfig(choice)?.gossip, undefined) === undefined)
-    warnings.publish(`reknit: using ${choice} on this machine, not the fleet of ${resolve(fleet)}`);
+    warnings.publish(`reknit: using ${choice} on this machine, not the fleet of ${resolve(fleet)}, which needs --fleet or ssh`);
   const other = nearby ?? readStarts().find(({ dataDir }) => real(dataDir) !== choice && hasLivingAgent(dataDir))?.dataDir;
   if (other !== undefined)
     warnings.publish(

@@ -18,3 +18,13 @@ export async function findFleetFolder(
   const local = file === undefined ? [DATA_DEFAULT, readLastUp()?.dataDir ?? DATA_DEFAULT] : [await directoryOfFile(file)];
   return local.map((each) => readAgentConfig(each)).find(Boolean)?.gossip === undefined ? dir : undefined;
 }
+
+/** Without `--fleet` or `--host`, a deployment on this machine comes first, as do endpoints and a data directory. */
+export async function findFolderToQuery(
+  flags: Partial<Readonly<Record<'file' | 'data' | 'host' | 'endpoints', string>>> & { readonly fleet?: boolean },
+): Promise<string | undefined> {
+  const dir = flags.endpoints === undefined ? await findFleetFolder('query', flags) : undefined;
+  if (dir === undefined || flags.fleet === true || flags.host !== undefined) return dir;
+  if (flags.file !== undefined) return dir === dirname(flags.file) ? dir : undefined;
+  return process.env.REKNIT_ENDPOINTS || readLastUp() || readAgentConfig(DATA_DEFAULT) ? undefined : dir;
+}

@@ -50,7 +50,12 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;
 
 /** Warns of a host that cannot be reached, or that has no part in the cluster. */
-async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: FleetMachine): Promise<readonly RemoteHost[]> {
+export async function openHost(
+  ssh: Ssh,
+  folder: FleetFolder,
+  dir: string,
+  machine: FleetMachine,
+): Promise<readonly RemoteHost[]> {
   try {
     // Each file that is inspected costs some processes there.
     const files = machine.files.filter(({ path }) => IDENTITY_FILES.includes(path));

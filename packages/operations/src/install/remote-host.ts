@@ -7,7 +7,7 @@ import type { HealthCondition } from '@reknit/recovery';
 import { type FleetFolder, type FleetMachine, type MachineFile, YAML } from './fleet-folder.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
 import { type InspectedMachine, inspect } from './inspect.js';
-import { type Ended, failureOf, type OnLine, type RemoteShell, UNTIL_RELEASED } from './ssh.js';
+import { type Ended, failureOf, type RemoteShell, type RunOptions, UNTIL_RELEASED } from './ssh.js';
 
 /** `upgrade` keeps the replaced program for `back`, and `replace` deletes it. */
 export type Swap = 'upgrade' | 'replace' | 'back';
@@ -76,9 +76,9 @@ export class RemoteHost {
   }
 
   /** Runs the installed command, or that of another home. */
-  reknit(words: readonly string[], { home, onLine }: { readonly home?: Home; readonly onLine?: OnLine } = {}): Promise<Ended> {
+  reknit(words: readonly string[], { home, ...options }: RunOptions & { readonly home?: Home } = {}): Promise<Ended> {
     const command = `${home === undefined ? '"$program"' : `${HOMES[home]}/bin/reknit`} ${words.map(shellWord).join(' ')}`;
-    return this.shell.attempt(`${variablesOf(this.#folder)}\nexec ${command}`, { onLine });
+    return this.shell.attempt(`${variablesOf(this.#folder)}\nexec ${command}`, options);
   }
 
   /** Returns undefined if the host and the store are healthy. */

@@ -26,7 +26,9 @@ export interface Ended {
 
 export type OnLine = (stream: 'stdout' | 'stderr', line: string) => void;
 
-interface RunOptions {
+export interface RunOptions {
+  /** The script is ended when this process ends, and only its last lines are kept. */
+  readonly isEndless?: boolean;
   readonly input?: Readable | Uint8Array | string | undefined;
   readonly onLine?: OnLine | undefined;
 }
@@ -37,6 +39,7 @@ const SSH_FAILED = 255;
 const BEGIN = 'reknit: begin of output';
 const OPTIONS = ['ConnectTimeout=20', 'ServerAliveInterval=15', 'ClearAllForwardings=yes', 'RemoteCommand=none'];
 const HEARTBEAT_MS = 15_000;
+const LAST_LINES = 10;
 
 /** The last command of a script for `hold`. It also exits if the operator's machine goes silent. */
 export const UNTIL_RELEASED: string = 'while [ -n "$(timeout 120 head -c 1)" ]; do :; done';
@@ -126,7 +129,8 @@ export class RemoteShell {
   }
 
   /** The script exits at its first failed command. @throws OperationError only if ssh itself fails */
-  async attempt(script: string, { input = '', onLine }: RunOptions = {}): Promise<Ended> {
+  async attempt(script: string, { input = '', onLine, isEndless }: RunOptions = {}): Promise<Ended> {
+    if (isEndless) return await this.#runEndless(script, onLine);
     const child = this.#spawn(script);
     if (input instanceof Readable) input.once('error', () => child.stdin.end()).pipe(child.stdin);
     else child.stdin.end(input);
@@ -157,6 +161,13 @@ export class RemoteShell {
     };
   }
 
+  /** Without a terminal sshd sends no signal, so the script watches its input. */
+  #runEndless(script: string, onLine: OnLine | undefined): Promise<Ended> {
+    const child = this.#spawn(`exec 3<&0; (${UNTIL_RELEASED}; kill $$) <&3 >/dev/null 2>&1 &\n${script}`);
+    const heartbeat = setInterval(() => child.stdin.write('.'), HEARTBEAT_MS);
+    return this.#follow(child, onLine, LAST_LINES).finally(() => clearInterval(heartbeat));
+  }
+
   #outputOf(purpose: string, ended: Ended): string {
     if (ended.code === 0) return ended.output;
     throw new OperationError(`${this.#name}: cannot ${purpose}: ${failureOf(ended)}`, 'run this again when that is resolved');
@@ -171,10 +182,14 @@ export class RemoteShell {
     return child;
   }
 
-  async #follow(child: ChildProcessWithoutNullStreams, onLine: OnLine | undefined): Promise<Ended> {
+  async #follow(
+    child: ChildProcessWithoutNullStreams,
+    onLine: OnLine | undefined,
+    kept = Number.POSITIVE_INFINITY,
+  ): Promise<Ended> {
     const lines: Record<'stdout' | 'stderr', string[]> = { stdout: [], stderr: [] };
     const take: OnLine = (stream, line) => {
-      lines[stream].push(line);
+      if (lines[stream].push(line) > kept) lines[stream].shift();
       onLine?.(stream, line);
     };
     let hasBegun = false;
