@@ -1,10 +1,13 @@
 // Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
+
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { agentLogPath, connectAgent, readAgentFile } from '@reknit/host/agent';
 import { readAgentConfig } from '@reknit/operations/cluster';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Site } from '../support/apply-site.js';
+import { launchBrowser } from '../support/browser.js';
+import { button, card, expectAccessible, go, logInLink, visit } from '../support/dashboard-page.js';
 import { requireShape } from '../support/json-shapes.js';
 import { COMMAND_PACE, type Ended, expectFailure, type Running, useBench } from '../support/reknit-command.js';
 
@@ -101,6 +104,31 @@ test('apply --fleet deploys a new release behind a link, and a failure or a roll
   expect(await releases()).toEqual(['r2', 'r2']);
   expect(await onA('rollback', '--fleet')).toMatchObject({ code: 0 });
   expect(await releases()).toEqual(['r1', 'r1']);
+});
+
+test('the dashboard rolls all hosts back, or only its own', async () => {
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await visit(browser, logInLink(site, '--data', 'b'));
+  await go(page, 'web');
+  const rollBackTo = async (revision: number, hosts?: string) => {
+    await button(
+      card(page, 'Revisions')
+        .getByRole('listitem')
+        .filter({ hasText: `Revision ${revision}` }),
+      'Roll back',
+    )
+      .first()
+      .click();
+    if (hosts === undefined) await expectAccessible(page);
+    else await page.getByRole('dialog').getByRole('combobox').selectOption(hosts);
+    await button(page.getByRole('dialog'), 'Roll back').click();
+    await page.getByRole('status').getByText('the rollback is complete').waitFor();
+    await page.reload();
+    return await releases();
+  };
+  expect(await rollBackTo(3)).toEqual(['r2', 'r2']);
+  expect(await rollBackTo(2, 'Only this host')).toEqual(['r2', 'r1']);
 });
 
 test('a file that another host lacks is found before anything stops', async () => {

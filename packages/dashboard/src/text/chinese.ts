@@ -264,6 +264,10 @@ export const CHINESE = {
   'Revision {n}': '修订版本 {n}',
   Current: '当前',
   'Roll back': '回滚',
+  'This applies all components of that revision, not only this one.': '这会应用该修订版本的所有组件，而不仅是当前组件。',
+  'All hosts, in one rollout': '所有主机，一次发布完成',
+  Hosts: '主机',
+  'Only this host': '仅本主机',
   'Roll back to revision {n}?': '回滚到修订版本 {n}？',
   'This applies all components of that revision on this host, not only this one.':
     '这会在本主机上应用该修订版本的所有组件，而不只是当前组件。',

@@ -153,7 +153,7 @@ function OwnIncidents({ name }: { name: string }): JSX.Element {
   );
 }
 
-function Revisions({ revisions, revision: inForce }: ComponentDetail): JSX.Element {
+function Revisions({ revisions, fleetRevisions, revision: inForce }: ComponentDetail): JSX.Element {
   return (
     <Card title={t('Revisions')}>
       <ul class="rows">
@@ -170,20 +170,39 @@ function Revisions({ revisions, revision: inForce }: ComponentDetail): JSX.Eleme
               </p>
             </div>
             {revision !== inForce && outcome === 'applied' && (
-              <ActionButton
-                label={t('Roll back')}
-                kind="small"
-                question={t('Roll back to revision {n}?', { n: revision })}
-                action={{ kind: 'rollback', revision }}
-              >
-                <p>{t('This applies all components of that revision on this host, not only this one.')}</p>
-              </ActionButton>
+              <RollBack revision={revision} isOfFleet={fleetRevisions.includes(revision)} />
             )}
             <Badge look={ROLLOUTS[outcome]} />
           </li>
         ))}
       </ul>
     </Card>
+  );
+}
+
+function RollBack({ revision, isOfFleet }: { revision: number; isOfFleet: boolean }): JSX.Element {
+  return (
+    <ActionButton
+      label={t('Roll back')}
+      kind="small"
+      question={t('Roll back to revision {n}?', { n: revision })}
+      action={(fields) => ({ kind: 'rollback', revision, ...(fields.get('hosts') === 'all' && { fleet: true }) })}
+    >
+      <p>
+        {isOfFleet
+          ? t('This applies all components of that revision, not only this one.')
+          : t('This applies all components of that revision on this host, not only this one.')}
+      </p>
+      {isOfFleet && (
+        <label>
+          {t('Hosts')}
+          <select name="hosts">
+            <option value="all">{t('All hosts, in one rollout')}</option>
+            <option value="own">{t('Only this host')}</option>
+          </select>
+        </label>
+      )}
+    </ActionButton>
   );
 }
 

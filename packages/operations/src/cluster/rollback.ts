@@ -27,6 +27,10 @@ export function listRevisions(data: string | undefined): History {
   return { dataDir, current: config.revision ?? 1, revisions };
 }
 
+/** Returns the revisions to which all hosts can go back together. */
+export const fleetRevisions = (dataDir: string): readonly number[] =>
+  earlierRevisions({ dataDir, own: '' }, { fleet: true }).map(({ revision }) => revision);
+
 /** Gives each host the components that it had in an earlier revision. `pages` and `backup` stay as they are. */
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const hosts = hostsFor(deploymentIn(nearestDirectory(options.data)), options);
@@ -78,7 +82,10 @@ function acrossHostChange(earlier: readonly Share[], own: Share, present: readon
 type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: readonly Share[] };
 
 /** What the hosts ran before a revision counts too, because they may have got that one by one. */
-function earlierRevisions({ dataDir, own: host }: Hosts, options: ChangeOptions): readonly Earlier[] {
+function earlierRevisions(
+  { dataDir, own: host }: Pick<Hosts, 'dataDir' | 'own'>,
+  options: Pick<ChangeOptions, 'fleet'>,
+): readonly Earlier[] {
   return readHistory(agentConfigPath(dataDir)).flatMap(({ revision, outcome, components, fleet }) => {
     const { shares, before } = (options.fleet ? fleet : { shares: [{ host, components, pages: [] }] }) ?? {};
     return [...(before ? [{ ...before, outcome: 'applied' as const }] : []), ...(shares ? [{ revision, outcome, shares }] : [])];

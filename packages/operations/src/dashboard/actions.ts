@@ -127,11 +127,11 @@ export const ACTIONS = {
     run: ({ target }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.resume({ ...scope, by })).then(pauseHas('ended', target)),
   }),
-  /** Without a revision it goes to the last one that differs. */
+  /** Without a revision it goes to the last one that differs. With `fleet` all hosts go back in one rollout. */
   rollback: action({
-    input: v.object({ revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)) }),
-    run: ({ revision }, actor) =>
-      rollOut((options) => rollBack(revision, options), actor, {
+    input: v.object({ revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)), fleet: v.exactOptional(v.boolean()) }),
+    run: ({ revision, fleet = false }, actor) =>
+      rollOut((options) => rollBack(revision, { ...options, fleet }), actor, {
         begun: 'the rollback has begun',
         done: 'the rollback is complete',
       }),

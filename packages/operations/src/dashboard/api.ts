@@ -175,6 +175,8 @@ export interface ComponentDetail {
   readonly revision: number;
   /** The newest comes first. A rollback applies all components of a revision. */
   readonly revisions: readonly RevisionRow[];
+  /** Those to which a rollback with `fleet` can take all hosts. */
+  readonly fleetRevisions: readonly number[];
 }
 
 export interface RevisionRow {

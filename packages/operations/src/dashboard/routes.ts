@@ -12,6 +12,7 @@ import { listRevisions } from '../cluster/apply.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { followOperation } from '../cluster/follow.js';
+import { fleetRevisions } from '../cluster/rollback.js';
 import { orElse } from '../common/files.js';
 import { ActionLog } from './action-log.js';
 import { NAME } from './actions.js';
@@ -194,5 +195,6 @@ function describeComponent({ config: { dataDir, gossip }, engine }: DashboardSou
     reachesOtherHosts: gossip?.remoteCommands === true,
     revision: history?.current ?? 1,
     revisions: history?.revisions.toReversed() ?? [],
+    fleetRevisions: gossip?.remoteCommands === true ? fleetRevisions(dataDir) : [],
   };
 }
