@@ -54,6 +54,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
     { level: 4, format: 16 },
     { level: 5, format: 17 },
     { level: 6, format: 18 },
+    { level: 7, format: 19 },
   ],
   /**
    * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
@@ -95,6 +96,7 @@ export type Feature =
   | 'hold-promises'
   | 'host-drains'
   | 'instance-names'
+  | 'lease-ages'
   | 'postgres-roles'
   | 'shard-hash-checks'
   | 'shard-recovery'
@@ -128,6 +130,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'shard-recovery': 6,
   /** An older member reads no list of quiet shards, and would replace a leader that sends no heartbeats. */
   'sleeping-shards': 6,
+  /** An older leader answers renewals without telling the voters, so its successor would end leases early. */
+  'lease-ages': 7,
   /** An older version names the instances of a database by the positions of their hosts. */
   'instance-names': 7,
   /** An older agent would back a restored database up into the history that it was read from. */

@@ -121,7 +121,13 @@ export class StoreMember {
     const { electionTimeout, heartbeatInterval, processorTime, meters, placement } = options;
     const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters, placement };
     const monitored = { [Symbol.iterator]: () => [...groups, this.shards].values() };
-    const monitor = new PeerMonitor(timings, runtime.log, { groups: monitored, links, diskSpace }, runtime.clock.now());
+    const usedLevel = (): number => levelOf(directory.configuration);
+    const monitor = new PeerMonitor(
+      timings,
+      runtime.log,
+      { groups: monitored, links, diskSpace, usedLevel },
+      runtime.clock.now(),
+    );
     this.#monitor = monitor;
     this.#clock = new MemberClock(runtime.clock, monitor, groups.timed, () => this.#tick());
     this.#coordinator = new ClusterCoordinator({
@@ -153,7 +159,7 @@ export class StoreMember {
       scrubber: this.scrubber,
       links,
       diskSpace,
-      level: () => levelOf(directory.configuration),
+      level: usedLevel,
       fail: (error) => this.fail(error),
     });
     this.#readiness = new Readiness({
@@ -360,6 +366,7 @@ export class StoreMember {
       copyPace: this.#copyPace,
       diskSpace: this.diskSpace,
       damage: this.scrubber,
+      levelUsedBy: (peer) => this.#monitor.levelUsedBy(peer),
       ownTime: () => this.#clock.own,
     };
   }

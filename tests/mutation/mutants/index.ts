@@ -2,6 +2,7 @@ import type { Mutant } from '../mutant.js';
 import { FAILOVER_MUTANTS } from './failover.js';
 import { HARM_MUTANTS } from './harm.js';
 import { KEY_SPACE_MUTANTS } from './key-space.js';
+import { LEASE_MUTANTS } from './leases.js';
 import { LOG_MUTANTS } from './log.js';
 import { MOVE_MUTANTS } from './moves.js';
 import { PAXOS_MUTANTS } from './paxos.js';
@@ -23,6 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...SHARD_MUTANTS,
   ...SLEEP_MUTANTS,
+  ...LEASE_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...MOVE_MUTANTS,
   ...ROLLOUT_MUTANTS,

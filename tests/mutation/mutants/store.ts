@@ -79,10 +79,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/store/src/group/leases/leases.ts',
-        find: `    this.#host.read({
-      ready: () => reply(this.#lessor.term === term ? this.#answersTo(questions) : []),
-      failed: () => reply([]),
-    });`,
+        find: 'this.#host.read({ ready: () => finish(this.#lessor.term === term), failed: () => finish(false) });',
         replace: 'reply(this.#answersTo(questions));',
       },
     ],

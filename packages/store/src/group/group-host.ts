@@ -36,6 +36,8 @@ export interface GroupHost {
   readonly leaseClock?: LeaseClock | undefined;
   /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
   ownTime(): Millis;
+  /** Returns a cluster level that the peer is known to have reached. */
+  levelUsedBy?(peer: NodeId): number;
   /** Asks for a turn of this group soon. Call it before the replica gets an input, because a shard may be asleep. */
   wake(): void;
   /** A stop-sign or a snapshot has moved the group to another epoch. */

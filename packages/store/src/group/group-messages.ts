@@ -1,5 +1,5 @@
 // Writes a group's messages into the frames that leave at the end of a turn, and reads the requests of its peers.
-import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
+import { type ByteReader, type ByteWriter, FEATURES, MalformedBytesError } from '@reknit/base';
 import type { Epoch, NodeId, Outbound, Protocol } from '@reknit/consensus';
 import type { LogIdentity } from '@reknit/wal';
 import type { CopyChannel } from '../peers/copy-link.js';
@@ -11,6 +11,9 @@ import type { Writes } from './writes.js';
 
 /** A link of 100 Mbit/s sends this much in about a tenth of a second. */
 const FORWARD_BEHIND_MAX = 1024 * 1024;
+
+/** A leader checks the level before it asks. Its question proves the level to a voter whose `_system` lags behind. */
+const levelOfLeaseAges = (): number => FEATURES['lease-ages'];
 
 export class GroupSender {
   readonly #identity: () => LogIdentity;
@@ -68,7 +71,7 @@ export class GroupSender {
   }
 
   #writePart(writer: ByteWriter, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): void {
-    const lengthAt = beginPart(writer, kind);
+    const lengthAt = beginPart(writer, kind, kind === PartKind.leaseAges ? levelOfLeaseAges : undefined);
     const identity = this.#identity();
     writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
     write(writer);
@@ -79,11 +82,12 @@ export class GroupSender {
 interface Request {
   readonly from: NodeId;
   readonly kind: number;
+  readonly epoch: number;
   readonly reader: ByteReader;
 }
 
 /** Handles a request or an answer from a peer in the same epoch. */
-export function takeRequest(writes: Writes, leases: GroupLeases, { from, kind, reader }: Request): void {
+export function takeRequest(writes: Writes, leases: GroupLeases, { from, kind, epoch, reader }: Request): void {
   switch (kind) {
     case PartKind.forward:
       return writes.addForeign(from, readPayloads(reader));
@@ -93,6 +97,8 @@ export function takeRequest(writes: Writes, leases: GroupLeases, { from, kind, r
       return leases.onAsked(from, reader);
     case PartKind.leaseAnswers:
       return leases.onAnswers(from, reader);
+    case PartKind.leaseAges:
+      return leases.onAges(from, epoch, reader);
     default:
       throw new MalformedBytesError(`a part of unknown kind ${kind}`);
   }

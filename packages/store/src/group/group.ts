@@ -137,6 +137,8 @@ export class Group implements Timed {
       requestTimeout: this.requestTimeout,
       opensAt: options.shard?.opensAt,
       clock: host.leaseClock,
+      electionTimeout,
+      usesWitnesses: (member) => speaks(member === host.self ? this.#level() : (host.levelUsedBy?.(member) ?? 0), 'lease-ages'),
       now: () => host.runtime.clock.now(),
       ownTime: host.ownTime,
       wake: host.wake,
@@ -178,10 +180,11 @@ export class Group implements Timed {
     // Snapshots belong to no epoch.
     else if (fresh && isTransfer(kind)) this.snapshots.onPart(from, kind, reader, this.#host.ownTime());
     // A request from another epoch is not answered. Its sender will learn of the change and ask again.
-    else if (fresh && epoch === this.#replica.epoch) takeRequest(this.#writes, this.leases, { from, kind, reader });
+    else if (fresh && epoch === this.#replica.epoch) takeRequest(this.#writes, this.leases, { from, kind, epoch, reader });
   }
 
   #onMessage(from: NodeId, epoch: Epoch, reader: ByteReader): void {
+    this.leases.onProtocolMessage(from);
     const protocol = this.#replica.protocolOf(epoch);
     // The last space in the log is kept for votes. Until there is more, messages with entries are dropped as on a bad link.
     if (!this.#host.diskSpace.takes(reader.remaining)) return;

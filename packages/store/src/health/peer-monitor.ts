@@ -3,7 +3,7 @@
 // pulse reports how late its sender's loop has been, so that a peer short of CPU is not taken for dead. It also reports how much
 // the sender blocks itself, so that a slow leader can find a better successor.
 
-import { type ByteReader, FIRST_LEVEL, type Millis } from '@reknit/base';
+import { type ByteReader, FIRST_LEVEL, type Millis, speaks } from '@reknit/base';
 import { type NodeId, nextBeat } from '@reknit/consensus';
 import { type Change, FadingMax, FailureDetector, RecentQuantile } from '@reknit/failure-detector';
 import type { Logger } from '@reknit/runtime';
@@ -32,6 +32,8 @@ export interface PeerMonitorHost {
   readonly groups: Iterable<MonitoredGroup>;
   readonly links: Pick<PeerLinks, 'writer' | 'upPeers'>;
   readonly diskSpace: Pick<DiskSpace, 'scarcity'>;
+  /** Returns the cluster's level, as this member has stored it. */
+  usedLevel(): number;
 }
 
 /** A replicated group, as far as it reacts to the monitor's findings. */
@@ -106,6 +108,8 @@ export class PeerMonitor {
   readonly #window: Millis;
   /** The last pulse of each peer whose link is up. */
   readonly #pulses = new Map<NodeId, Pulse>();
+  /** These outlast a link, because a member's stored level never falls. */
+  readonly #usedLevels = new Map<NodeId, number>();
   readonly #pulseInterval: Millis;
   #pulseAt: Millis;
   /** No hand-over is tried before this time, so that the last one can show its effect. */
@@ -162,6 +166,7 @@ export class PeerMonitor {
     const echo = reader.remaining === 0 ? 0 : reader.u32();
     const placement =
       reader.remaining === 0 ? DEFAULT_PLACEMENT : { weight: Math.max(1, reader.u32()), domain: reader.string() || undefined };
+    if (reader.remaining > 0) this.#usedLevels.set(peer, reader.u32());
     this.#pulses.set(peer, { at: now, lostShare, hasRoom, level, sentAt, placement });
     if (echo !== 0) this.#options.meters?.peerRoundTrip?.(peer, Math.max(0, (timestamp(now) - echo) | 0) / 1000);
   }
@@ -221,6 +226,11 @@ export class PeerMonitor {
     return this.#pulses.get(peer)?.level;
   }
 
+  /** Returns a cluster level that the peer is known to have stored. Pulses tell it from level 7 on. */
+  levelUsedBy(peer: NodeId): number {
+    return this.#usedLevels.get(peer) ?? FIRST_LEVEL;
+  }
+
   /** Returns undefined while the peer is not linked. */
   reportOf(peer: NodeId): MemberReport | undefined {
     return this.#pulses.get(peer);
@@ -244,10 +254,13 @@ export class PeerMonitor {
       .bool(this.#host.diskSpace.scarcity === undefined)
       .u32(this.#options.level);
     // Each of these pairs is sent only if it is used, or if a later one follows.
-    const { meters, placement } = this.#options;
+    const usedLevel = this.#host.usedLevel();
+    const tellsLevel = speaks(usedLevel, 'lease-ages');
+    const { meters, placement = tellsLevel ? DEFAULT_PLACEMENT : undefined } = this.#options;
     if (meters?.peerRoundTrip !== undefined) writer.u32(timestamp(now)).u32(this.#echo(peer, now));
     else if (placement !== undefined) writer.u32(0).u32(0);
     if (placement !== undefined) writer.u32(placement.weight).string(placement.domain ?? '');
+    if (tellsLevel) writer.u32(usedLevel);
     endPart(writer, lengthAt);
   }
 

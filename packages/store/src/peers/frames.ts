@@ -39,6 +39,8 @@ export const PartKind = {
   relay: 17,
   /** The sender's quiet replicas of the shards in which one of the two members leads the other. It belongs to no group. */
   quiet: 18,
+  /** The renewals that a leader answers, and a new leader's survey of them. */
+  leaseAges: 19,
 } as const;
 
 /** The history that a part belongs to. Parts of another branch are ignored. */

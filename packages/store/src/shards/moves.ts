@@ -7,10 +7,8 @@ import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
 import type { CopyLimit } from '../group/copy-pace.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate, transferTarget } from '../group/leadership.js';
+import { LeadReturn } from './lead-return.js';
 import { type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
-
-/** A leader hands over to the preferred replica after this long, and tries again at the same interval. */
-const RETURN_AFTER: Millis = 15_000;
 
 /** A copy that makes no progress for this long goes on, but no longer keeps the member from sending another. */
 const STALLED_AFTER: Millis = 10_000;
@@ -32,15 +30,16 @@ export class ShardDriver {
   readonly #self: NodeId;
   readonly #group: Group;
   readonly #rate: CopyLimit;
+  readonly #return: LeadReturn;
   #proving = false;
   /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
   #proven: ConfigurationEpoch | undefined;
-  #leadsSince: Millis | undefined;
   #copy: Copy | undefined;
 
   constructor(self: NodeId, group: Group, rate: CopyLimit) {
     this.#rate = rate;
     this.#self = self;
+    this.#return = new LeadReturn(self);
     this.#group = group;
   }
 
@@ -50,9 +49,8 @@ export class ShardDriver {
   }
 
   /** When this replica will next try to hand over to the preferred one, as of the last `drive`. */
-  returnsAt({ replicas }: ShardRecord): Millis {
-    const staysLeader = replicas[0]!.member === this.#self;
-    return this.#leadsSince === undefined || staysLeader ? Number.POSITIVE_INFINITY : this.#leadsSince + RETURN_AFTER;
+  get returnsAt(): Millis {
+    return this.#return.dueAt;
   }
 
   /** Tells whether this replica is sending the bulk of a copy. */
@@ -77,13 +75,11 @@ export class ShardDriver {
 
   /** @param successors returns the peers that may be given the leadership */
   drive(shard: ShardRecord, now: Millis, successors: () => ReadonlySet<NodeId>): void {
-    const { epoch, role } = this.#group.status;
-    const isPreferred = shard.replicas[0]!.member === this.#self;
-    this.#leadsSince = role === 'leader' ? (this.#leadsSince ?? now) : undefined;
+    const { epoch, role, leader } = this.#group.status;
+    this.#return.observe({ leader, preferred: shard.replicas[0]!.member }, now);
     this.#followCopy(shard, now);
-    if (shard.move === undefined) {
-      if (!isPreferred) this.#returnLeadership(shard, now, successors);
-    } else if (epoch === shard.epoch) this.#move(shard, shard.move);
+    if (shard.move === undefined) this.#returnLeadership(shard, now, successors);
+    else if (epoch === shard.epoch) this.#move(shard, shard.move);
     else if (epoch === shard.epoch + 1 && role === 'leader') this.#prove();
   }
 
@@ -165,12 +161,12 @@ export class ShardDriver {
   }
 
   #returnLeadership({ replicas }: ShardRecord, now: Millis, successors: () => ReadonlySet<NodeId>): void {
-    if (this.#leadsSince === undefined || now < this.#leadsSince + RETURN_AFTER) return;
-    this.#leadsSince = now;
+    if (now < this.#return.dueAt) return;
     const { member, damaged } = replicas[0]!;
-    if (damaged === true) return;
-    if (successors().has(member) && transferTarget(this.#group.status, new Set([member])) !== undefined)
-      this.#group.transfer(member);
+    if (damaged === true || !successors().has(member) || transferTarget(this.#group.status, new Set([member])) === undefined)
+      return this.#return.postpone(now);
+    this.#return.onOffered(now);
+    this.#group.transfer(member);
   }
 }
 

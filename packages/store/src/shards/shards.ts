@@ -210,7 +210,7 @@ export class Shards implements MonitoredGroup {
       const driver = this.replicas.of(shard.id)?.driver;
       if (driver === undefined) continue;
       driver.drive(shard, own, successors);
-      this.#returnAt = Math.min(this.#returnAt, driver.returnsAt(shard));
+      this.#returnAt = Math.min(this.#returnAt, driver.returnsAt);
     }
   }
 

@@ -6,6 +6,7 @@ import { Envelope, type MemberObserver } from '../../src/index.js';
 import { allReplicas, membersOf } from '../../src/shards/table.js';
 import { bytes } from '../support/etcd-calls.js';
 import type { TestMember } from '../support/test-cluster.js';
+import { LEASE_SCENARIOS } from './lease-bounds.js';
 import { RECOVERY_SCENARIOS } from './lost-shards.js';
 import { ShardedCluster } from './sharded-cluster.js';
 import { SLEEP_SCENARIOS } from './sleeping.js';
@@ -179,4 +180,5 @@ export const SCENARIOS = {
   'a relayed write is not repeated when its server is lost': relaysWriteOnce,
   ...RECOVERY_SCENARIOS,
   ...SLEEP_SCENARIOS,
+  ...LEASE_SCENARIOS,
 } as const;

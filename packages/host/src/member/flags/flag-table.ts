@@ -193,7 +193,7 @@ const IGNORED: Readonly<Record<string, string>> = {
     'backend-batch-interval backend-batch-limit backend-bbolt-freelist-type compaction-batch-limit compaction-sleep-interval ' +
     'bootstrap-defrag-threshold-megabytes=0 memory-mlock?=false experimental-txn-mode-write-with-shared-buffer?',
   'every write is synced': 'unsafe-no-fsync?=false',
-  'a new leader restarts the time of each lease':
+  'a new leader learns the age of each lease from the voters':
     'experimental-enable-lease-checkpoint?=false experimental-enable-lease-checkpoint-persist?=false',
   'listeners always set SO_REUSEADDR and never SO_REUSEPORT': 'socket-reuse-address?=true socket-reuse-port?=false',
   'a member never connects to its own client URLs': 'client-cert-file= client-key-file=',

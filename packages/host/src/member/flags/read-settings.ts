@@ -28,8 +28,8 @@ const GATES: Readonly<Record<string, string>> = {
   StopGRPCServiceOnDefrag: 'experimental-stop-grpc-service-on-defrag',
 };
 const IGNORED_GATES: ReadonlyMap<string, string> = new Map([
-  ['LeaseCheckpoint', 'a new leader restarts the time of each lease'],
-  ['LeaseCheckpointPersist', 'a new leader restarts the time of each lease'],
+  ['LeaseCheckpoint', 'a new leader learns the age of each lease from the voters'],
+  ['LeaseCheckpointPersist', 'a new leader learns the age of each lease from the voters'],
   ['FastLeaseKeepAlive', 'a renewal never waits for entries to be applied'],
   ['PriorityRequest', 'writes are not limited by the number of unapplied entries'],
   ['SetMemberLocalAddr', 'the kernel chooses the local address of connections to peers'],

@@ -4,17 +4,23 @@
 
 import { type ByteReader, type ByteWriter, MalformedBytesError, type Millis, unreachable } from '@reknit/base';
 import type { NodeId, Proposed, ReconfigurableStatus, Schedulable } from '@reknit/consensus';
-import type { KeySpace } from '@reknit/mvcc';
+import type { KeySpace, Lease } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
+import { soonIf } from '../../member-clock.js';
 import { PartKind } from '../../peers/frames.js';
 import { encodeExpiry, type LeaseResult } from '../apply-lease.js';
 import { EnvelopeSealer, Operation } from '../envelope.js';
 import type { ReadWaiter } from '../reads.js';
+import { LeaseAges } from './lease-ages.js';
 import { type LeaseAnswer, LeaseQuestions, type LeaseWaiter, NO_LEASE, type Question, UNDECIDED } from './lease-questions.js';
-import { type LeaseClock, type LeaseLife, Lessor, type LessorCallbacks } from './lessor.js';
+import { LeaseClock, type LeaseLife, Lessor, type LessorCallbacks } from './lessor.js';
+import { Witnesses, type WitnessHost } from './witnesses.js';
 
-export interface LeasesHost {
-  readonly self: NodeId;
+/** A new leader adds so many election time-outs to what is left of a lease, because voters may take as long to notice an outage. */
+const GRACE_TIMEOUTS = 2;
+
+export interface LeasesHost extends WitnessHost {
+  readonly electionTimeout: Millis;
   /** The origin for the envelopes of expiries, for which no client waits. */
   readonly origin: number;
   /** A question fails after this time. */
@@ -26,13 +32,8 @@ export interface LeasesHost {
   now(): Millis;
   /** Returns the time by which questions time out. */
   ownTime(): Millis;
-  status(): ReconfigurableStatus;
   read(waiter: ReadWaiter): void;
   propose(payloads: readonly Uint8Array[]): Proposed;
-  /** Returns false if the part would be lost. */
-  send(to: NodeId, kind: number, write: (writer: ByteWriter) => void): boolean;
-  /** Something is to be sent or proposed. */
-  wake(): void;
 }
 
 /** The counts since the process started. */
@@ -50,6 +51,9 @@ export class GroupLeases implements Schedulable {
   readonly #sealer: EnvelopeSealer;
   readonly #lessor: Lessor;
   readonly #questions: LeaseQuestions;
+  readonly #ages: LeaseAges;
+  readonly #witnesses: Witnesses;
+  #wasOpen = false;
   /** The last epoch seen. Questions from another epoch get no answer, and are repeated. */
   #epoch = 0;
 
@@ -61,7 +65,13 @@ export class GroupLeases implements Schedulable {
       read: (waiter) => host.read(waiter),
       expire: (term, leases) => this.#expire(term, leases),
     };
-    this.#lessor = new Lessor(() => space.leases, host.now(), callbacks, host.clock);
+    const clock = host.clock ?? new LeaseClock(host.now());
+    this.#lessor = new Lessor(() => space.leases, host.now(), callbacks, clock);
+    this.#ages = new LeaseAges(
+      () => space.leases,
+      () => clock.at(host.now()),
+    );
+    this.#witnesses = new Witnesses(host, this.#ages);
     this.#questions = new LeaseQuestions((leader, batch, questions) => this.#ask(leader, batch, questions));
   }
 
@@ -78,12 +88,12 @@ export class GroupLeases implements Schedulable {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#questions.nextDeadline(), this.#lessor.nextDeadline());
+    return Math.min(this.#questions.nextDeadline(), this.#lessor.nextDeadline(), soonIf(this.#witnesses.isSurveying));
   }
 
   /** Tells whether no question is open, and no lease can run out within that time. */
   isIdleFor(span: Millis): boolean {
-    return this.#questions.isEmpty && this.#lessor.isIdleFor(span, this.#host.now());
+    return this.#questions.isEmpty && !this.#witnesses.isSurveying && this.#lessor.isIdleFor(span, this.#host.now());
   }
 
   /** @deprecated Use `hasWork()`. */
@@ -104,6 +114,7 @@ export class GroupLeases implements Schedulable {
 
   tick(now: Millis): void {
     this.#lessor.tick(now);
+    this.#witnesses.tick(now);
     this.#questions.tick();
   }
 
@@ -117,6 +128,10 @@ export class GroupLeases implements Schedulable {
     const { role, ready, leader, epoch } = status;
     const isOpen = this.#space.revision >= (this.#host.opensAt ?? 0);
     this.#lessor.observe(role === 'leader' && ready && isOpen ? termOf(status) : undefined, this.#host.now());
+    this.#ages.observe(leader === undefined ? 'leaderless' : 'led');
+    if (epoch !== this.#epoch || !this.#wasOpen) this.#ages.forget();
+    this.#wasOpen = isOpen;
+    this.#witnesses.observe(this.#lessor.term, this.#space.leases, this.#onAgeFound);
     if (epoch !== this.#epoch) this.#questions.onLeader(undefined);
     this.#epoch = epoch;
     this.#questions.onLeader(leader);
@@ -125,6 +140,7 @@ export class GroupLeases implements Schedulable {
   onApplied({ change, id, outcome }: LeaseResult): void {
     if (!outcome.ok) return;
     this.counts[change]++;
+    this.#ages.note([id]);
     const lease = this.#space.leases.get(id);
     if (lease === undefined) this.#lessor.gone(id);
     else this.#lessor.granted(lease, this.#host.now());
@@ -142,6 +158,15 @@ export class GroupLeases implements Schedulable {
     this.#questions.onAnswers(from, batch, answers);
   }
 
+  /** The ages are those of the last turn's epoch, which the replica may have left since. */
+  onAges(from: NodeId, epoch: number, reader: ByteReader): void {
+    if (epoch === this.#epoch) this.#witnesses.onPart(from, reader);
+  }
+
+  onProtocolMessage(from: NodeId): void {
+    this.#witnesses.onProtocolMessage(from);
+  }
+
   onPeerLost(peer: NodeId): void {
     this.#questions.onPeerLost(peer);
   }
@@ -150,6 +175,11 @@ export class GroupLeases implements Schedulable {
     this.#lessor.observe(undefined, this.#host.now());
     this.#questions.failAll(EtcdErrors.stopped);
   }
+
+  readonly #onAgeFound = (lease: Lease, age: Millis): void => {
+    const left = Math.max(0, lease.ttl * 1000 - age) + GRACE_TIMEOUTS * this.#host.electionTimeout;
+    this.#lessor.shorten(lease, left, this.#host.now());
+  };
 
   #ask(leader: NodeId, batch: number, questions: readonly Question[]): boolean {
     if (leader !== this.#host.self) {
@@ -167,16 +197,16 @@ export class GroupLeases implements Schedulable {
     this.#host.wake();
   }
 
-  /** @param reply gets no answers if this member does not lead, or has stopped leading */
+  /** @param reply gets no answers if this member does not lead, has stopped leading, or lacks witnesses */
   #answer(questions: readonly Question[], reply: (answers: readonly LeaseAnswer[]) => void): void {
     const { term } = this.#lessor;
     if (term === undefined) return reply([]);
     const now = this.#host.now();
     for (const question of questions) this.#renewEarly(question, now);
-    this.#host.read({
-      ready: () => reply(this.#lessor.term === term ? this.#answersTo(questions) : []),
-      failed: () => reply([]),
-    });
+    const renewed = questions.filter(({ kind }) => kind === 'keep-alive').map(({ id }) => id);
+    const isWitnessed = this.#witnesses.announce(term, renewed);
+    const finish = (isConfirmed: boolean): void => reply(isWitnessed() && isConfirmed ? this.#answersTo(questions) : []);
+    this.#host.read({ ready: () => finish(this.#lessor.term === term), failed: () => finish(false) });
   }
 
   /** A keep-alive counts from its arrival, or an expiry could overtake it while it waits for its barrier. */

@@ -1,6 +1,7 @@
 // Only the leader of a group decides that a lease has expired, and only while it leads.
 //
-//  1. From the moment when it is ready it counts the TTL of every lease in full, by a clock that stands still in a stall.
+//  1. From the moment when it is ready it counts the TTL of every lease in full, by a clock that stands still in a stall. A lease
+//     that it has not renewed yet is shortened once a majority has told its age (witnesses.ts).
 //  2. A deadline that has passed is looked at again a tick later, when whatever waited in the sockets has been read.
 //  3. Then it asks for a read barrier: only a leader that a majority confirms after the deadline goes on. A keep-alive that
 //     comes before the confirmation still saves the lease.
@@ -25,6 +26,8 @@ interface LeaseTimer extends WheelTimer, LeaseLife {
   readonly ttl: Millis;
   /** A 'due' timer has run out but is not yet confirmed. An 'expiring' one has its expiry proposed. */
   state: 'running' | 'due' | 'expiring' | 'gone';
+  /** This leader has granted or renewed the lease, so its deadline is exact. */
+  isExact: boolean;
 }
 
 /** The lease timers of one leadership. They are all dropped when it ends. */
@@ -97,7 +100,7 @@ export class Lessor {
 
   /** A lease exists from now on. */
   granted(lease: Lease, now: Millis): void {
-    if (this.#term !== undefined) start(this.#term, lease, this.#clock.at(now));
+    if (this.#term !== undefined) start(this.#term, lease, this.#clock.at(now)).isExact = true;
   }
 
   /** A lease is gone. */
@@ -120,12 +123,25 @@ export class Lessor {
     const timer = term.timers.get(lease.id) ?? start(term, lease, time);
     if (timer.state === 'expiring') return false;
     timer.deadline = time + timer.ttl;
+    timer.isExact = true;
     if (timer.state === 'due') {
       term.due.delete(timer);
       term.wheel.add(timer);
     }
     timer.state = 'running';
     return true;
+  }
+
+  /** Leaves an inherited lease at most so much time. */
+  shorten(lease: Lease, left: Millis, now: Millis): void {
+    const term = this.#term;
+    if (term === undefined || this.#leases().get(lease.id)?.granted !== lease.granted) return;
+    const time = this.#clock.at(now);
+    const timer = term.timers.get(lease.id) ?? start(term, lease, time);
+    if (timer.isExact || timer.deadline <= time + left) return;
+    term.wheel.remove(timer);
+    timer.deadline = time + left;
+    term.wheel.add(timer);
   }
 
   /** Returns 0 if the time is over but the expiry is not decided. */
@@ -183,7 +199,15 @@ function inherit(term: LeaderTerm, time: Millis): void {
 }
 
 function start(term: LeaderTerm, { id, granted, ttl }: Lease, time: Millis): LeaseTimer {
-  const timer: LeaseTimer = { id, granted, ttl: ttl * 1000, deadline: time + ttl * 1000, bucket: 0, state: 'running' };
+  const timer: LeaseTimer = {
+    id,
+    granted,
+    ttl: ttl * 1000,
+    deadline: time + ttl * 1000,
+    bucket: 0,
+    state: 'running',
+    isExact: false,
+  };
   term.timers.set(id, timer);
   term.wheel.add(timer);
   return timer;

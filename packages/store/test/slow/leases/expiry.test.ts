@@ -39,13 +39,13 @@ describeOverProtocols('a lease that nobody renews', () => {
     }
   });
 
-  it('is counted anew by a new leader, from when that is ready', () => {
+  it('gets what was left of it from a new leader, and two election time-outs', () => {
     const cluster = granted(new TestCluster(3).started(), 4);
     cluster.run(3000);
     const old = cluster.leader();
     old.machine.kill();
     const leader = newLeader(cluster, old);
-    cluster.run(3900);
+    cluster.run(2900);
     expect(holds(leader)).toBe(true);
     cluster.until(() => !holds(leader), 'it is gone', 600);
   });
