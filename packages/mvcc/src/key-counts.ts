@@ -5,12 +5,15 @@
 // Each creation and deletion changes the current tally and is noted in a short log. The tally of an earlier revision is the current
 // one with the log undone. A finer tally of an earlier revision becomes the current one with the log redone.
 import { countFront } from './block-split.js';
-import { PageCounts } from './page-counts.js';
+import { PageCounts, type PagePlace } from './page-counts.js';
+import { QueueCache } from './queue-cache.js';
 import type { ReadView } from './read-view.js';
 import { Tally, UNKNOWN } from './tally.js';
 
 /** The older half is dropped at this length. Undoing all of it takes about ten milliseconds. */
 const LOG_LENGTH_MAX = 65_536;
+/** Queues alone need less, because a busy one is read every few changes. */
+const QUEUE_LOG_LENGTH_MAX = 8192;
 /** Tallies are kept for this many revisions, so that a client can page for longer than the log reaches. */
 const REVISIONS_MAX = 16;
 /** A range that ends in a block of this size scans about as long as a page of 500 keys takes to read. */
@@ -18,11 +21,17 @@ const BLOCK_KEYS_MAX = 4096;
 
 export class KeyCounts {
   readonly pages: PageCounts = new PageCounts();
+  readonly queues: QueueCache = new QueueCache({
+    start: () => {
+      this.#logLengthMax ||= QUEUE_LOG_LENGTH_MAX;
+    },
+    changedKeys: (range, other) => this.#changedKeys(range, other),
+  });
   #current: Tally;
   /** The log holds every change above this revision. */
   #loggedAbove: number;
-  /** Nothing is logged until a large range has been counted, or a block was split. */
-  #logging = false;
+  /** Nothing is logged until a large range has been counted, a block was split, or a queue is remembered. */
+  #logLengthMax = 0;
   #inUse = false;
   #splitting: 'due' | 'done' | 'abandoned' = 'due';
   readonly #logKeys: string[] = [];
@@ -39,14 +48,14 @@ export class KeyCounts {
   /** @param change 1 if the key was created, -1 if it was deleted */
   note(key: string, revision: number, change: 1 | -1): void {
     if (this.#current.add(key, change) > BLOCK_KEYS_MAX) this.#splitAgain();
-    if (!this.#logging) {
+    if (this.#logLengthMax === 0) {
       this.#loggedAbove = revision;
       return;
     }
     this.#logKeys.push(key);
-    if (this.#logRevisions.push(change * revision) < LOG_LENGTH_MAX) return;
-    this.#logKeys.splice(0, LOG_LENGTH_MAX / 2);
-    this.#loggedAbove = Math.abs(this.#logRevisions.splice(0, LOG_LENGTH_MAX / 2).at(-1)!);
+    if (this.#logRevisions.push(change * revision) < this.#logLengthMax) return;
+    this.#logKeys.splice(0, this.#logLengthMax / 2);
+    this.#loggedAbove = Math.abs(this.#logRevisions.splice(0, this.#logLengthMax / 2).at(-1)!);
   }
 
   /**
@@ -54,7 +63,7 @@ export class KeyCounts {
    * @param revision one whose entry is completely applied
    */
   at(revision: number): Tally {
-    this.#logging = true;
+    this.#logLengthMax = LOG_LENGTH_MAX;
     this.#inUse = true;
     const tally =
       this.#kept.get(revision) ??
@@ -93,9 +102,20 @@ export class KeyCounts {
     const front = countFront(readView, { from: starts[at]!, to: starts[at + 1] }, revision);
     this.#splitting = 'due';
     this.#current = this.#current.split(at, front, BLOCK_KEYS_MAX / 2);
-    this.#logging = true;
+    this.#logLengthMax = LOG_LENGTH_MAX;
     this.#kept.delete(revision);
     return true;
+  }
+
+  #changedKeys({ from, to, revision }: PagePlace, other: number): ReadonlySet<string> | undefined {
+    const [above, through] = [Math.min(revision, other), Math.max(revision, other)];
+    if (above < this.#loggedAbove) return undefined;
+    const keys = new Set<string>();
+    for (let at = this.#logKeys.length - 1; at >= 0 && Math.abs(this.#logRevisions[at]!) > above; at--) {
+      const key = this.#logKeys[at]!;
+      if (key >= from && (to === undefined || key < to) && Math.abs(this.#logRevisions[at]!) <= through) keys.add(key);
+    }
+    return keys;
   }
 
   #splitAgain(): void {

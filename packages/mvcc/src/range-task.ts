@@ -4,11 +4,14 @@
 //
 // As in etcd, a request without sort order and filters collects only the first `limit` keys (and one more, to set `more`). If it
 // has a sort target but no order, only those keys are sorted.
-import { compareBytes, toBinaryString, unreachable } from '@reknit/base';
+import { compareBytes, fromBinaryString, toBinaryString, unreachable } from '@reknit/base';
+import { CorruptRecordError } from './errors.js';
 import { type KeySelection, select } from './interval.js';
 import type { KeyCounts } from './key-counts.js';
 import { KeyScan } from './key-scan.js';
 import type { PagePlace } from './page-counts.js';
+import { INDEX } from './page-keys.js';
+import { QUEUE_KEYS_MAX, type QueuedKey } from './queue-cache.js';
 import { type Counting, countRange } from './range-count.js';
 import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
@@ -16,6 +19,7 @@ import { SlicedSort } from './sliced-sort.js';
 import { extraCost } from './slicing.js';
 import type { Job, KeyValue, KeyValueSink, Outcome, RangeRequest, RangeResult } from './types.js';
 
+const SORT_BY_CREATE = 2;
 const SORT_BY_VALUE = 4;
 const ORDER_NONE = 0;
 const ORDER_DESCENDING = 2;
@@ -28,6 +32,10 @@ const KEPT_LIMIT_MAX = 2048;
 const CANDIDATES_MIN = 1024;
 /** Once this many keys were only counted, the rest of the range is counted by blocks. */
 const COUNTED_ONE_BY_ONE = 128;
+/** A queue is remembered once its scan has passed this many keys, live or deleted. */
+const QUEUE_SCANNED_MIN = 16;
+/** The heads of this many keys are looked up at once. */
+const QUEUE_LIMIT_MAX = 256;
 
 interface Found {
   readonly key: string;
@@ -66,6 +74,9 @@ class RangeTask {
   /** The count of the whole range, if an earlier page has determined it. */
   readonly #known: number | undefined;
   #found: Found[] = [];
+  /** The live keys so far, if the request reads the end of a queue and they are few enough to be remembered. */
+  #queued: QueuedKey[] | undefined;
+  #scanned = 0;
   #kvs: KeyValue[] = [];
   #stage: RangePhase = { kind: 'scan' };
   #count = 0;
@@ -94,6 +105,7 @@ class RangeTask {
     this.#isPage = selection.kind === 'interval' && this.#collectMax === request.limit && !this.#filters;
     if (selection.kind === 'interval') {
       this.#place = { revision, ...selection.interval };
+      if (counts !== undefined && needsAll && readsQueue(request)) this.#queued = [];
       if (this.#isPage) this.#known = counts?.pages.get(this.#place);
     }
   }
@@ -107,7 +119,7 @@ class RangeTask {
     this.#left = records;
     switch (stage.kind) {
       case 'scan':
-        if (this.#scanSome()) this.#arrange();
+        if (!this.#readRemembered() && this.#scanSome()) this.#arrange();
         break;
       case 'count':
         this.#countSome(stage.counting);
@@ -143,6 +155,24 @@ class RangeTask {
     if (this.#stage.kind === 'count') this.#stage.counting.return(0);
   }
 
+  /** Returns false if the range must be scanned. */
+  #readRemembered(): boolean {
+    if (this.#queued === undefined || this.#scan !== undefined) return false;
+    const keys = this.#counts?.queues.keysOf(this.#place!, this.#readView);
+    if (keys === undefined) return false;
+    const direction = this.#request.sortOrder === ORDER_DESCENDING ? -1 : 1;
+    const passed = keys.filter(({ create }) => passesCreate(this.#request, create));
+    passed.sort((left, right) => direction * (left.create - right.create) || (left.key < right.key ? -1 : 1));
+    this.#count = keys.length;
+    this.#passed = passed.length;
+    const sorted = passed
+      .slice(0, this.#request.limit)
+      .map(({ key }) => ({ key, head: this.#readView.headAt(key, this.#revision) ?? lost(key), value: undefined }));
+    this.#stage = { kind: 'load', sorted, end: sorted.length, at: 0 };
+    this.#loadSome(this.#stage);
+    return true;
+  }
+
   /** Returns true once the whole range has been scanned. */
   #scanSome(): boolean {
     const selection = this.#selection;
@@ -154,6 +184,7 @@ class RangeTask {
       if (this.#known !== undefined && this.#passed === this.#request.limit) return true;
       const step = scan.step();
       if (step === 'end') return true;
+      this.#scanned++;
       if (step === 'skipped') continue;
       this.#collect(scan.key, scan.head);
       if (this.#counts !== undefined && this.#passed >= this.#collectMax + COUNTED_ONE_BY_ONE) {
@@ -183,6 +214,7 @@ class RangeTask {
   #collect(key: string, head: Head | undefined): void {
     if (head === undefined || head.deleted) return;
     this.#count++;
+    if ((this.#queued?.push({ key, create: head.create }) ?? 0) > QUEUE_KEYS_MAX) this.#queued = undefined;
     if (this.#filters && !passes(this.#request, head)) return;
     if (this.#passed++ >= this.#collectMax) return;
     if (!this.#sorts) {
@@ -204,6 +236,8 @@ class RangeTask {
 
   #arrange(): void {
     this.close();
+    if (this.#queued !== undefined && this.#scanned >= QUEUE_SCANNED_MIN)
+      this.#counts?.queues.remember(this.#place!, this.#queued);
     if (this.#found.length === 0) {
       this.#stage = { kind: 'done' };
       return;
@@ -256,8 +290,23 @@ const hasFilters = (request: RangeRequest): boolean =>
 const passes = (request: RangeRequest, head: Head): boolean =>
   (request.maxModRevision === 0 || head.main <= request.maxModRevision) &&
   (request.minModRevision === 0 || head.main >= request.minModRevision) &&
-  (request.maxCreateRevision === 0 || head.create <= request.maxCreateRevision) &&
-  (request.minCreateRevision === 0 || head.create >= request.minCreateRevision);
+  passesCreate(request, head.create);
+
+const passesCreate = (request: RangeRequest, create: number): boolean =>
+  (request.maxCreateRevision === 0 || create <= request.maxCreateRevision) &&
+  (request.minCreateRevision === 0 || create >= request.minCreateRevision);
+
+const readsQueue = ({ sortTarget, limit, countOnly, minModRevision, maxModRevision }: RangeRequest): boolean =>
+  sortTarget === SORT_BY_CREATE &&
+  limit > 0 &&
+  limit <= QUEUE_LIMIT_MAX &&
+  !countOnly &&
+  minModRevision === 0 &&
+  maxModRevision === 0;
+
+function lost(key: string): never {
+  throw new CorruptRecordError(INDEX, fromBinaryString(key), 'a live key is missing');
+}
 
 /** About half a millisecond of work. */
 const RECORDS_PER_STEP = 100;
