@@ -58,6 +58,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   idle     processor time of members, and of their agent, with nothing to do
   watch    events per second and latency
   lease    processor time of leases kept alive
+  lock     handovers of a contended lock, with 10 and 100 waiters
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, single operations, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile

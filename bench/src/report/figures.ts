@@ -6,6 +6,7 @@ import {
   type IdleResult,
   type KillResult,
   type LeaseResult,
+  type LockResult,
   type LoopResult,
   type ScaleResult,
   type ShardsResult,
@@ -98,6 +99,9 @@ export const leaseFigures = ({ samples }: LeaseResult): readonly Figure[] =>
     { row: `${whole(leases)} leases, renewed`, system, value: 100 * cpu },
     { row: `${whole(leases)} leases, not renewed`, system, value: 100 * cpuIdle },
   ]);
+
+export const lockFigures = ({ samples }: LockResult): readonly Figure[] =>
+  valid(samples).map(({ system, waiters, perSecond }) => ({ row: `${waiters} waiters`, system, value: perSecond }));
 
 export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
   [...new Set(phases.map(({ system }) => system))].map((system) => {

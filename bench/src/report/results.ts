@@ -159,6 +159,17 @@ export interface LeaseSample extends Turn, Checked {
 
 export type LeaseResult = Sampled<'lease', LeaseSample>;
 
+/** One system, one round: a lock that so many clients take in turns. */
+export interface LockSample extends Turn, Checked {
+  readonly waiters: number;
+  readonly perSecond: number;
+  /** The processor time of one handover. */
+  readonly membersMicroseconds: number;
+  readonly clientsMicroseconds: number;
+}
+
+export type LockResult = Sampled<'lock', LockSample>;
+
 /** One system, one round, nothing to do: shares of one processor. */
 export interface IdleSample extends Turn {
   readonly members: readonly number[];
@@ -284,6 +295,7 @@ export interface Results {
   readonly idle: IdleResult;
   readonly watch: WatchResult;
   readonly lease: LeaseResult;
+  readonly lock: LockResult;
   readonly loop: LoopResult;
   readonly scale: ScaleResult;
   readonly snapshot: SnapshotResult;
@@ -303,6 +315,7 @@ export const KINDS: readonly Kind[] = [
   'idle',
   'watch',
   'lease',
+  'lock',
   'loop',
   'scale',
   'snapshot',

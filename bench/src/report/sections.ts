@@ -5,6 +5,7 @@ import {
   idleFigures,
   latencyFigures,
   leaseFigures,
+  lockFigures,
   loopFigures,
   outageFigures,
   rateFigures,
@@ -17,6 +18,7 @@ import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
 import { renderLease } from './render-lease.js';
+import { renderLock } from './render-lock.js';
 import { renderLoop } from './render-loop.js';
 import { renderScale } from './render-scale.js';
 import { renderShards } from './render-shards.js';
@@ -106,6 +108,13 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     unit: '% of one core',
     figures: leaseFigures,
     render: renderLease,
+  },
+  lock: {
+    title: 'How fast does a lock change hands?',
+    how: 'Each waiter is a `reknit/client` of its own, which releases the lock at once and queues again.',
+    unit: 'handovers/s',
+    figures: lockFigures,
+    render: renderLock,
   },
   loop: {
     title: 'How long can a heavy request hold up a member?',

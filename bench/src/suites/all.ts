@@ -7,6 +7,7 @@ import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
+import { measureLocks } from './lock.js';
 import { measureLoops } from './loop.js';
 import type { Common } from './rounds.js';
 import { measureScale } from './scale/scale.js';
@@ -96,6 +97,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 3,
     quickRounds: 2,
     measure: async (common, { leases }) => ({ samples: await measureLeases({ ...common, leases }) }),
+  },
+  lock: {
+    peers: ['etcd'],
+    rounds: 3,
+    quickRounds: 1,
+    measure: async (common) => ({ samples: await measureLocks(common) }),
   },
   loop: {
     peers: [],
