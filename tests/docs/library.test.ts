@@ -75,15 +75,29 @@ test('a cron job runs once', async () => {
   expect(await runTogether(3, 'A cron job', '2030-01-31')).toEqual(['sending the report', 'skipped', 'skipped']);
 });
 
-test('a leader that loses its lease exits, and the next one leads', async () => {
+test('a lock protects a counter across processes', async () => {
+  await runTogether(3, 'Locks and');
+  expect(await cluster.client().get('runs')).toBe('3');
+});
+
+test('a leader whose key is deleted stops and leads again, and hands over at its end', async () => {
   const client = cluster.client();
   const first = start('Leader election');
   expect(await first.nextLine()).toBe('leading');
-  const [{ lease }] = (await client.kv.range({ key: 'scheduler/', prefix: true })).kvs;
+  await client.kv.deleteRange({ key: 'scheduler/', prefix: true });
+  expect([await first.nextLine(), await first.nextLine()]).toEqual(['stopping', 'leading']);
   const second = start('Leader election');
-  await client.leases.revoke(lease);
-  expect([await first.closed, await second.nextLine()]).toEqual([1, 'leading']);
+  first.child.kill('SIGTERM');
+  expect([await first.closed, await second.nextLine()]).toEqual([0, 'leading']);
   expect(await client.get('schedule')).toBe(`${second.child.pid}`);
+});
+
+test('a registry shows an instance until it dies', async () => {
+  const [a, b] = ['a:80', 'b:80'].map((ADDRESS) => start('A service registry', { ADDRESS }));
+  for (const wanted of ['a:80,b:80', 'a:80']) {
+    for (let line = await a.nextLine(); line !== wanted; line = await a.nextLine()) expect(line).toBeDefined();
+    b.child.kill('SIGKILL');
+  }
 });
 
 test('configuration reloads, also after a malformed value', async () => {

@@ -1,5 +1,6 @@
 // Sends a call until it has an answer, its time is up, or repeating it could do harm. A read is repeated after any failure that may
 // not occur on another member or later. A write is repeated only if it is idempotent, or if the last attempt provably had no effect.
+
 import { unreachable } from '@reknit/base';
 import { ROUTE_METADATA } from '@reknit/etcd-api';
 import { onAbort } from './abort.js';
@@ -10,6 +11,7 @@ import { SuspendDetector } from './lease/suspend-detector.js';
 import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
 import { Routes } from './routes.js';
 import type { CallOutcome, OpenStream, StreamHandlers, StreamRequest, Timer, Transport } from './transport.js';
+import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
 export interface CallOptions {
   /** The call goes to this endpoint only, and is attempted once. */
@@ -109,6 +111,7 @@ export class Caller {
   }
 
   async exchange(operation: Operation, message: Uint8Array, options: CallOptions, preferred?: string): Promise<Exchange> {
+    warnOfUnknown(operation.path, options, CALL_OPTIONS);
     const { transport, timeoutMs } = this.#options;
     const deadline = transport.now() + (options.timeoutMs ?? timeoutMs);
     let endpoint = options.endpoint ?? this.#endpoints.pick(transport.now(), preferred).endpoint;

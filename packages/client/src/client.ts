@@ -4,9 +4,7 @@ import { checkOptions, optionRule } from '@reknit/base';
 import { Caller, type CallOptions, type Operation } from './caller.js';
 import { type ConfigurationClient, configurationClient } from './configuration.js';
 import { type ClientContext, contextOf } from './context.js';
-import { type Election, electionOf } from './coordination/election.js';
-import { acquireLock, type Lock } from './coordination/lock.js';
-import type { LockOptions } from './coordination/queue.js';
+import { type Coordination, coordinationOf } from './coordination/coordination.js';
 import { type KeyspacesClient, keyspacesClient } from './keyspace/administration.js';
 import { type Keyspace, keyspaceOf } from './keyspace/keyspace.js';
 import type { KvClient } from './kv.js';
@@ -27,7 +25,7 @@ import { BufferedWatch, type Watch, type WatchOptions } from './watch/watch.js';
 import type { Subscription, WatchHandlers } from './watch/watcher.js';
 
 /** The part of a client that works with keys: with all of them, or with those below a prefix. */
-export interface KeyClient extends TextValues {
+export interface KeyClient extends TextValues, Coordination {
   /** The calls of etcd's KV service, with all their fields. */
   readonly kv: KvClient;
   /**
@@ -74,39 +72,6 @@ export interface KeyClient extends TextValues {
    * ```
    */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /**
-   * Waits until this client holds the name. Write under `fence`, so that a holder that lost the lock without knowing is refused.
-   * It shares its queue with `etcdctl lock`. Other keys and locks below `name/` do not delay it.
-   *
-   * @example
-   * ```ts
-   * import { startCluster } from 'reknit';
-   *
-   * await using cluster = await startCluster({ nodes: 1 });
-   * const client = cluster.client();
-   * await using lock = await client.lock('nightly-job', { ttl: 5 });
-   * const { succeeded } = await client.kv.txn({
-   *   compare: [lock.fence],
-   *   success: [{ put: { key: 'last-run', value: `token ${lock.token}` } }],
-   * });
-   * console.log(succeeded);
-   * ```
-   */
-  lock(name: string, options?: LockOptions): Promise<Lock>;
-  /**
-   * Returns the leader election of this name.
-   *
-   * @example
-   * ```ts
-   * import { startCluster } from 'reknit';
-   *
-   * await using cluster = await startCluster({ nodes: 1 });
-   * const election = cluster.client().election('scheduler');
-   * await using leadership = await election.campaign('node 1', { ttl: 5 });
-   * console.log('leading with token', leadership.token, (await election.leader())?.token);
-   * ```
-   */
-  election(name: string): Election;
   /**
    * Delivers one batch of events for each revision, exactly once, even when connections or members fail.
    * It ends with a CompactedError if its next revision has been compacted.
@@ -272,8 +237,7 @@ function keyClient(root: ClientContext, context: ClientContext, prefix: string):
     kv: context.kv,
     prefixed,
     lease: (options = {}) => KeepAliveLease.grant(root.caller, options),
-    lock: (name, options = {}) => acquireLock(root, prefix + name, options),
-    election: (name) => electionOf(root, prefix + name),
+    ...coordinationOf(root, (name) => prefix + name),
     watch: (input, options = {}) => new BufferedWatch(context.subscribe, input, options),
     subscribe: context.subscribe,
   };

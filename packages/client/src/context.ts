@@ -1,6 +1,7 @@
 // The calls on which values, locks and elections are built. In a prefixed client, `kv` and `subscribe` add and remove the prefix.
-import type { Caller } from './caller.js';
+import type { Caller, CallOptions } from './caller.js';
 import { abortedError, isTransient, RETRY_PAUSE_MS } from './errors.js';
+import type { Bytes, KeyInput } from './inputs.js';
 import { type KvClient, kvClient } from './kv.js';
 import { StreamPool } from './watch/stream-pool.js';
 import { type Subscribe, Watcher } from './watch/watcher.js';
@@ -9,7 +10,13 @@ export interface ClientContext {
   readonly caller: Caller;
   readonly kv: KvClient;
   readonly subscribe: Subscribe;
+  /** Only a sharded keyspace has it. Returns a context for each shard of the range, which is valid until the keyspace is replaced. */
+  readonly shardsOf?: ((range: KeyInput, options: CallOptions) => Promise<readonly ClientContext[]>) | undefined;
 }
+
+/** Returns the context in which the key's revisions and leases are valid. */
+export const contextOfKey = async (context: ClientContext, key: Bytes, options: CallOptions): Promise<ClientContext> =>
+  (await context.shardsOf?.({ key }, options))?.[0] ?? context;
 
 export function contextOf(caller: Caller): ClientContext {
   const streams = new StreamPool(caller);

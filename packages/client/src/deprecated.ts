@@ -1,5 +1,5 @@
 // Earlier names of exports, which keep working.
-import type { LockOptions } from './coordination/queue.js';
+import type { LockOptions } from './coordination/acquire.js';
 
 /** @deprecated Use `LockOptions`. */
 export type PlaceOptions = LockOptions;

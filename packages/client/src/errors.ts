@@ -34,6 +34,12 @@ const INDEFINITE: ReadonlySet<number> = new Set([
 export const isLearnersRefusal = ({ message }: { readonly message: string }): boolean =>
   message.includes('rpc not supported for learner');
 
+/** A shard refuses calls while it is filled from a backup. A single call fails with that, and what has no time limit waits. */
+export const isBeingRestored = ({ message }: { readonly message: string }): boolean => message.includes(' is being restored');
+
+/** The lease or the keyspace does not exist. */
+export const isNotFound = (error: unknown): error is EtcdError => error instanceof EtcdError && error.code === Code.notFound;
+
 export const isIndefinite = (code: number): boolean => INDEFINITE.has(code);
 
 /**
@@ -55,7 +61,7 @@ export type FailureReason =
   | 'closed'
   /** The revision that was asked for is compacted away. */
   | 'compacted'
-  /** The lease expired, was revoked, or could not be kept alive in time. */
+  /** The lease expired, was revoked, or could not be kept alive in time; or a write's fence no longer holds. */
   | 'lease-lost';
 
 export class EtcdError extends Error {
@@ -79,8 +85,10 @@ export class CompactedError extends EtcdError {
   /** The oldest revision that is still there. */
   readonly compactRevision: number;
 
-  constructor(compactRevision: number) {
-    const message = `etcdserver: mvcc: required revision has been compacted; the oldest is ${compactRevision}`;
+  constructor(
+    compactRevision: number,
+    message: string = `etcdserver: mvcc: required revision has been compacted; the oldest is ${compactRevision}`,
+  ) {
     super(Code.outOfRange, message, 'refused', 'compacted');
     this.compactRevision = compactRevision;
   }
@@ -100,12 +108,15 @@ export class LeaseLostError extends EtcdError {
 /** The pause between attempts of something that waits for as long as no member answers. */
 export const RETRY_PAUSE_MS = 100;
 
+/** A member may report a call's time-out before the client's own timer fires. */
+const LATER: ReadonlySet<number> = new Set([Code.unavailable, Code.deadlineExceeded]);
+
 /** Whether the same call may succeed later, because it failed for want of a member that serves. */
 export const isTransient = (error: unknown): boolean =>
   error instanceof EtcdError &&
   (error.reason === 'unreachable' ||
     error.reason === 'timeout' ||
-    (error.reason === 'status' && (error.code === Code.unavailable || isLearnersRefusal(error))));
+    (error.reason === 'status' && (LATER.has(error.code) || isLearnersRefusal(error) || isBeingRestored(error))));
 
 export const closedError = (): EtcdError => new EtcdError(Code.canceled, 'the client is closed', 'refused', 'closed');
 

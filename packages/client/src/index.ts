@@ -31,9 +31,11 @@ export type {
   ProtocolName,
   UpgradeUnderWay,
 } from './configuration.js';
+export type { LockOptions } from './coordination/acquire.js';
+export type { Candidacy, CandidacyOptions } from './coordination/candidacy.js';
+export type { Coordination } from './coordination/coordination.js';
 export type { Election, Leader, Leadership } from './coordination/election.js';
-export type { Lock } from './coordination/lock.js';
-export type { LockOptions } from './coordination/queue.js';
+export type { Lock, Semaphore } from './coordination/lock.js';
 export type { PlaceOptions } from './deprecated.js';
 export type { Balance } from './endpoints.js';
 export { Code, CompactedError, EtcdError, type FailedOutcome, type FailureReason, LeaseLostError } from './errors.js';
@@ -88,7 +90,9 @@ export type {
 } from './transport.js';
 export { bytesCodec, type Codec, DecodeError, jsonCodec, textCodec } from './values/codecs.js';
 export type { TxnBuilder, TxnResult } from './values/txn-builder.js';
-export type { Entry, FollowOptions, PendingValue, PutOptions, TextValues, Values } from './values/values.js';
+export type { Entry, FollowOptions, PendingValue, TextValues, Values } from './values/values.js';
+export type { LiveView, ViewOptions } from './values/view.js';
+export type { PutOptions, WriteOptions } from './values/writes.js';
 export type { WatchBatch, WatchEvent, WatchInput } from './watch/events.js';
 export type { Watch, WatchOptions } from './watch/watch.js';
 export type { Subscription, WatchHandlers } from './watch/watcher.js';

@@ -66,15 +66,6 @@ function describeValue(value: unknown): string {
   return Array.isArray(value) ? 'an array' : `an object { ${Object.keys(value).join(', ')} }`;
 }
 
-let hasWarnedOfTtl = false;
-
-/** Locks and leases take a `ttl`, so callers in plain JavaScript try it on a write. Such programs exist, so it is no error. */
-export function warnOfTtl(options: object): void {
-  if (hasWarnedOfTtl || !('ttl' in options) || options.ttl === undefined) return;
-  hasWarnedOfTtl = true;
-  process.emitWarning('a write ignores ttl, so its key never expires; get a lease from lease(), and pass { lease: lease.id }');
-}
-
 export const toRange = (input: RangeInput): RangeRequest => createRangeRequest({ ...input, ...keyRange(input) });
 
 export const toPut = (input: PutInput): PutRequest =>

@@ -1,4 +1,5 @@
 // The calls of etcd's KV service.
+
 import {
   type CompactionResponse,
   createCompactionRequest,
@@ -29,6 +30,7 @@ import {
   toRange,
   toTxn,
 } from './inputs.js';
+import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
 export interface ReadOptions extends CallOptions {
   /** The default is true. If it is false, the member answers without a quorum, and its data may be stale. */
@@ -122,32 +124,43 @@ const TXN = write('/etcdserverpb.KV/Txn');
 const TXN_OF_READS = read(TXN.path);
 const COMPACT = write('/etcdserverpb.KV/Compact');
 
+const READ_OPTIONS = ['linearizable', ...CALL_OPTIONS];
+const RANGE_FIELDS = [...Object.keys(toRange({ key: '' })), 'prefix'];
+const PUT_FIELDS = Object.keys(toPut({ key: '' }));
+const DELETE_FIELDS = [...Object.keys(toDeleteRange({ key: '' })), 'prefix'];
+const TXN_FIELDS = Object.keys(toTxn({}));
+
 export function kvClient(caller: Caller): KvClient {
   return {
-    async range(input, options = {}) {
-      const serializable = options.linearizable === undefined ? (input.serializable ?? false) : !options.linearizable;
+    async range(input, { linearizable, ...options } = {}) {
+      warnOfUnknown('a read', options, READ_OPTIONS);
+      warnOfUnknown('kv.range', input, RANGE_FIELDS);
+      const serializable = linearizable === undefined ? (input.serializable ?? false) : !linearizable;
       const request = toRange({ ...input, serializable });
       // Any replica answers a serializable read, so those stay spread over the members.
       const key = serializable ? undefined : request.key;
       return decodeRangeResponse(await caller.callLeader(key, RANGE, encodeRangeRequest(request), options));
     },
     async put(input, options = {}) {
+      warnOfUnknown('kv.put', input, PUT_FIELDS);
       const request = toPut(input);
       return decodePutResponse(await caller.callLeader(request.key, PUT, encodePutRequest(request), options));
     },
     async deleteRange(input, options = {}) {
+      warnOfUnknown('kv.deleteRange', input, DELETE_FIELDS);
       const request = toDeleteRange(input);
       return decodeDeleteRangeResponse(
         await caller.callLeader(request.key, DELETE_RANGE, encodeDeleteRangeRequest(request), options),
       );
     },
     async txn(input, options = {}) {
+      warnOfUnknown('kv.txn', input, TXN_FIELDS);
       const operation = onlyReads(input) ? TXN_OF_READS : TXN;
       const request = toTxn(input);
       return decodeTxnResponse(await caller.callLeader(firstKeyOf(request), operation, encodeTxnRequest(request), options));
     },
-    async compact(revision, options = {}) {
-      const request = createCompactionRequest({ revision, physical: options.physical ?? false });
+    async compact(revision, { physical = false, ...options } = {}) {
+      const request = createCompactionRequest({ revision, physical });
       return decodeCompactionResponse(await caller.call(COMPACT, encodeCompactionRequest(request), options));
     },
   };

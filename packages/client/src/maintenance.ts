@@ -102,8 +102,8 @@ export function maintenanceClient(caller: Caller): MaintenanceClient {
 
 export function clusterClient(caller: Caller): ClusterClient {
   return {
-    async memberList(options = {}) {
-      const message = encodeMemberListRequest(createMemberListRequest({ linearizable: options.linearizable ?? true }));
+    async memberList({ linearizable = true, ...options } = {}) {
+      const message = encodeMemberListRequest(createMemberListRequest({ linearizable }));
       return decodeMemberListResponse(await caller.call(MEMBER_LIST, message, options));
     },
   };

@@ -4,11 +4,15 @@ import type { DeleteRangeResponse, KeyValue, PutResponse, RangeResponse, TxnResp
 import type { ClientContext } from './context.js';
 import { type Bytes, checkOperation, type OperationInput, prefixEnd, type TxnInput, toBytes } from './inputs.js';
 
-export function prefixedContext({ caller, kv, subscribe }: ClientContext, text: string): ClientContext {
+export function prefixedContext({ caller, kv, subscribe, shardsOf }: ClientContext, text: string): ClientContext {
   if (typeof text !== 'string') throw new TypeError(`a prefix is a string such as 'tenant/', not ${typeof text}`);
   const prefix = new KeyPrefix(utf8Encode(text));
   return {
     caller,
+    shardsOf:
+      shardsOf &&
+      (async (range, options) =>
+        (await shardsOf(prefix.addToRange(range), options)).map((shard) => prefixedContext(shard, text))),
     kv: {
       range: async (input, options) => prefix.stripRange(await kv.range(prefix.addToRange(input), options)),
       put: async (input, options) => prefix.stripPut(await kv.put(prefix.addToKey(input), options)),

@@ -1,10 +1,12 @@
 // Maintenance.Snapshot as an async iterable. Until the first chunk has come, a failed attempt is repeated like a read.
+
 import { createSnapshotRequest, decodeSnapshotResponse, encodeSnapshotRequest } from '@reknit/etcd-api';
 import { onAbort } from './abort.js';
 import { isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import type { Caller, CallOptions } from './caller.js';
 import { abortedError, Code, closedError, EtcdError, isTransient } from './errors.js';
 import type { StreamEnd } from './transport.js';
+import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
 const PATH = '/etcdserverpb.Maintenance/Snapshot';
 /** A member reads all of its data once before it sends the first chunk. */
@@ -12,6 +14,7 @@ const CHUNK_WITHIN_MS = 60_000;
 const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
 
 export async function* streamSnapshot(caller: Caller, options: CallOptions): AsyncGenerator<Uint8Array> {
+  warnOfUnknown('snapshot', options, CALL_OPTIONS);
   const retriesEnd = caller.now() + caller.timeoutMs;
   for (let renewals = 0, begun = false; ; ) {
     const endpoint = options.endpoint ?? (await nextEndpoint(caller, options.signal));

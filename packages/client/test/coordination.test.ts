@@ -10,7 +10,6 @@ import {
   decodeTxnRequest,
   decodeWatchRequest,
   encodeLeaseGrantResponse,
-  encodeRangeResponse,
   encodeTxnResponse,
   encodeWatchResponse,
   type KeyValue,
@@ -20,24 +19,18 @@ import { type Client, compare, createClient, LeaseLostError } from '../src/index
 import { ok, ScriptedTransport, settled } from './scripted-transport.js';
 
 const TXN = '/etcdserverpb.KV/Txn';
-const RANGE = '/etcdserverpb.KV/Range';
 const GRANT = '/etcdserverpb.Lease/LeaseGrant';
 const OWN = 'name/5eed';
 
 const header = createResponseHeader({ revision: 40 });
 const kv = (key: string, createRevision: number): KeyValue =>
   createKeyValue({ key: utf8Encode(key), createRevision, lease: BigInt(`0x${key.split('/')[1]}`) });
-const found = (...kvs: KeyValue[]) => ok(encodeRangeResponse(createRangeResponse({ header, kvs })));
-const enqueued = ok(encodeTxnResponse(createTxnResponse({ header, succeeded: true })));
-const enqueuedBefore = ok(
-  encodeTxnResponse(
-    createTxnResponse({
-      header,
-      succeeded: false,
-      responses: [createResponseOp({ responseRange: createRangeResponse({ kvs: [kv(OWN, 31)] }) })],
-    }),
-  ),
-);
+function txnAnswer(succeeded: boolean, kvs: KeyValue[]) {
+  const responses = [createResponseOp({ responseRange: createRangeResponse({ kvs }) })];
+  return ok(encodeTxnResponse(createTxnResponse({ header, succeeded, responses })));
+}
+const ahead = (...kvs: KeyValue[]) => txnAnswer(true, kvs);
+const enqueuedBefore = txnAnswer(false, [kv(OWN, 31)]);
 
 class Scene {
   readonly transport: ScriptedTransport = new ScriptedTransport();
@@ -62,11 +55,9 @@ describe('a lock', () => {
     const locked = scene.client.lock('name');
     await scene.grant();
     const { compare: conditions, success } = decodeTxnRequest(scene.transport.calls.at(-1)!.request.message);
-    const { key, lease } = success[0]!.requestPut!;
+    const { key, lease } = success[1]!.requestPut!;
     expect([utf8Decode(key), lease, conditions[0]?.createRevision]).toEqual([OWN, 0x5eedn, 0]);
-    await scene.answer(TXN, enqueued);
-    await scene.answer(RANGE, found());
-    await scene.answer(RANGE, found(kv(OWN, 40)));
+    await scene.answer(TXN, ahead());
     const lock = await locked;
     expect([lock.token, utf8Decode(lock.key)]).toEqual([40, OWN]);
     expect(lock.fence).toEqual({ ...compare.createRevision(lock.key, '=', 40), absolute: true });
@@ -78,8 +69,7 @@ describe('a lock', () => {
     await scene.grant();
     await scene.answer(TXN, { kind: 'lost', cause: 'connection reset' });
     await scene.answer(TXN, enqueuedBefore);
-    await scene.answer(RANGE, found());
-    await scene.answer(RANGE, found(kv(OWN, 31)));
+    await scene.answer(TXN, ahead());
     expect((await locked).token).toBe(31);
   });
 
@@ -87,16 +77,14 @@ describe('a lock', () => {
     const scene = new Scene();
     const locked = scene.client.lock('name');
     await scene.grant();
-    await scene.answer(TXN, enqueued);
-    await scene.answer(RANGE, found(kv('name/1', 39)));
+    await scene.answer(TXN, ahead(kv('name/1', 39)));
     await scene.transport.pass(0);
     const stream = scene.transport.streams[0]!;
     const { key, startRevision, filters } = decodeWatchRequest(stream.sent[0]!).createRequest!;
     expect([utf8Decode(key), startRevision, filters]).toEqual(['name/1', 41, [0]]);
     stream.say(encodeWatchResponse(createWatchResponse({ header, created: true })));
     stream.say(encodeWatchResponse(createWatchResponse({ canceled: true, compactRevision: 50 })));
-    await scene.answer(RANGE, found());
-    await scene.answer(RANGE, found(kv(OWN, 40)));
+    await scene.answer(TXN, ahead());
     await locked;
     expect(stream.cancelled).toBe(true);
   });
@@ -105,17 +93,36 @@ describe('a lock', () => {
     const scene = new Scene();
     const failed = expect(scene.client.lock('name')).rejects.toBeInstanceOf(LeaseLostError);
     await scene.grant();
-    await scene.answer(TXN, enqueued);
-    await scene.answer(RANGE, found());
-    await scene.answer(RANGE, found());
+    await scene.answer(TXN, enqueuedBefore);
+    await scene.answer(TXN, txnAnswer(false, []));
     await failed;
+  });
+
+  test('watches its key only if it is held for a while, and then from when it was taken', async () => {
+    const scene = new Scene();
+    const locked = scene.client.lock('name', { timeoutMs: 20 });
+    await scene.grant();
+    await scene.answer(TXN, ahead());
+    await scene.transport.pass(40);
+    expect(scene.transport.streams).toEqual([]);
+    await scene.transport.pass(20);
+    const { key, startRevision } = decodeWatchRequest(scene.transport.streams[0]!.sent[0]!).createRequest!;
+    expect([utf8Decode(key), startRevision, (await locked).signal.aborted]).toEqual([OWN, 41, false]);
+  });
+
+  test('with a time limit tries for all of it, and says that no member answered', async () => {
+    const scene = new Scene();
+    const failed = expect(scene.client.lock('name', { timeoutMs: 12_000 })).rejects.toThrow('within 12000 ms: no member');
+    await scene.transport.pass(12_000);
+    await failed;
+    expect(scene.transport.timers).toBe(0);
   });
 
   test('is given up when its lease is lost while no member answers', async () => {
     const scene = new Scene();
     const failed = expect(scene.client.lock('name')).rejects.toMatchObject({ reason: 'lease-lost' });
     await scene.grant();
-    await scene.answer(TXN, enqueued);
+    await scene.answer(TXN, ahead(kv('name/1', 39)));
     await scene.transport.pass(20_000);
     await failed;
     expect(scene.transport.timers).toBe(0);

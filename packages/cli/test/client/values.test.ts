@@ -39,14 +39,23 @@ describe('values', () => {
     await expect(client.putJson('k', undefined)).rejects.toThrow(TypeError);
   });
 
-  test('are written without their ttl, which only a lease can give, and with one warning', async () => {
+  test('are read and written without an unknown option, of which one warning tells', async () => {
     using warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    const options = { ttl: 3 } as never;
-    await client.put('brief', 'a', options);
-    await client.update('brief', () => 'b', options);
-    expect(warned.mock.calls).toEqual([[expect.stringMatching(/ignores ttl.*\{ lease: lease.id \}/)]]);
-    expect(await client.get('brief')).toBe('b');
-    await client.delete('brief');
+    await client.put('brief', 'a', { expires: 3, unset: undefined } as never);
+    await client.update('brief', () => 'b', { expires: 3, ttl: 60 } as never);
+    expect(await client.get('brief', { stale: true, linearizable: true } as never)).toBe('b');
+    await client.kv.put({ key: 'brief', ttl: 3 } as never);
+    await client.withLock('lock', ({ fence }) => client.delete('brief', { fence }), { timeout: 5 } as never);
+    await root.leases.list({ limit: 1 } as never);
+    client.watch({ key: 'brief', recursive: true } as never).close();
+    expect(warned.mock.calls.map(([message]) => /ignores (\w+); it takes/.exec(`${message}`)?.[1])).toEqual([
+      'expires',
+      'stale',
+      'ttl',
+      'timeout',
+      'limit',
+      'recursive',
+    ]);
   });
 
   test('name the object that was given in place of a key', async () => {

@@ -1,16 +1,19 @@
 // Leader election for a name, as etcd's election service does it. Leadership lasts as long as its lease; what the leader writes
 // should carry its fence, so that a deposed one that does not know it yet is refused.
 import { toBinaryString } from '@reknit/base';
-import { type KeyValue, SortOrder } from '@reknit/etcd-api';
+import type { KeyValue } from '@reknit/etcd-api';
 import type { CallOptions } from '../caller.js';
-import type { ClientContext } from '../context.js';
+import { type ClientContext, contextOfKey } from '../context.js';
 import { LeaseLostError } from '../errors.js';
 import type { Bytes, CompareInput } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
 import type { Lease } from '../lease/keep-alive-lease.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import { followRange } from '../watch/follow.js';
 import type { WatchOptions } from '../watch/watch.js';
-import { acquire, findEntry, isEntryOf, type LockOptions, type QueueEntry, queueRange } from './queue.js';
+import { acquire, LOCK_OPTIONS, type LockOptions } from './acquire.js';
+import { type Candidacy, type CandidacyOptions, RepeatedCampaign } from './candidacy.js';
+import { firstEntry, isEntryOf, type QueueEntry, queueRange } from './queue.js';
 
 export interface Leader {
   readonly key: Uint8Array;
@@ -26,7 +29,7 @@ export interface Leadership extends AsyncDisposable {
   readonly token: number;
   /** A transaction with this condition fails once the leadership is over. */
   readonly fence: CompareInput;
-  /** It is aborted when the leadership is lost, before anybody else can lead, and when it is resigned. */
+  /** It is aborted before the lease can expire, shortly after somebody else deletes the key, and on `resign`. */
   readonly signal: AbortSignal;
   readonly lease: Lease;
   /** Publishes another value. Rejects with LeaseLostError when the leadership is over. */
@@ -50,6 +53,12 @@ export interface Election {
    * ```
    */
   campaign(value: Bytes, options?: LockOptions): Promise<Leadership>;
+  /**
+   * Campaigns until it is closed, and calls `work` each time that this client leads. A leadership lasts until it is lost or
+   * resigned, even if `work` returns earlier. The next campaign waits for `work`, which should stop at the leadership's `signal`.
+   * If `work` throws because the store is unavailable, this client resigns and campaigns again.
+   */
+  lead(value: Bytes, work: (leadership: Leadership) => unknown, options?: CandidacyOptions): Candidacy;
   /**
    * Resolves to undefined while nobody leads.
    *
@@ -84,16 +93,27 @@ export interface Election {
 export function electionOf(context: ClientContext, name: string): Election {
   return {
     name,
-    campaign: async (value, options = {}) => leadershipOf(context, await acquire(context, name, value, options)),
-    leader: async (options = {}) => {
-      const { entry } = await findEntry(context, name, { sortOrder: SortOrder.ASCEND }, options);
+    async campaign(value, options = {}) {
+      warnOfUnknown('campaign', options, LOCK_OPTIONS);
+      return leadershipOf(await acquire(context, { name, value, permits: 1 }, options));
+    },
+    lead(value, work, options = {}) {
+      if (typeof work !== 'function')
+        throw new TypeError('lead takes a value and a function, as in lead(hostname, work, { ttl })');
+      warnOfUnknown('lead', options, ['ttl', 'signal']);
+      const campaign = (signal: AbortSignal): Promise<QueueEntry> =>
+        acquire(context, { name, value, permits: 1 }, { ...options, signal, timeoutMs: undefined });
+      return new RepeatedCampaign(context.caller, { campaign, work: (entry) => work(leadershipOf(entry)) }, options.signal);
+    },
+    async leader(options = {}) {
+      const entry = await firstEntry(await contextOfKey(context, name, options), name, options);
       return entry && leaderOf(entry);
     },
     observe: (options = {}) => observe(context, name, options),
   };
 }
 
-function leadershipOf(context: ClientContext, { key, token, fence, lease }: QueueEntry): Leadership {
+function leadershipOf({ context, key, token, fence, lease }: QueueEntry): Leadership {
   return {
     key,
     token,
@@ -115,14 +135,11 @@ function leadershipOf(context: ClientContext, { key, token, fence, lease }: Queu
 
 const leaderOf = ({ key, value, createRevision }: KeyValue): Leader => ({ key, value, token: createRevision });
 
-async function* observe(
-  context: ClientContext,
-  name: string,
-  { signal }: WatchOptions,
-): AsyncGenerator<Leader | undefined, void> {
+async function* observe(context: ClientContext, name: string, options: WatchOptions): AsyncGenerator<Leader | undefined, void> {
+  warnOfUnknown('observe', options, ['signal']);
   const candidates = new Map<string, KeyValue>();
   let lastRevision: number | undefined;
-  for await (const update of followRange(context, queueRange(name), signal)) {
+  for await (const update of followRange(context, queueRange(name), options.signal)) {
     if (update.kind === 'state') candidates.clear();
     for (const kv of update.kind === 'state' ? update.kvs : update.events.map((event) => event.kv)) {
       // The event of a deletion carries no lease, so it is not an entry.

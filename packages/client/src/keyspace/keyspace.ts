@@ -1,30 +1,28 @@
 // A sharded keyspace as applications see it. Members route calls for one key or tag. The client addresses shards itself only for
 // what spans them (scans, watches) or belongs to one (leases, locks).
-import { concatBytes } from '@reknit/base';
 import { createRangeResponse, type KeyValue } from '@reknit/etcd-api';
 import { hashTag, shardOf, shardOfRange } from '@reknit/hashring';
 import type { Caller, CallOptions } from '../caller.js';
-import { type ClientContext, contextOf, retryTransient } from '../context.js';
-import { type Election, electionOf } from '../coordination/election.js';
-import { acquireLock, type Lock } from '../coordination/lock.js';
-import type { LockOptions } from '../coordination/queue.js';
+import { type ClientContext, contextOf, contextOfKey } from '../context.js';
+import { type Coordination, coordinationOf } from '../coordination/coordination.js';
 import { type Bytes, keyRange, toBytes } from '../inputs.js';
 import type { KvClient } from '../kv.js';
 import { KeepAliveLease, type Lease, type LeaseOptions } from '../lease/keep-alive-lease.js';
 import { prefixedContext } from '../prefix.js';
 import { type Codec, checkCodec } from '../values/codecs.js';
-import { type FollowOptions, type TextValues, textValuesOf, type Values, valuesOf } from '../values/values.js';
+import { type TextValues, textValuesOf, type Values, valuesOf } from '../values/values.js';
 import { BufferedWatch, type WatchOptions } from '../watch/watch.js';
 import { type KeyspaceWatch, type KeyspaceWatchInput, MergedSubscription } from './merged-watch.js';
 import { type ScanInput, type ScanOptions, scan } from './scan.js';
-import { Shards } from './shards.js';
+import { Shards, shardsOf } from './shards.js';
 
 /**
  * A key belongs to the shard of its *tag*: the text between its first braces, or else the whole key. Each key is linearizable, and
  * a transaction works within one tag. Revisions and leases belong to one shard, and nothing is ordered across shards. `list`
- * merges the shards as `scan` does.
+ * merges the shards as `scan` does. The name of a lock, semaphore or election that has no tag becomes `{name}`, and its fence works
+ * on keys with the same tag.
  */
-export interface Keyspace extends TextValues {
+export interface Keyspace extends TextValues, Coordination {
   readonly name: string;
   /** The calls of etcd's KV service. A member refuses those that span shards. */
   readonly kv: KvClient;
@@ -45,10 +43,6 @@ export interface Keyspace extends TextValues {
   watch(input: KeyspaceWatchInput, options?: WatchOptions): KeyspaceWatch;
   /** Grants a lease in the shard of this key, and keeps it alive. Keys with the same tag can use it. */
   lease(key: Bytes, options?: LeaseOptions): Promise<Lease>;
-  /** A name without a tag becomes `{name}`. The fence works in transactions on keys with the same tag. */
-  lock(name: string, options?: LockOptions): Promise<Lock>;
-  /** The name gets a tag like that of a lock. */
-  election(name: string): Election;
 }
 
 const NAME = /^[A-Za-z][\w-]*$/;
@@ -58,31 +52,20 @@ export function keyspaceOf(root: Caller, name: string): Keyspace {
     throw new TypeError(`keyspace: ${JSON.stringify(name)} is not the name of a sharded keyspace, such as 'orders'`);
   const shards = new Shards(root, name);
   const routed = contextOf(root.forKeyspace(name));
-  const merging = withMergedRanges(routed, shards);
-  const contextFor = async (key: Bytes, options: CallOptions = {}): Promise<ClientContext> => {
-    const keyspace = await shards.lookUp(options);
-    return shards.context(keyspace, shardOf(toBytes(key), keyspace.shards));
+  const context: ClientContext = {
+    ...withMergedRanges(routed, shards),
+    async shardsOf(range, options) {
+      const keyspace = await shards.lookUp(options);
+      return shardsOf(range, keyspace).map((shard) => shards.context(keyspace, shard));
+    },
   };
-  /** What follows a key has no time limit, and waits while no member answers. */
-  const contextToFollow = (key: Bytes, signal: AbortSignal | undefined): Promise<ClientContext> =>
-    retryTransient(root, signal, () => contextFor(key, { signal }));
-
-  /** `follow` addresses its shard, because its revision would be wrong in a later keyspace of the same name. */
-  function below<View extends Pick<Values<unknown>, 'follow'>>(prefix: string, view: (context: ClientContext) => View): View {
-    return {
-      ...view(prefixedContext(merging, prefix)),
-      async *follow(key: Bytes, options?: FollowOptions) {
-        const context = await contextToFollow(concatBytes([toBytes(prefix), toBytes(key)]), options?.signal);
-        yield* view(prefixedContext(context, prefix)).follow(key, options);
-      },
-    };
-  }
 
   function prefixed(prefix: string): TextValues;
   function prefixed<Value, Input>(prefix: string, codec: Codec<Value, Input>): Values<Value, Input>;
   function prefixed<Value, Input>(prefix: string, codec?: Codec<Value, Input>): TextValues | Values<Value, Input> {
     checkCodec(codec);
-    return codec === undefined ? below(prefix, textValuesOf) : below(prefix, (context) => valuesOf(context, codec));
+    const below = prefixedContext(context, prefix);
+    return codec === undefined ? textValuesOf(below) : valuesOf(below, codec);
   }
 
   return {
@@ -94,23 +77,8 @@ export function keyspaceOf(root: Caller, name: string): Keyspace {
     scan: (input, options = {}) => scan(shards, input, options),
     watch: (input, options = {}) =>
       new BufferedWatch((_range, handlers) => new MergedSubscription(root, shards, input, handlers), input, options),
-    lease: async (key, options = {}) => KeepAliveLease.grant((await contextFor(key, options)).caller, options),
-    async lock(given, options = {}) {
-      const tagged = withTag(given);
-      return acquireLock(await contextFor(tagged, options), tagged, options);
-    },
-    election(given) {
-      const tagged = withTag(given);
-      const inShard = async (options?: CallOptions): Promise<Election> => electionOf(await contextFor(tagged, options), tagged);
-      return {
-        name: tagged,
-        campaign: async (value, options) => (await inShard(options)).campaign(value, options),
-        leader: async (options) => (await inShard(options)).leader(options),
-        async *observe(options) {
-          yield* electionOf(await contextToFollow(tagged, options?.signal), tagged).observe(options);
-        },
-      };
-    },
+    lease: async (key, options = {}) => KeepAliveLease.grant((await contextOfKey(context, key, options)).caller, options),
+    ...coordinationOf(context, withTag),
   };
 }
 

@@ -92,12 +92,13 @@ export class MergedSubscription implements Subscription {
   #subscribe(keyspace: KeyspaceSummary, start: WatchCursor): void {
     if (this.#ended.signal.aborted) return;
     const watched = Object.keys(start.next).map(Number);
+    const { cursor: _start, ...input } = this.#input;
     let cursor = start;
     let unready = watched.length;
     this.#parts = watched.map((shard) =>
       // Progress keeps the cursor of a quiet shard ahead of its compactions.
       this.#shards.context(keyspace, shard).subscribe(
-        { ...this.#input, startRevision: start.next[shard]!, progressNotify: true },
+        { ...input, startRevision: start.next[shard]!, progressNotify: true },
         {
           onReady: () => --unready === 0 && this.#handlers.onReady(start),
           onError: (error) => this.#fail(error),
@@ -122,7 +123,8 @@ function resumed(cursor: WatchCursor, { name, id }: KeyspaceSummary, watched: re
   const refuse = (cause: string): never => {
     throw new EtcdError(Code.invalidArgument, `reknit: ${cause}; watch without a cursor, and read the keys again`, 'refused');
   };
-  if (cursor?.keyspace !== id) refuse(`the cursor is not from keyspace ${name}, or that was deleted and created again`);
+  if (cursor?.keyspace !== id)
+    refuse(`the cursor is not from keyspace ${name}, or that was restored, or deleted and created again`);
   const starts = watched.map((shard) => {
     const next = cursor.next?.[shard] ?? 0;
     return [shard, Number.isSafeInteger(next) && next > 0 ? next : refuse(`the cursor has no revision for shard ${shard}`)];

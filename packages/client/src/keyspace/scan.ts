@@ -1,8 +1,10 @@
 // Reads a range from all its shards in pages, and merges them in the order of the keys. It holds one page of each shard.
+
 import { compareBytes, concatBytes } from '@reknit/base';
 import type { KeyValue } from '@reknit/etcd-api';
 import { type KeyInput, keyRange } from '../inputs.js';
 import type { KvClient, ReadOptions } from '../kv.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import { type Shards, shardsOf } from './shards.js';
 
 /** With 64 shards and values of a kilobyte, the pages take 16 MB together. */
@@ -18,8 +20,9 @@ export interface ScanOptions extends ReadOptions {
   readonly pageKeys?: number | undefined;
 }
 
-export async function* scan(shards: Shards, input: ScanInput, options: ScanOptions): AsyncGenerator<KeyValue, void> {
-  const { pageKeys = PAGE_KEYS_DEFAULT } = options;
+export async function* scan(shards: Shards, input: ScanInput, given: ScanOptions): AsyncGenerator<KeyValue, void> {
+  const { pageKeys = PAGE_KEYS_DEFAULT, ...options } = given;
+  warnOfUnknown('scan', input, ['key', 'rangeEnd', 'prefix', 'keysOnly']);
   if (!Number.isSafeInteger(pageKeys) || pageKeys < 1) throw new RangeError(`pageKeys: ${pageKeys} is not a whole number from 1`);
   const keyspace = await shards.lookUp(options);
   const readers = shardsOf(input, keyspace).map((shard) =>

@@ -1,9 +1,11 @@
 // A lease that is kept alive, and that knows by its own clock until when it certainly holds. Time is counted from the moment
 // a request was sent, not from its answer: the server renewed it no earlier. A part of the TTL is left as a margin, so that the
 // loss is told before the server could have expired it. Once lost it stays lost, whatever an answer says that comes later.
+
 import type { Caller, CallOptions } from '../caller.js';
-import { Code, EtcdError, LeaseLostError } from '../errors.js';
+import { isNotFound, LeaseLostError } from '../errors.js';
 import type { Timer } from '../transport.js';
+import { CALL_OPTIONS, warnOfUnknown } from '../unknown-options.js';
 import { grantLease, renewLease, revokeOwnLease } from './lease-calls.js';
 
 /** This part of the TTL allows for clocks that run at different rates, and for late timers. */
@@ -12,6 +14,9 @@ const MARGIN = 0.1;
 const RENEWALS_PER_TTL = 3;
 /** A failed renewal is repeated soon, but not so often that it floods members which do not answer. */
 const RETRIES_PER_TTL = 20;
+
+const TOO_LATE = 'it could not be kept alive in time';
+const LEASE_OPTIONS = ['ttl', ...CALL_OPTIONS];
 
 export interface LeaseOptions extends CallOptions {
   /** How many seconds the lease outlives this client. The server may raise it. The default is 10. */
@@ -46,6 +51,7 @@ export class KeepAliveLease implements Lease {
   readonly #controller: AbortController = new AbortController();
   readonly #forget: () => void;
   #reportLoss: (error: LeaseLostError) => void = () => undefined;
+  #loss: LeaseLostError | undefined;
   #deadline = 0;
   #state: State = { kind: 'ended' };
 
@@ -56,7 +62,7 @@ export class KeepAliveLease implements Lease {
     this.lost = new Promise((resolve) => {
       this.#reportLoss = resolve;
     });
-    const forgetClose = caller.onClose(() => this.#lose('the client was closed'));
+    const forgetClose = caller.onClose(() => this.lose('the client was closed'));
     const forgetSuspensions = caller.suspensions.listen((suspendedMs) => this.#onSuspended(suspendedMs));
     this.#forget = () => {
       forgetClose();
@@ -65,17 +71,19 @@ export class KeepAliveLease implements Lease {
   }
 
   static async grant(caller: Caller, { ttl = 10, ...options }: LeaseOptions): Promise<KeepAliveLease> {
+    warnOfUnknown('lease', options, LEASE_OPTIONS);
     const suspendedBefore = caller.suspensions.check();
     const { response, sentAt } = await grantLease(caller, { ttl }, options);
     const suspendedMs = caller.suspensions.check() - suspendedBefore;
     const lease = new KeepAliveLease(caller, response.ID, response.TTL);
     lease.#renewed(sentAt - suspendedMs, response.TTL);
-    if (caller.closed) lease.#lose('the client was closed');
+    if (caller.closed) lease.lose('the client was closed');
     return lease;
   }
 
   get signal(): AbortSignal {
-    this.#caller.suspensions.check();
+    // After a blocked event loop the timer of the loss has not fired yet.
+    if (this.remainingMs === 0) this.lose(TOO_LATE);
     return this.#controller.signal;
   }
 
@@ -84,8 +92,18 @@ export class KeepAliveLease implements Lease {
     return this.#state.kind === 'kept' ? Math.max(this.#deadline - this.#caller.now(), 0) : 0;
   }
 
-  async revoke(options: CallOptions = {}): Promise<void> {
+  /** A lease that this client has revoked is not lost. */
+  throwIfLost(): void {
+    if (this.signal.aborted && this.#loss !== undefined) throw this.#loss;
+  }
+
+  /** The first half of `revoke`, which aborts the signal. */
+  stopRenewing(): void {
     this.#end(new LeaseLostError(this.id, 'it was revoked by this client'));
+  }
+
+  async revoke(options: CallOptions = {}): Promise<void> {
+    this.stopRenewing();
     await revokeOwnLease(this.#caller, this.id, options).catch((error: unknown) => {
       if (!isNotFound(error)) throw error;
     });
@@ -108,7 +126,7 @@ export class KeepAliveLease implements Lease {
 
   #loseAtDeadline(): Timer {
     const delayMs = Math.max(this.#deadline - this.#caller.now(), 0);
-    return this.#caller.after(delayMs, () => this.#lose('it could not be kept alive in time'));
+    return this.#caller.after(delayMs, () => this.lose(TOO_LATE));
   }
 
   /** The server went on counting while the monotonic clock stood still. */
@@ -117,7 +135,7 @@ export class KeepAliveLease implements Lease {
     if (state.kind === 'ended') return;
     this.#deadline -= suspendedMs;
     if (this.#deadline <= this.#caller.now()) {
-      return this.#lose(`this machine was suspended, or its clock was set forward, for ${Math.round(suspendedMs)} ms`);
+      return this.lose(`this machine was suspended, or its clock was set forward, for ${Math.round(suspendedMs)} ms`);
     }
     state.loss.cancel();
     state.loss = this.#loseAtDeadline();
@@ -139,20 +157,22 @@ export class KeepAliveLease implements Lease {
         const suspendedMs = this.#caller.suspensions.check() - suspendedBefore;
         if (this.#state.kind === 'ended') return;
         if (response.TTL > 0) this.#renewed(sentAt - suspendedMs, response.TTL);
-        else this.#lose('the server knows it no longer');
+        else this.lose('the server knows it no longer');
       },
       (error: unknown) => this.#renewalFailed(error),
     );
   }
 
   #renewalFailed(error: unknown): void {
-    if (isNotFound(error)) this.#lose('the server knows it no longer');
+    if (isNotFound(error)) this.lose(`the server knows it no longer (${error.message})`);
     else this.#renewAfter((this.ttl * 1000) / RETRIES_PER_TTL);
   }
 
-  #lose(cause: string): void {
+  /** Tells the holder to stop, and leaves the lease to expire. */
+  lose(cause: string): void {
     if (this.#state.kind === 'ended') return;
     const error = new LeaseLostError(this.id, cause);
+    this.#loss = error;
     this.#end(error);
     this.#reportLoss(error);
   }
@@ -167,5 +187,3 @@ export class KeepAliveLease implements Lease {
     this.#controller.abort(reason);
   }
 }
-
-const isNotFound = (error: unknown): boolean => error instanceof EtcdError && error.code === Code.notFound;

@@ -1,7 +1,9 @@
 // Builds a transaction step by step. Each step returns a new builder, so a common beginning can be reused.
+
 import type { CallOptions } from '../caller.js';
-import { type Bytes, type CompareInput, type OperationInput, type TxnInput, warnOfTtl } from '../inputs.js';
+import type { Bytes, CompareInput, OperationInput, TxnInput } from '../inputs.js';
 import type { KvClient } from '../kv.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import { type Codec, decodeValue } from './codecs.js';
 
 export interface TxnResult<Value> {
@@ -49,7 +51,7 @@ export function txnBuilder<Value, Input>(kv: KvClient, codec: Codec<Value, Input
       },
       get: (key) => add({ range: { key } }),
       put(key, value, { lease = 0n, ...options } = {}) {
-        warnOfTtl(options);
+        warnOfUnknown('a put in a transaction', options, ['lease']);
         return add({ put: { key, value: codec.encode(value), lease } });
       },
       delete: (key) => add({ deleteRange: { key } }),

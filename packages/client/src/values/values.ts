@@ -1,15 +1,19 @@
 // Reads and writes single values through a codec, without the messages of the etcd API.
-import type { KeyValue } from '@reknit/etcd-api';
+import { compareBytes } from '@reknit/base';
+import type { KeyValue, PutResponse, TxnResponse } from '@reknit/etcd-api';
 import type { CallOptions } from '../caller.js';
 import { compare } from '../compare.js';
 import type { ClientContext } from '../context.js';
 import { Code, EtcdError } from '../errors.js';
-import { type Bytes, warnOfTtl } from '../inputs.js';
+import type { Bytes } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import { followRange } from '../watch/follow.js';
 import type { WatchOptions } from '../watch/watch.js';
 import { bytesCodec, type Codec, type DecodeError, decodeValue, jsonCodec, keyText, textCodec } from './codecs.js';
 import { type TxnBuilder, txnBuilder } from './txn-builder.js';
+import { FollowingMap, type LiveView, type ViewOptions } from './view.js';
+import { fencedTxn, PUT_OPTIONS, type PutOptions, WRITE_OPTIONS, type WriteOptions, withLease } from './writes.js';
 
 /** The pause after a conflict doubles from 1 ms up to this. */
 const CONFLICT_PAUSE_MS_MAX = 32;
@@ -19,11 +23,6 @@ export interface Entry<Value> {
   readonly value: Value;
   /** The revision of the last write, for `compare.modRevision`. */
   readonly modRevision: number;
-}
-
-export interface PutOptions extends CallOptions {
-  /** The key is deleted when this lease ends. */
-  readonly lease?: bigint | undefined;
 }
 
 /** A value that the codec cannot decode makes a call reject with a DecodeError. */
@@ -37,14 +36,16 @@ export interface Values<Value, Input = Value> {
   /** Resolves to the revision of the write. */
   put(key: Bytes, value: Input, options?: PutOptions): Promise<number>;
   /** Resolves to whether the key existed. */
-  delete(key: Bytes, options?: CallOptions): Promise<boolean>;
+  delete(key: Bytes, options?: WriteOptions): Promise<boolean>;
   /**
    * Replaces a value atomically, and resolves to the new one. If somebody else writes in between, `change` is called again with
    * that value, until the call's time is up. The key keeps its lease unless another is given.
    */
   update(key: Bytes, change: (current: Value | undefined) => Value & Input, options?: PutOptions): Promise<Value>;
-  /** Yields the present value and then each new one, or undefined while the key is absent. It outlasts failures and compactions. */
+  /** Yields the present value and then each new one, or undefined while the key is absent. It outlasts failures and restores. */
   follow(key: Bytes, options?: FollowOptions): AsyncIterableIterator<Value | undefined, void>;
+  /** Reads the keys that begin with the prefix into a map, and keeps that up to date until it is closed. */
+  view(prefix?: Bytes, options?: ViewOptions): Promise<LiveView<Value>>;
   txn(): TxnBuilder<Value, Input>;
 }
 
@@ -90,19 +91,33 @@ export function valuesOf<Value, Input>(context: ClientContext, codec: Codec<Valu
     get: async (key, options) => decode((await kv.range({ key }, options)).kvs[0]),
     entry: async (key, options) => (await kv.range({ key }, options)).kvs.map(entryOf)[0],
     list: async (prefix = '', options = {}) => (await kv.range({ key: prefix, prefix: true }, options)).kvs.map(entryOf),
-    async put(key, value, { lease = 0n, ...options } = {}) {
-      warnOfTtl(options);
-      return (await kv.put({ key, value: codec.encode(value), lease }, options)).header?.revision ?? 0;
+    async put(key, input, given = {}) {
+      warnOfUnknown('put', given, PUT_OPTIONS);
+      const value = codec.encode(input);
+      const { header } = await withLease<PutResponse | TxnResponse>(context, key, given, (lease, options) => {
+        const put = { key, value, lease: lease ?? 0n };
+        return options.fence === undefined ? kv.put(put, options) : fencedTxn(kv, { success: [{ put }] }, options);
+      });
+      return header?.revision ?? 0;
     },
-    delete: async (key, options) => (await kv.deleteRange({ key }, options)).deleted > 0,
-    update: (key, change, options = {}) => update(context, codec, key, change, options),
-    async *follow(key, { signal, onDecodeError } = {}) {
-      let lastRevision: number | undefined;
+    async delete(key, options = {}) {
+      warnOfUnknown('delete', options, WRITE_OPTIONS);
+      if (options.fence === undefined) return (await kv.deleteRange({ key }, options)).deleted > 0;
+      return (await fencedTxn(kv, { compare: [compare.exists(key)], success: [{ deleteRange: { key } }] }, options)).succeeded;
+    },
+    update(key, change, given = {}) {
+      warnOfUnknown('update', given, PUT_OPTIONS);
+      return withLease(context, key, given, (lease, options) => update(context, codec, key, change, { lease, ...options }));
+    },
+    view: (prefix = '', options = {}) => FollowingMap.open(context, codec, prefix, options),
+    async *follow(key, { signal, onDecodeError, ...unknown } = {}) {
+      warnOfUnknown('follow', unknown, ['signal', 'onDecodeError']);
+      let last: { readonly found: KeyValue | undefined } | undefined;
       for await (const update of followRange(context, { key }, signal)) {
         const found = update.kind === 'state' ? update.kvs[0] : update.events.find(({ type }) => type === 'put')?.kv;
         // The state that is read again after a compaction may hold nothing new.
-        if ((found?.modRevision ?? 0) === lastRevision) continue;
-        lastRevision = found?.modRevision ?? 0;
+        if (last !== undefined && isSameWrite(last.found, found)) continue;
+        last = { found };
         let value: Value | undefined;
         try {
           value = decode(found);
@@ -117,6 +132,10 @@ export function valuesOf<Value, Input>(context: ClientContext, codec: Codec<Valu
     txn: () => txnBuilder(kv, codec),
   };
 }
+
+/** After a restore of etcd, one revision can stand for two writes. */
+const isSameWrite = (left: KeyValue | undefined, right: KeyValue | undefined): boolean =>
+  left && right ? left.modRevision === right.modRevision && compareBytes(left.value, right.value) === 0 : left === right;
 
 export function textValuesOf(context: ClientContext): TextValues {
   return {
@@ -143,9 +162,8 @@ async function update<Value, Input>(
   codec: Codec<Value, Input>,
   key: Bytes,
   change: (current: Value | undefined) => Value & Input,
-  { lease, timeoutMs = caller.timeoutMs, ...options }: PutOptions,
+  { lease, fence, timeoutMs = caller.timeoutMs, ...options }: PutOptions,
 ): Promise<Value> {
-  warnOfTtl(options);
   const deadline = caller.now() + timeoutMs;
   const remaining = (): CallOptions => ({ ...options, timeoutMs: deadline - caller.now() });
   for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
@@ -154,7 +172,7 @@ async function update<Value, Input>(
     if (value instanceof Promise) throw new TypeError('update: the function must return the new value, not a promise');
     const unchanged = compare.modRevision(key, '=', found?.modRevision ?? 0);
     const put = { key, value: codec.encode(value), lease: lease ?? found?.lease ?? 0n };
-    if ((await kv.txn({ compare: [unchanged], success: [{ put }] }, remaining())).succeeded) return value;
+    if ((await fencedTxn(kv, { compare: [unchanged], success: [{ put }] }, { fence, ...remaining() })).succeeded) return value;
     if (caller.now() + pauseMs >= deadline) {
       throw new EtcdError(
         Code.aborted,

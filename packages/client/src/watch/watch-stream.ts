@@ -11,7 +11,7 @@ import {
 } from '@reknit/etcd-api';
 import { isStaleToken, TOKEN_RENEWALS_MAX } from '../auth-token.js';
 import type { Caller } from '../caller.js';
-import { Code, EtcdError, isLearnersRefusal, isTransient, RETRY_PAUSE_MS } from '../errors.js';
+import { Code, EtcdError, isBeingRestored, isLearnersRefusal, isTransient, RETRY_PAUSE_MS } from '../errors.js';
 import type { OpenStream, StreamEnd, Timer } from '../transport.js';
 
 const PATH = '/etcdserverpb.Watch/Watch';
@@ -189,7 +189,8 @@ export class WatchStream {
   }
 
   #lost(open: OpenState, end: StreamEnd): void {
-    if (end.kind !== 'status' || TRANSIENT_CODES.has(end.code) || isLearnersRefusal(end)) this.#caller.failed(open.endpoint);
+    if (end.kind !== 'status' || TRANSIENT_CODES.has(end.code) || isLearnersRefusal(end) || isBeingRestored(end))
+      this.#caller.failed(open.endpoint);
     else if (this.#caller.token !== undefined && isStaleToken(end.message) && this.#tokenRenewals++ < TOKEN_RENEWALS_MAX) {
       this.invalidateToken();
     } else return this.#fail(new EtcdError(end.code, end.message, 'refused'));

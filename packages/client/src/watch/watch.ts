@@ -1,8 +1,10 @@
 // A watch as an async iterator. Batches that arrive faster than they are read wait here up to a limit. Then the subscription
 // is paused and the server has to wait.
+
 import { deferred, Fifo } from '@reknit/base';
 import { onAbort } from '../abort.js';
 import { abortedError, closedError, type EtcdError } from '../errors.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import type { WatchBatch, WatchInput } from './events.js';
 import type { Subscribe, Subscription } from './watcher.js';
 
@@ -50,7 +52,9 @@ export class BufferedWatch<Batch extends WatchBatch, Start> implements Watch<Bat
   #end: End | undefined;
   readonly #forget: () => void;
 
-  constructor(subscribe: Subscribe<Batch, Start>, input: WatchInput, { signal }: WatchOptions) {
+  constructor(subscribe: Subscribe<Batch, Start>, input: WatchInput, options: WatchOptions) {
+    warnOfUnknown('watch', options, ['signal']);
+    const { signal } = options;
     // Nobody need await it, because a reader that only iterates gets the same error from `next`.
     const { promise, resolve, reject } = deferred<Start>();
     this.ready = promise;

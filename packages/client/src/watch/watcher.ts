@@ -4,12 +4,15 @@
 //
 // A paused watch must not hold up others. If it is alone on its stream, the stream is paused. Otherwise the watch leaves the stream,
 // and gets one of its own when it is resumed.
+
 import type { WatchResponse } from '@reknit/etcd-api';
 import { isStaleToken, TOKEN_RENEWALS_MAX } from '../auth-token.js';
 import type { Caller } from '../caller.js';
-import { Code, CompactedError, closedError, EtcdError } from '../errors.js';
+import { Code, CompactedError, closedError, EtcdError, isTransient, RETRY_PAUSE_MS } from '../errors.js';
 import { keyRange } from '../inputs.js';
+import { kvClient } from '../kv.js';
 import type { Timer } from '../transport.js';
+import { warnOfUnknown } from '../unknown-options.js';
 import { batchesOf, type WatchBatch, type WatchInput, watchRequest } from './events.js';
 import type { StreamPool } from './stream-pool.js';
 import { protocolError, type StreamedWatch, type WatchStream } from './watch-stream.js';
@@ -37,6 +40,16 @@ export type Subscribe<Batch = WatchBatch, Start = number> = (
   handlers: WatchHandlers<Batch, Start>,
 ) => Subscription;
 
+const WATCH_FIELDS = ['key', 'rangeEnd', 'prefix', 'startRevision', 'prevKv', 'ignore', 'progressNotify'];
+
+const FOLLOWS_READ = Symbol('follows a read');
+
+/** Starts a watch after a revision that was read. Unlike any other start, this cannot lie in the future unless the store has gone back. */
+export function afterRead(revision: number, input: WatchInput): WatchInput {
+  const start = { startRevision: revision + 1, [FOLLOWS_READ]: true };
+  return { ...start, ...input };
+}
+
 type State =
   | { readonly kind: 'starting'; readonly timer: Timer }
   | { readonly kind: 'streaming'; readonly stream: WatchStream }
@@ -52,6 +65,9 @@ export class Watcher implements Subscription, StreamedWatch {
   readonly #forgetClose: () => void;
   /** It is 0 until the server has said what its next revision is. */
   #nextRevision: number;
+  /** The highest revision that a server has reported. */
+  #highestSeen = 0;
+  #checksHistory = false;
   #ready = false;
   #paused = false;
   #wantsProgress = false;
@@ -59,12 +75,14 @@ export class Watcher implements Subscription, StreamedWatch {
   #state: State;
 
   constructor(caller: Caller, pool: StreamPool, input: WatchInput, handlers: WatchHandlers) {
+    warnOfUnknown('watch', input, WATCH_FIELDS);
     this.#caller = caller;
     this.#pool = pool;
     // A key of the wrong type throws here, where the application can catch it.
     this.#input = { ...input, ...keyRange(input), prefix: false };
     this.#handlers = handlers;
     this.#nextRevision = input.startRevision ?? 0;
+    if (FOLLOWS_READ in input) this.#highestSeen = this.#nextRevision - 1;
     if (!Number.isSafeInteger(this.#nextRevision) || this.#nextRevision < 0) {
       throw new RangeError(`startRevision: ${this.#nextRevision} is not a whole number from 0`);
     }
@@ -115,6 +133,7 @@ export class Watcher implements Subscription, StreamedWatch {
 
   onResponse(response: WatchResponse): void {
     const revision = response.header?.revision ?? 0;
+    this.#highestSeen = Math.max(this.#highestSeen, revision);
     if (response.canceled) this.onFailed(cancellation(response));
     else if (response.created) this.#created(revision);
     else if (response.events.length > 0) this.#deliver(batchesOf(response.events, this.#nextRevision));
@@ -159,6 +178,31 @@ export class Watcher implements Subscription, StreamedWatch {
       this.#handlers.onReady(this.#nextRevision);
     }
     if (this.#paused) this.pause();
+    const passed = Math.min(this.#highestSeen, this.#nextRevision - 1);
+    if (revision < passed && !this.#checksHistory) void this.#checkHistory(passed);
+  }
+
+  /**
+   * The member either lags, or the store has gone back, as a restored etcd does. The watch would then be silent until the revisions
+   * have caught up. A linearizable read tells the two apart.
+   */
+  async #checkHistory(passed: number): Promise<void> {
+    this.#checksHistory = true;
+    while (this.#state.kind !== 'ended') {
+      try {
+        const { header } = await kvClient(this.#caller).range({ key: this.#input.key, countOnly: true });
+        const now = header?.revision ?? passed;
+        if (now < passed)
+          this.onFailed(
+            new CompactedError(now, `the store was restored or replaced: its revision fell from ${passed} to ${now}`),
+          );
+        break;
+      } catch (error) {
+        if (!isTransient(error)) break;
+        await this.#caller.sleep(RETRY_PAUSE_MS, undefined);
+      }
+    }
+    this.#checksHistory = false;
   }
 
   #deliver(batches: readonly WatchBatch[]): void {

@@ -31,7 +31,10 @@ export function addressOf(table: ShardTable, metadata: string): Address | Failur
   const keyspace = keyspaceNamed(table, name);
   if (keyspace === undefined) return noKeyspace(table, name);
   if (id !== undefined && Number(id) !== keyspace.id)
-    return { code: Status.notFound, message: `reknit: no keyspace ${name}#${id}; ${name} was deleted and created again` };
+    return {
+      code: Status.notFound,
+      message: `reknit: no keyspace ${name}#${id}; ${name} was restored, or deleted and created again`,
+    };
   const count = keyspace.shards.length;
   if (index === undefined) return { keyspace, index: count === 1 ? 0 : undefined };
   return Number(index) < count ? { keyspace, index: Number(index) } : invalid(keyspace, `they are 0 to ${count - 1}`);

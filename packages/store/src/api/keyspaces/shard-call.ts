@@ -19,7 +19,10 @@ const RETRY_AFTER: Millis = 25;
 /** These ask about the replica of the member that is called, so even one that is about to go answers them. */
 const ABOUT_THE_REPLICA = /^\/etcdserverpb\.Maintenance\/(?:Status|Hash|HashKV)$/;
 
-const DELETED: Failure = { code: Status.notFound, message: 'reknit: no keyspace of this name any more; it was deleted' };
+const DELETED: Failure = {
+  code: Status.notFound,
+  message: 'reknit: no keyspace for this call any more; it was deleted, or replaced by a restore',
+};
 
 const stillFilling = ({ name, keyspace }: PlacedShard): Failure => ({
   code: Status.failedPrecondition,
