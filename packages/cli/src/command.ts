@@ -54,8 +54,8 @@ export class ReknitCommand extends Command {
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
     return this.action(async (...words) => {
       const withFlags = (flags: object) => action(...this.processedArgs, flags, this);
-      const run = () =>
-        this.#inNamedDirectory(async () => (await this.#runOverSsh()) ?? (await this.#runOnHosts(withFlags)) ?? action(...words));
+      const runHere = async () => (await this.#runOnHosts(withFlags)) ?? action(...words);
+      const run = async () => (await this.#runOverSsh()) ?? this.#inNamedDirectory(runHere);
       const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
       try {
         this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
