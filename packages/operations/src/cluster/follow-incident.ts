@@ -5,7 +5,7 @@ import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed, SUPERSEDED } from '@reknit/recovery';
 import { sleep } from '../common/sleep.js';
 import { ONLY_NEW_EVENTS } from './agent-launcher.js';
-import { follow } from './follow.js';
+import { asLost, follow } from './follow.js';
 import type { Site } from './site.js';
 
 const isSuperseded = ({ phase }: Incident): boolean => phase.kind === 'expired' && phase.reason === SUPERSEDED;
@@ -52,7 +52,8 @@ async function* fromEvents({ events, onEvent }: Subscription, begun: Incident): 
 async function* fromRecords(agent: AgentConnection, last: Incident): AsyncIterable<Incident> {
   for (let latest = last; ; await sleep(LOOK_EVERY_MS)) {
     const successor = isSuperseded(latest) && (await agent.incidents()).findLast(({ subject }) => subject === last.subject);
-    latest = successor || (await agent.incident(latest.id));
+    // An incident that is on its way to another host is known nowhere for a moment.
+    latest = successor || (await agent.incident(latest.id).catch(asLost));
     yield latest;
     if (isOver(latest)) return;
   }

@@ -40,6 +40,9 @@ export async function follow<State>(site: AgentAddress, work: Work<State>, first
   }
 }
 
+/** Makes `follow` ask again after a refusal. */
+export const asLost = (error: unknown): Promise<never> => Promise.reject(new AgentError('lost', reasonOf(error)));
+
 function pauseOrGiveUp(site: AgentAddress, waitedMs: number, reason: string): Promise<void> {
   const isStopped = waitedMs >= PAUSE_MS.first && typeof site === 'string' && isStopping(site);
   if (waitedMs < AGENT_BACK_WITHIN_MS && !isStopped) return sleep(Math.min(PAUSE_MS.first + waitedMs, PAUSE_MS.max));

@@ -1,13 +1,13 @@
 // Drains, undrains and rebalances the hosts of a fleet. The agents do the work, and these functions only ask for it and watch.
 import { messageOf } from '@reknit/base';
-import { type AgentConnection, AgentError } from '@reknit/host/agent';
+import type { AgentConnection } from '@reknit/host/agent';
 import type { MoveStep, MovesReport } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { sleep, uptimeMs } from '../common/sleep.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
 import { findCluster } from './find-cluster.js';
-import { follow } from './follow.js';
+import { asLost, follow } from './follow.js';
 import { agentAt, type Site, siteOf } from './site.js';
 import { isAnythingRunning } from './supervised-cluster.js';
 
@@ -104,7 +104,7 @@ async function followMoves(begun: MovesReport, { dryRun, onStep }: MovesOptions)
   async function* watch(agent: AgentConnection, last: MovesReport): AsyncIterable<MovesReport> {
     for (let report = last; ; await sleep(LOOK_EVERY_MS)) {
       // The record is in the store, so an agent that cannot read it is as good as lost.
-      report = await agent.call('moves', report).catch((error) => Promise.reject(new AgentError('lost', messageOf(error))));
+      report = await agent.call('moves', report).catch(asLost);
       yield report;
       if (isFinal(report)) return;
     }

@@ -44,12 +44,12 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
   return here.length === 0 ? names : here;
 }
 
-export function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
+export async function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
   const { wait = true, force = false, endpoints, by } = options;
-  return askAgent(endpoints, target, async (agent) => {
-    const component = declaredAt(siteOf(endpoints))?.components?.find((each) => subjectsOf(each).includes(target));
-    if (kind !== 'reload' && !force && (component === undefined || component.policy.oneShot === true))
-      await CHECK_ORDER.run({ kind, target, endpoints, remote: remoteOf(endpoints) });
+  const component = declaredAt(siteOf(endpoints))?.components?.find((each) => subjectsOf(each).includes(target));
+  if (kind !== 'reload' && !force && (component === undefined || component.policy.oneShot === true))
+    await CHECK_ORDER.run({ kind, target, endpoints, remote: remoteOf(endpoints) });
+  return await askAgent(endpoints, target, async (agent) => {
     const subscription = await subscribe(agent, options.onEvent);
     const begun = await send(agent, kind, target, { by, force });
     options.onBegun?.(begun);
