@@ -177,6 +177,7 @@ export { reportOfLayout } from './health/keyspaces.js';
 export { markOf } from './health/revisions.js';
 export { describeRole } from './health/roles.js';
 export { describeRootCause, lastWordsOf, nextCommand } from './incidents/advice.js';
+export type { DeployedRelease } from './incidents/incident.js';
 export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';

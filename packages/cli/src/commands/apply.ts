@@ -150,7 +150,7 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
-      showChanges(terminal, plan.changes);
+      showChanges(terminal, plan.changes, plan.releases);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
     },
@@ -160,14 +160,26 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
 }
 
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
-  const { dataDir, revision, changes, rollout, keyspaces, store } = result;
+  const { dataDir, revision, changes, rollout, keyspaces, store, releases } = result;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
   const phase = rollout?.phase as Output<'apply'>['outcome'] | undefined;
   const outcome = phase ?? (changes.length === 0 && (keyspaces ?? store) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
   if (flags.json === true)
-    jsonDocument<'apply'>({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces, store, host });
+    jsonDocument<'apply'>({
+      format: 1,
+      dataDir,
+      outcome,
+      revision,
+      changes,
+      steps,
+      cancelledBy,
+      keyspaces,
+      store,
+      host,
+      releases,
+    });
 }
 
 async function show(change: Request['change'], flags: ChangeFlags): Promise<number> {

@@ -20,16 +20,29 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
   const found = await HISTORY.run(options);
   const terminal = terminalFor(options);
   if (options.json === true) jsonDocument<'history'>({ format: 1, ...found });
+  const hasReleases = found.revisions.some(({ releases }) => releases.length > 0);
   const rows = found.revisions.map((each) => [
     each.revision === found.current ? terminal.paint.bold(`${each.revision} *`) : `${each.revision}`,
     dateTime(each.at).slice(0, -'.000'.length),
     each.by,
     `${OUTCOMES[each.outcome] ?? each.outcome}${each.isOfFleet ? ' (fleet)' : ''}`,
+    ...(hasReleases ? [describeReleases(each)] : []),
     describeChanges(each),
   ]);
-  if (rows.length > 0) printTable(terminal, ['revision', 'started', 'by', 'outcome', ''], rows);
+  if (rows.length > 0)
+    printTable(terminal, ['revision', 'started', 'by', 'outcome', ...(hasReleases ? ['release'] : []), ''], rows);
   else terminal.line(`  No history is recorded in ${found.dataDir}: its agent runs an older version.`);
   return EXIT.ok;
+}
+
+/** Names the releases of the components that it has changed, or else all. */
+function describeReleases({ releases, changes }: Entry): string {
+  const changed = releases.filter((each) =>
+    changes.some(({ kind, component }) => component === each.component && kind !== 'refreshed'),
+  );
+  const shown = changed.length > 0 ? changed : releases;
+  const isWithdrawn = (name: string): boolean => shown.some((each) => each.name === name && each.withdrawn !== undefined);
+  return [...new Set(shown.map(({ name }) => (isWithdrawn(name) ? `${name} (withdrawn)` : name)))].join(', ');
 }
 
 function describeChanges({ changes, undoes }: Entry): string {

@@ -62,7 +62,7 @@ function withSourceNote(terminal: Terminal, note: string | undefined): Terminal 
 function changeTable(paint: Paint, changes: readonly Incident[]): readonly string[] {
   const rows = changes.map((change) => [
     dateTime(change.moments.onset),
-    paint.bold(change.subject),
+    subjectCell(paint, change),
     causeOf(change) ?? '–',
     paintPhase(paint, change.phase.kind),
     formatElapsed(change.times.mttr),
@@ -72,9 +72,9 @@ function changeTable(paint: Paint, changes: readonly Incident[]): readonly strin
 }
 
 function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
-  const rows = shown.map(({ moments, subject, phase, times, id }, at) => [
+  const rows = shown.map(({ moments, phase, times, id }, at) => [
     dateTime(moments.onset),
-    paint.bold(subject),
+    subjectCell(paint, shown[at]!),
     causeCell(shown[at]!),
     paintPhase(paint, phase.kind),
     formatElapsed(times.mttd),
@@ -85,6 +85,9 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
   ]);
   return titledTable(paint, ['started', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'], rows);
 }
+
+const subjectCell = (paint: Paint, { subject, release }: Incident): string =>
+  `${paint.bold(subject)}${release === undefined ? '' : ` (${release.name})`}`;
 
 /** These verdicts say little by themselves. */
 const VAGUE: readonly string[] = ['unhealthy', 'correlated', 'crash-loop'];

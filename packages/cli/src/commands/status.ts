@@ -24,6 +24,7 @@ import { backupLines, databaseBackupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, roleTable, subjectLines, withUsage } from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
+import { releaseLines } from '../output/releases.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
 import { drainedSentences, rolloutSentence } from '../output/rollout.js';
 import type { Paint } from '../output/sanitize.js';
@@ -114,6 +115,7 @@ function reportJson({
     upgrade: upgrade ?? null,
     revision: agent?.declaration?.revision ?? null,
     rollout: agent?.declaration?.rollout ?? null,
+    releases: agent?.releases,
     backup: agent?.backup ?? null,
     pauses: agent?.pauses ?? [],
     modes: agent?.modes ?? [],
@@ -194,6 +196,7 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
     terminal.line(
       `  ${paint.yellow(isPlannedChange(each) ? 'change' : 'open')}  ${each.subject}  ${each.phase.kind}  ${each.id}`,
     );
+  for (const line of releaseLines(agent?.releases)) terminal.line(line);
   const change = rolloutSentence(agent?.declaration);
   if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);

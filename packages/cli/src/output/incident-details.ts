@@ -13,6 +13,7 @@ import {
   verdictOf,
 } from '@reknit/recovery';
 import { evidenceRows, labelledLines } from './causes.js';
+import { describeRelease } from './releases.js';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -22,6 +23,7 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
   terminal.line(`  ${paint.bold(`Incident ${incident.id}`)}`);
   terminal.line(`  ${headline(paint, incident)}`);
   section(terminal, 'Root cause', rootCauseLines(paint, incident));
+  section(terminal, 'Release', incident.release === undefined ? [] : [describeRelease(incident.release)]);
   section(terminal, 'Times', times(paint, incident));
   section(terminal, 'Evidence', evidence(incident));
   if (incident.diagnosis !== undefined) section(terminal, 'Diagnosis', diagnosis(paint, incident.diagnosis));

@@ -13,6 +13,7 @@ import {
   verdictOf,
 } from '@reknit/recovery';
 import { evidenceRows } from './causes.js';
+import { describeRelease } from './releases.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 
@@ -35,6 +36,7 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   row('Cause', rootCause && paint.bold(describeRootCause(rootCause)));
   for (const [label, text] of rootCause ? evidenceRows(rootCause) : []) row(`  ${label}`, text);
   row('What', cut(what(incident)));
+  row('Release', incident.release && describeRelease(incident.release));
   row('Since', since(incident));
   row(rootCause ? 'Symptom' : 'Why', cut(why(incident)));
   row('Candidate', isFailover(incident) ? cut(incident.kept?.[0]?.text) : undefined);

@@ -9,9 +9,11 @@ import {
   type RolloutReport,
   type Step,
 } from '@reknit/host/agent';
+import type { PlannedRelease } from '@reknit/operations/apply';
 import { notRestarted } from '@reknit/operations/cluster';
 import { causeLines } from './causes.js';
 import { tell } from './events.js';
+import { plannedReleaseLines } from './releases.js';
 import { pad } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
 
@@ -25,13 +27,18 @@ const MARKS: Readonly<Record<Change['kind'], string>> = {
 };
 const KIND_WIDTH = 'refreshed'.length;
 
-export function showChanges({ line, paint }: Terminal, changes: readonly Change[]): void {
+export function showChanges(
+  { line, paint }: Terminal,
+  changes: readonly Change[],
+  releases: readonly PlannedRelease[] = [],
+): void {
   const nameOf = ({ component, causes }: Change): string => component ?? causes.join(', ');
   const width = Math.max(...changes.map((change) => nameOf(change).length));
   for (const change of changes)
     line(
       `  ${MARKS[change.kind]} ${pad(paint.bold(nameOf(change)), width)}  ${pad(change.kind, KIND_WIDTH)}  ${detailOf(change)}`,
     );
+  for (const text of plannedReleaseLines(releases)) line(text);
   line();
 }
 

@@ -16,7 +16,7 @@ import {
   texts,
 } from '@reknit/host/commands';
 import * as v from 'valibot';
-import { document, FORMAT, optionals, rows, titled } from './parts.js';
+import { DEPLOYED_RELEASE, document, FORMAT, object, optionals, RELEASE, rows, titled } from './parts.js';
 
 const SOURCE = oneOf(
   ['store', 'agent', 'journal'],
@@ -42,6 +42,9 @@ export const AGENT_OUTPUTS = {
       store: v.optional(texts('The endpoints of the existing etcd, if fleet.store was changed, or would be without --dry-run.')),
       revision: integer('The revision of this change; after a dry run, or with nothing to do, the one in force.'),
       changes: list(CHANGE),
+      releases: v.optional(
+        rows({ ...RELEASE, from: v.optional(object({ name: text(), path: text(), by: text() }, 'the one that ran before')) }),
+      ),
       steps: list(STEP),
     },
   ),
@@ -80,6 +83,7 @@ export const AGENT_OUTPUTS = {
       by: text(),
       outcome: oneOf(['applying', 'restoring', 'applied', 'restored', 'failed', 'interrupted', 'replaced']),
       changes: list(CHANGE),
+      releases: v.optional(rows(DEPLOYED_RELEASE)),
       isOfFleet: v.optional(flag('It has this number on all hosts.')),
       undoes: v.optional(integer('the failed revision whose way back this one is')),
     }),

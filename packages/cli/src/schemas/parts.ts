@@ -1,5 +1,5 @@
 // What the schemas of several commands share.
-import { described, integer, list, oneOf, text, texts } from '@reknit/host/commands';
+import { described, integer, list, number, oneOf, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
 
 type Fields<Entries extends v.ObjectEntries> = v.InferOutput<v.ObjectSchema<Entries, undefined>>;
@@ -50,3 +50,17 @@ export const PLAN = v.nullable(
     'the change of members or protocol that is under way',
   ),
 );
+
+export const RELEASE = {
+  component: text(),
+  name: text(),
+  path: text(),
+  withdrawn: v.optional(object({ by: v.optional(text('absent if its own deploy was undone')), at: number() })),
+};
+export const DEPLOYED_RELEASE = {
+  ...RELEASE,
+  link: v.optional(text('the cwd that led there')),
+  by: text('who deployed it'),
+  at: number(),
+  revision: integer(),
+};

@@ -1,7 +1,7 @@
 // The output of `reknit status`.
 import { anyObject, COMMANDS, CONDITION, flag, integer, list, number, oneOf, PHASE, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
-import { document, INSTANCE, MEMBER_ROLE, object, optionals, PID, PLAN, PROTOCOL, rows } from './parts.js';
+import { DEPLOYED_RELEASE, document, INSTANCE, MEMBER_ROLE, object, optionals, PID, PLAN, PROTOCOL, rows } from './parts.js';
 
 const REPLICA = {
   protocol: PROTOCOL,
@@ -98,6 +98,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   rollout: v.nullish(
     anyObject('The latest change of the declaration: revision, by, phase, and changes and steps as in apply.schema.json.'),
   ),
+  releases: v.optional(rows({ ...DEPLOYED_RELEASE, leadsTo: v.optional(text('the target of the link, if that has changed')) })),
   pauses: COMMANDS.status.result.entries.pauses,
   modes: COMMANDS.status.result.entries.modes,
   drainedHosts: v.optional(texts('absent if there are none')),

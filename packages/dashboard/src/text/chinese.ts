@@ -260,6 +260,8 @@ export const CHINESE = {
   'Restart {name}?': '重启 {name}？',
   'Its instances on this host restart one after the other.': '它在本主机上的实例将逐个重启。',
   'It is stopped, started and verified.': '将依次停止、启动并验证。',
+  'Release {name}, deployed by {user}': '版本 {name}，由 {user} 部署',
+  Withdrawn: '已撤回',
   Revisions: '修订版本',
   'Revision {n}': '修订版本 {n}',
   Current: '当前',

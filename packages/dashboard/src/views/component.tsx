@@ -153,17 +153,25 @@ function OwnIncidents({ name }: { name: string }): JSX.Element {
   );
 }
 
-function Revisions({ revisions, fleetRevisions, revision: inForce }: ComponentDetail): JSX.Element {
+function Revisions({ name, revisions, fleetRevisions, revision: inForce }: ComponentDetail): JSX.Element {
   return (
     <Card title={t('Revisions')}>
       <ul class="rows">
-        {revisions.slice(0, REVISIONS_SHOWN).map(({ revision, at, by, outcome, changes }) => (
+        {revisions.slice(0, REVISIONS_SHOWN).map(({ revision, at, by, outcome, changes, releases = [] }) => (
           <li key={revision}>
             <div class="grow">
               <div class="row">
                 <strong>{t('Revision {n}', { n: revision })}</strong>
                 {revision === inForce && <span class="tag busy">{t('Current')}</span>}
               </div>
+              {releases
+                .filter(({ component }) => component === name.replace(/-\d+$/, ''))
+                .map((release) => (
+                  <p key={release.name}>
+                    {t('Release {name}, deployed by {user}', { name: release.name, user: release.by })}{' '}
+                    {release.withdrawn && <span class="tag">{t('Withdrawn')}</span>}
+                  </p>
+                ))}
               <p class="muted">
                 {changes.map(({ component, kind, causes }) => `${component ?? causes.join()} ${kind} · `)}
                 {by} · <Ago at={at} />

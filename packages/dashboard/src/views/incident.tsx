@@ -32,7 +32,7 @@ export function IncidentView({ id, theme }: { id: string; theme: string }): JSX.
 }
 
 function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: string }): JSX.Element {
-  const { id, subject, phase, diagnosis, request, moments, times, acknowledged } = incident;
+  const { id, subject, phase, diagnosis, request, moments, times, acknowledged, release } = incident;
   const isFinal = phase.kind === 'resolved' || phase.kind === 'expired';
   return (
     <>
@@ -41,7 +41,12 @@ function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: strin
           .filter(Boolean)
           .join(' · ')}
         badge={PHASES[phase.kind]}
-        about={[dateAndClock(moments.onset), id, acknowledged && t('acknowledged by {user}', { user: acknowledged.by })]
+        about={[
+          dateAndClock(moments.onset),
+          id,
+          release && t('Release {name}, deployed by {user}', { name: release.name, user: release.by }),
+          acknowledged && t('acknowledged by {user}', { user: acknowledged.by }),
+        ]
           .filter(Boolean)
           .join(' · ')}
       >

@@ -267,6 +267,10 @@ export class ProcessDriver implements Driver {
     return notReady === undefined ? undefined : this.#secrets.redactorOf(instance)(notReady);
   }
 
+  componentOf(subject: string, start: 'last' | 'next'): ProcessComponent {
+    return (start === 'last' ? this.#managed(subject) : this.#managed(subject).changes).component;
+  }
+
   isAnsweringBadly(subject: string): boolean {
     return this.#managed(subject).isAnsweringBadly === true;
   }

@@ -1,7 +1,13 @@
 // The agent of one machine: drivers, gossip, engine, rollouts, backup, pages and the control socket. Its subjects outlive it: when it
 // exits, by a signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 
-import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/drivers';
+import {
+  createEtcdStoreClient,
+  createExistingEtcdClient,
+  createShardedStore,
+  type ExistingEtcd,
+  subjectsOf,
+} from '@reknit/drivers';
 import { createAgentCore, type DeclarationReport, ENGINE_DEFAULTS, type Engine, Journal, NO_STORE } from '@reknit/recovery';
 import { componentsInEffect } from '@reknit/recovery/rollout';
 import type { AgentConfig } from './agent-config.js';
@@ -111,6 +117,10 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       },
     },
     versionOfJob: (name) => versionOfJob(name, components, specification.record),
+    releaseOf: (subject, start) =>
+      components.some((each) => subjectsOf(each).includes(subject))
+        ? specification.releaseOf(processDriver().componentOf(subject, start))
+        : undefined,
     onDefect: (subject, error) =>
       log.log('error', 'internal error', { subject, stack: error instanceof Error ? (error.stack ?? '') : String(error) }),
     onEvent: (event) => {
@@ -169,7 +179,14 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     useStore,
     dashboard,
     pages: { findProblems: (specs) => findPageProblems(specs, process.env), test: testPages },
-    describe: () => ({ ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report(), dashboardUrl: dashboard?.url }),
+    describe: () => ({
+      ...found,
+      ...elsewhere(),
+      ...othersOf(gossip),
+      backup: backup.report(),
+      dashboardUrl: dashboard?.url,
+      releases: specification.releases,
+    }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),
     stop: () => drivers.afterDown(agent.stop),
     hasStopped: () => stopped,

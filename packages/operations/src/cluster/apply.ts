@@ -26,6 +26,7 @@ import { refuseUndoneJob } from './undone-job.js';
 
 export { type ChangeOptions, type ChangePlan, type ChangeResult, refuseHalted } from './change.js';
 export { NoCommonRollout } from './changed-hosts.js';
+export { type PlannedRelease, warningsOfWithdrawn } from './planned-releases.js';
 export { componentsToRestore, type History, listRevisions, rollBack, warningOfUnfinished } from './rollback.js';
 
 type DeclaredKeyspace = NonNullable<ClusterSettings['keyspaces']>[number];

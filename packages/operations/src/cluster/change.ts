@@ -6,6 +6,7 @@ import { OperationError } from '../common/operation-error.js';
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
 import { type Running, restartedInPlace, warningsOfDatabases } from './database-warnings.js';
 import { fileWarnings } from './file-warnings.js';
+import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, type RolloutCallbacks } from './rollout-client.js';
 import { warningsOfMoves, warningsOfRestarts } from './rollout-warnings.js';
@@ -25,6 +26,8 @@ export interface ChangeOptions extends RolloutCallbacks {
 
 export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
   readonly dataDir: string;
+  /** The releases of the components that change. It is absent if they have none. */
+  readonly releases?: readonly PlannedRelease[];
   /** The sharded keyspaces that were created, or would be without the dry run. It is absent if there are none. */
   readonly keyspaces?: readonly string[];
   /** The endpoints of the existing etcd. It is absent unless `fleet.store` has changed. */
@@ -47,8 +50,9 @@ export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOption
   const preview = await ask({ ...request, kind: 'apply', by, dryRun: true });
   if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
-  const risks = [...warningsOf(dataDir, preview), ...warnings];
-  const prepared = await prepare?.();
+  const releases = plannedReleases(hosts, preview);
+  const risks = [...warningsOf(dataDir, preview), ...warnings, ...warningsOfWithdrawn(releases)];
+  const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };
   const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
   const { revision, changes, rollout, subjects, shares } = begun;
   if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);

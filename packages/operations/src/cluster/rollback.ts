@@ -1,6 +1,14 @@
 // Lists the revisions that a host remembers, and goes back to one of them.
 import { type ProcessComponent, withReleases } from '@reknit/drivers';
-import { agentConfigPath, type Revision, readHistory } from '@reknit/host/agent';
+import {
+  agentConfigPath,
+  componentsOfRevision,
+  type NamedRelease,
+  type Revision,
+  readHistory,
+  readReleases,
+  releasesOf,
+} from '@reknit/host/agent';
 import { pinned } from '@reknit/recovery/rollout';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { type ChangeOptions, type ChangeResult, change } from './change.js';
@@ -15,13 +23,18 @@ export interface History {
   /** The revision that is in force. */
   readonly current: number;
   /** The declarations are left out, because they may hold secrets. */
-  readonly revisions: readonly (Omit<Revision, 'components' | 'fleet'> & { readonly isOfFleet?: true })[];
+  readonly revisions: readonly (Omit<Revision, 'components' | 'fleet'> & {
+    readonly isOfFleet?: true;
+    readonly releases: readonly NamedRelease[];
+  })[];
 }
 
 export function listRevisions(data: string | undefined): History {
   const { dataDir, config } = deploymentIn(nearestDirectory(data));
-  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components: _, fleet, ...rest }) => ({
+  const known = readReleases(agentConfigPath(dataDir));
+  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components, fleet, ...rest }) => ({
     ...rest,
+    releases: releasesOf(componentsOfRevision({ components, ...(fleet && { fleet }) }), known),
     ...(fleet && { isOfFleet: true as const }),
   }));
   return { dataDir, current: config.revision ?? 1, revisions };

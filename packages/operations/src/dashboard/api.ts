@@ -6,7 +6,16 @@
 // browsers send those to every port of a host. The server has files at `/` and below it, so the page's own routes are fragments.
 
 import type { Operation } from '@reknit/host/agent';
-import type { Activity, EngineEvent, Health, HealthCondition, Incident, Pause, SubjectStatus } from '@reknit/recovery';
+import type {
+  Activity,
+  DeployedRelease,
+  EngineEvent,
+  Health,
+  HealthCondition,
+  Incident,
+  Pause,
+  SubjectStatus,
+} from '@reknit/recovery';
 import type { Change, Progress, Rollout, RolloutPhase } from '@reknit/recovery/rollout';
 import type { Action } from './actions.js';
 import type { Refusal, RefusalCode } from './refusal.js';
@@ -185,6 +194,8 @@ export interface RevisionRow {
   readonly by: string;
   readonly outcome: RolloutPhase | 'replaced';
   readonly changes: readonly Change[];
+  /** Only a release that was rolled back, or whose deploy was undone, has `withdrawn`. */
+  readonly releases?: readonly (DeployedRelease & { readonly component: string; readonly withdrawn?: object | undefined })[];
 }
 
 /** At most an hour, in columns as uPlot takes them. `null` is a gap. */

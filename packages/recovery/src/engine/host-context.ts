@@ -78,6 +78,7 @@ export class HostContext {
   readonly settings: EngineSettings;
   readonly stamp: () => number;
   readonly supersededDigests: EngineOptions['supersededDigests'];
+  readonly releaseOf: EngineOptions['releaseOf'];
   readonly jobs: JobRuns;
   readonly supervisors: Map<string, Supervisor> = new Map();
   readonly restraints: Restraints;
@@ -119,6 +120,7 @@ export class HostContext {
     this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
     this.stamp = steadyStamp(clock);
     this.supersededDigests = options.supersededDigests;
+    this.releaseOf = options.releaseOf;
     this.jobs = new JobRuns(this, options.versionOfJob);
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);

@@ -8,6 +8,7 @@ import type { Seen } from '../driver.js';
 import { classOf } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { isAnotherGroupFull } from '../faults/shared/full-groups.js';
+import type { DeployedRelease } from '../incidents/incident.js';
 import { type Incident, isClosed } from '../incidents/incident.js';
 import type { SkippedJob } from '../jobs/job-runs.js';
 import { closedAt } from '../journal/clock-shift.js';
@@ -180,6 +181,10 @@ export class LiveView implements SubjectView {
 
   lastHeardAt(): number {
     return this.#monitor.lastHeardAt(this.#subject);
+  }
+
+  releaseOf(start: 'last' | 'next'): DeployedRelease | undefined {
+    return this.#host.releaseOf?.(this.#subject, start);
   }
 
   skippedJob(cause: 'failover' | 'other'): SkippedJob | undefined {

@@ -1,5 +1,6 @@
 import type { Runtime } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
+import type { DeployedRelease } from '../incidents/incident.js';
 import type { VersionOfJob } from '../jobs/job-runs.js';
 import type { Journal } from '../journal/journal.js';
 import type { MoveOptions } from '../moves/options.js';
@@ -44,6 +45,8 @@ export interface EngineOptions {
   readonly supersededDigests?: () => readonly string[];
   /** Without this the engine cannot tell the versions of a job apart, and runs whichever is declared. */
   readonly versionOfJob?: VersionOfJob;
+  /** Names the release of a subject's last start, or of its next, in its incidents. */
+  readonly releaseOf?: (subject: string, start: 'last' | 'next') => DeployedRelease | undefined;
   /** With this, `host` and `health`, instances also move for a drain, a rebalance and a stop of the host. */
   readonly moves?: MoveOptions;
   /** The endpoints of the members that other agents supervise. */

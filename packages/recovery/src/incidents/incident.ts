@@ -155,6 +155,8 @@ export interface Incident {
   readonly owner?: string;
   /** An action that an operator has asked for. Such an incident has no fault and no diagnosis. */
   readonly request?: { readonly action: 'restart' | 'reload' | 'replace' | 'repair' | 'switchover'; readonly by: string };
+  /** The release that has failed, or that an order starts. */
+  readonly release?: DeployedRelease;
   /** Somebody has approved the plan with this fingerprint. */
   readonly approval?: { readonly by: string; readonly at: number; readonly fingerprint: string };
   /** Somebody has seen it: nobody is paged for it any more. */
@@ -180,6 +182,14 @@ export interface Incident {
   readonly times: Times;
   /** Only in a journal: how far the wall clock was ahead of these times at the last change. See wall-time.ts. */
   readonly skewMs?: number;
+}
+
+export interface DeployedRelease {
+  readonly name: string;
+  readonly by: string;
+  /** The wall-clock time of its deploy, in milliseconds. */
+  readonly at: number;
+  readonly revision: number;
 }
 
 /** A crash loop may go on for days: the record keeps how it began and how it went lately. */
@@ -306,6 +316,7 @@ export type Amendment = Partial<
     | 'kept'
     | 'approval'
     | 'acknowledged'
+    | 'release'
   >
 > & {
   readonly moments?: Partial<Omit<Moments, 'onset' | 'onsetSource'>>;

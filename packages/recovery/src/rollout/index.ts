@@ -33,5 +33,5 @@ export {
   type RolloutRecord,
   type Step,
 } from './record.js';
-export { pinned } from './releases.js';
+export { isRollback, pinned } from './releases.js';
 export { pauseOf } from './traffic.js';

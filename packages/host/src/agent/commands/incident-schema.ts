@@ -98,5 +98,11 @@ export const INCIDENT = objectOf<Incident>()({
   }),
   times: v.object(v.entriesFromList(['mttd', 'mtta', 'mttm', 'mttr'], v.optional(number()))),
   approval: v.optional(v.object({ by: text(), at: number(), fingerprint: text() })),
+  release: v.optional(
+    described(
+      v.object({ name: text(), by: text(), at: number(), revision: integer() }),
+      'the one that has failed, or that an order starts',
+    ),
+  ),
   acknowledged: v.optional(described(v.object({ by: text(), at: number() }), 'nobody is paged for it any more')),
 });

@@ -8,7 +8,7 @@ import * as v from 'valibot';
 import type { BackupReport } from '../backup/duty.js';
 import type { PagesTest } from '../channels/test-pages.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
-import type { RolloutReport } from '../desired/specification.js';
+import type { CurrentRelease, RolloutReport } from '../desired/specification.js';
 import { NOTICES, ROOT_CAUSE, UNAVAILABLE } from './cause-schema.js';
 import { flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
 import { INCIDENT, PROCESS } from './incident-schema.js';
@@ -31,6 +31,8 @@ export interface AgentStatus extends EngineStatus {
   readonly store?: readonly string[];
   /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
   readonly declaration?: RolloutReport;
+  /** Agents of version 0.3 and earlier do not send it. */
+  readonly releases?: readonly CurrentRelease[];
   /** It is absent unless a backup is declared. */
   readonly backup?: BackupReport | undefined;
   /** It is absent unless it was asked for. Agents of earlier versions never send it. */

@@ -1,9 +1,11 @@
-// `agent/history.json`, the last revisions of the declaration with their outcomes. Only `reknit history` and `rollback` read it, so
+// `agent/history.json`, the last revisions of the declaration with their outcomes, and the releases. No repair reads it, so
 // an agent works without it. It is a file of its own, because `reknit up` and older agents rewrite the configuration.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { attempt } from '@reknit/base';
 import type { Change, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import { type Release, withDeploy } from './releases.js';
 import type { Declaration } from './rollout.js';
 
 export interface Revision {
@@ -37,16 +39,43 @@ export function readHistory(configPath: string): readonly Revision[] {
   }
 }
 
-/** Only this user can read the file: it holds the environment of the programs. */
-export function noteInHistory(configPath: string, record: RolloutRecord<Declaration>, now: number): void {
+/** An older agent has stored none, or has dropped them. They then follow from the revisions that are left. */
+export function readReleases(configPath: string): readonly Release[] {
+  const stored = attempt((): readonly Release[] =>
+    JSON.parse(readFileSync(historyPath(configPath), 'utf8')).releases.filter(({ path }: Release) => typeof path === 'string'),
+  );
+  return stored ?? attempt(() => readHistory(configPath).reduce(withReleasesOf, [])) ?? [];
+}
+
+/** Lists those of all hosts. This host's own come last. */
+export const componentsOfRevision = ({ components, fleet }: Pick<Revision, 'components' | 'fleet'>): Revision['components'] => [
+  ...(fleet?.shares ?? []).flatMap((share) => share.components),
+  ...components,
+];
+
+const withReleasesOf = (known: readonly Release[], revision: Revision): readonly Release[] =>
+  withDeploy(known, { ...revision, components: componentsOfRevision(revision) });
+
+/** A host that has missed a deploy and its rollback must still know what was withdrawn. */
+function withMissed(releases: readonly Release[], last: Revision | undefined, { fleet, at }: Revision): readonly Release[] {
+  const { revision = 0, shares = [] } = fleet?.before ?? {};
+  if (revision <= (last?.revision ?? 0)) return releases;
+  return withDeploy(releases, { revision, at, by: 'another host', components: shares.flatMap((share) => share.components) });
+}
+
+/** Only this user can read the file: it holds the environment of the programs. @returns the releases */
+export function noteInHistory(configPath: string, record: RolloutRecord<Declaration>, now: number): readonly Release[] {
   const known = readHistory(configPath);
   const revisions = withRecord(known, record, now);
-  if (JSON.stringify(known) === JSON.stringify(revisions)) return;
+  const newest = revisions.at(-1)!;
+  const releases = withReleasesOf(withMissed(readReleases(configPath), known.at(-1), newest), newest);
+  if (JSON.stringify(known) === JSON.stringify(revisions)) return releases;
   try {
-    replaceNodeFile(historyPath(configPath), `${JSON.stringify({ format: 1, revisions })}\n`);
+    replaceNodeFile(historyPath(configPath), `${JSON.stringify({ format: 1, revisions, releases })}\n`);
   } catch {
     // A full disk must stop neither the agent nor a rollout. The next record is noted again.
   }
+  return releases;
 }
 
 function withRecord(known: readonly Revision[], record: RolloutRecord<Declaration>, now: number): readonly Revision[] {

@@ -1,4 +1,9 @@
 // Stores the record of the rollouts in the agent's configuration file, and tells whoever follows a rollout of each change.
+
+import { realpathSync } from 'node:fs';
+import { attempt } from '@reknit/base';
+import type { ProcessComponent } from '@reknit/drivers';
+import type { DeployedRelease } from '@reknit/recovery';
 import type { Progress, Rollout, RolloutJournal, RolloutRecord } from '@reknit/recovery/rollout';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
@@ -6,6 +11,7 @@ import { AgentError } from '../agent-error.js';
 import { digestOfSource, updateConfigFile } from './config-file.js';
 import { noteInHistory } from './history.js';
 import { rememberDeclared } from './instance-names.js';
+import { type NamedRelease, type Release, releaseOf, releasesOf } from './releases.js';
 import type { Declaration } from './rollout.js';
 
 export interface RolloutReport extends Progress {
@@ -19,6 +25,9 @@ export interface RolloutReport extends Progress {
   readonly ofFleet?: Rollout;
 }
 
+/** `leadsTo` is the present target of its link, if that has changed. */
+export type CurrentRelease = NamedRelease & { readonly leadsTo?: string | undefined };
+
 const sharesIn = ({ fleet }: RolloutRecord): string => (fleet?.declaration.shares ?? []).map(({ id }) => id).join();
 
 export class Specification implements RolloutJournal {
@@ -28,6 +37,7 @@ export class Specification implements RolloutJournal {
   readonly #dataDir: string;
   readonly #followers: Set<() => void> = new Set();
   #progress: Progress = {};
+  #releases: readonly Release[] = [];
   #sequence = 1;
   readonly #sourcePath: string | undefined;
   /** Names the shares of the fleet's record in the file. */
@@ -42,7 +52,7 @@ export class Specification implements RolloutJournal {
     this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout, fleet };
     this.#sourcePath = config.source?.path;
     this.#storedShares = sharesIn(this.record);
-    if (path !== undefined) noteInHistory(path, this.record, clock.wall());
+    if (path !== undefined) this.#releases = noteInHistory(path, this.record, clock.wall());
     rememberDeclared(this.#dataDir, this.record);
   }
 
@@ -54,6 +64,22 @@ export class Specification implements RolloutJournal {
     const { revision, rollout, fleet } = this.record;
     const ofFleet = rollout?.isOfFleet === true ? undefined : fleet?.rollout;
     return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...this.#progress };
+  }
+
+  /** The releases that this host declares, and those of the components that run only on others. */
+  get releases(): readonly CurrentRelease[] {
+    // The agent's configuration has checked each share.
+    const ofFleet = (this.record.fleet?.declaration.shares ?? []).flatMap(({ components }) => components) as ProcessComponent[];
+    return releasesOf([...ofFleet, ...this.declaration.components], this.#releases).map((release) => {
+      const { link, path } = release;
+      const target = link && attempt(() => realpathSync(link));
+      return { ...release, leadsTo: target === path ? undefined : target };
+    });
+  }
+
+  releaseOf(component: ProcessComponent): DeployedRelease | undefined {
+    const found = releaseOf(component, this.#releases);
+    return found && { name: found.name, by: found.by, at: found.at, revision: found.revision };
   }
 
   /** Resolves as soon as the report has another sequence than this one. */
@@ -88,7 +114,7 @@ export class Specification implements RolloutJournal {
       ...(path !== undefined && { source: { path, outlived: digestOfSource(path) } }),
     });
     this.#storedShares = sharesIn(record);
-    noteInHistory(this.path, record, this.#clock.wall());
+    this.#releases = noteInHistory(this.path, record, this.#clock.wall());
     rememberDeclared(this.#dataDir, record);
   }
 

@@ -75,7 +75,12 @@ export function resume(step: Step, incident: Incident): void {
 export function takeOver(step: Step, incident: Incident): void {
   const { agentId, observer } = step.view;
   resume(step, incident);
-  change(step, { owner: agentId }, `${observer} continues it, because ${step.subject} now runs there`);
+  const release = incident.release ?? step.view.releaseOf('next');
+  change(
+    step,
+    { owner: agentId, ...(release && { release }) },
+    `${observer} continues it, because ${step.subject} now runs there`,
+  );
   step.emit({ kind: 'sync' });
 }
 
@@ -338,7 +343,9 @@ function create(step: Step, opening: OwnOpening): void {
   const observers = [{ name: view.observer, vote: opening.request === undefined ? 'down' : 'up', at: step.now } as const];
   const patient = { ...opening.patient, endpoint: view.endpoint };
   const id = incidentId(subject, lifeOf(patient), opening.onset);
-  step.self.incident = openIncident({ ...opening, subject, owner: view.agentId, observers, patient }, id);
+  const incident = openIncident({ ...opening, subject, owner: view.agentId, observers, patient }, id);
+  const release = view.releaseOf(opening.request?.action === 'restart' ? 'next' : 'last');
+  step.self.incident = release === undefined ? incident : { ...incident, release };
 }
 
 /** The store's clients tell when its members serve. A component serves if another instance does, or once its probes are good. */
