@@ -1,8 +1,6 @@
-import { userInfo } from 'node:os';
 import { originIn } from '@reknit/host/agent';
-import { orElse } from '@reknit/operations/common';
+import { operatorName } from '@reknit/operations/common';
 import type { HostFlag } from './flag-values.js';
 
-/** Returns the user's name for the agent's journal. A user who is not in the system's user database has none. */
-export const userName = ({ remote }: HostFlag = {}): string =>
-  remote?.origin.by ?? originIn(process.env)?.by ?? orElse(() => userInfo().username, 'operator');
+/** Returns the user's name for the agent's journal. */
+export const userName = ({ remote }: HostFlag = {}): string => remote?.origin.by ?? originIn(process.env)?.by ?? operatorName();

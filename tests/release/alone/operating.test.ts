@@ -84,6 +84,8 @@ async function setUp(): Promise<void> {
   expect(await follow('Deploy')).toContain('web-2');
   const answers = await site.type(`curl -sI http://10.0.0.{1,2,3}:{8000,8001} || true`);
   expect(answers.match(/200 OK/g)).toHaveLength(2);
+  await site.type('mkdir build');
+  await follow('Copy a release');
   await follow('Connect and secure');
   await site.type('export REKNIT_ENDPOINTS=$ETCDCTL_ENDPOINTS REKNIT_SECRET_FILE=fleet/secret');
   const asStranger = '--cert fleet/monitoring/certs/cert.pem --key fleet/monitoring/certs/key.pem';

@@ -27,6 +27,7 @@ import {
 import { formatElapsed, invalidError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
 import * as v from 'valibot';
+import { confirmReleases, mayAsk } from '../confirm-release.js';
 import { EXIT } from '../exit-codes.js';
 import type { HostFlag } from '../flag-values.js';
 import { note } from '../output/events.js';
@@ -42,6 +43,7 @@ interface ChangeFlags extends HostFlag, Pick<ChangeOptions, 'data' | 'dryRun' | 
   readonly file?: string;
   readonly host?: string;
   readonly cancel?: boolean;
+  readonly yes?: boolean;
   /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
   readonly forAllFrom?: string;
 }
@@ -102,6 +104,8 @@ export const BEGIN_CHANGE = task(
 async function changeOnHost(change: Request['change'], flags: ChangeFlags): Promise<ChangeResult> {
   const { remote, wait = true } = flags;
   const options = { ...printingOptions(flags), change };
+  if (mayAsk(change.kind, flags))
+    await confirmReleases((await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true })).releases ?? []);
   if (remote === undefined) return await changeHere(options);
   const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned(...plan));
   return wait && begun.rollout ? { ...begun, rollout: await followRollout(remote, begun.rollout, options) } : begun;

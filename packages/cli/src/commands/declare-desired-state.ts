@@ -32,6 +32,7 @@ function addApply(program: ReknitCommand): void {
     )
     .option('-f, --file <file>', 'the reknit.yaml to apply')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
+    .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .json('apply')
@@ -87,6 +88,7 @@ function addHistory(program: ReknitCommand): void {
       'Applies the components of an earlier revision as a new one, instance by instance. No file is changed, so the next "reknit apply" or "reknit up -f" goes back to what reknit.yaml declares. After --fleet, "reknit up -f" does so only if the file has changed.',
     )
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
+    .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', NEAREST_DATA)
     .locates()

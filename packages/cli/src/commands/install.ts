@@ -2,6 +2,7 @@
 import { plural } from '@reknit/operations/common';
 import { type Action, forwardToFleet, type HostReport, type InstallOptions, installFleet } from '@reknit/operations/install';
 import { passwordPrompt } from '../ask-password.js';
+import { confirmReleases, mayAsk, type QuestionFlags } from '../confirm-release.js';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
@@ -54,14 +55,16 @@ function describe({ from, to, arch, actions, files }: HostReport): string {
 export async function runFromFolder(
   dir: string,
   typed: readonly string[],
-  { file, cancel, dryRun }: { readonly file?: string; readonly cancel?: boolean; readonly dryRun?: boolean },
+  flags: QuestionFlags & { readonly file?: string },
 ): Promise<number> {
+  const { file, cancel, dryRun } = flags;
   const terminals = { stdout: createTerminal(), stderr: createTerminal(process.stderr) };
   const use = dryRun === true ? 'dry-run' : 'deploy';
   using _ = exitOnSignal('what has begun on the hosts goes on');
   return await forwardToFleet(dir, {
     words: typed.filter((word, at) => !/^(-f|--file\b)/.test(word) && !/^(-f|--file)$/.test(typed[at - 1] ?? '')),
     file,
+    confirm: mayAsk(typed[0], flags) ? confirmReleases : undefined,
     use: typed[0] === 'apply' && cancel !== true ? use : 'none',
     askPassword: passwordPrompt(),
     onLine: (stream, line) => terminals[stream].line(line),

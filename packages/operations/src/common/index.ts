@@ -10,5 +10,6 @@ export {
   systemReason,
   unreachableError,
 } from './operation-error.js';
+export { operatorName } from './operator-name.js';
 export { type OnStep, warnings } from './progress.js';
 export { poll, sleep } from './sleep.js';

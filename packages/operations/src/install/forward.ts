@@ -1,6 +1,8 @@
 // Runs a command with --fleet from the operator's machine: over ssh, on the first host that runs. For `apply` the file goes along.
 
+import { parseJson } from '@reknit/base';
 import { withSectionsOf } from '@reknit/config/read';
+import type { PlannedRelease } from '../cluster/planned-releases.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import {
@@ -26,13 +28,15 @@ export interface Forwarded {
   readonly use: 'none' | 'dry-run' | 'deploy';
   readonly askPassword: AskPassword;
   readonly onLine: OnLine;
+  /** Gets the releases of a dry run first, and throws to keep the command from running. The host has no terminal to ask at. */
+  readonly confirm?: ((releases: readonly PlannedRelease[]) => Promise<void>) | undefined;
 }
 
 const warn = (text: string): void => warnings.publish(`warning: ${text}`);
 
 /** @returns the exit code @throws OperationError */
 export async function forwardToFleet(dir: string, command: Forwarded): Promise<number> {
-  const { words, use, onLine } = command;
+  const { use, onLine } = command;
   const folder = readFleetFolder(dir, command.file, use === 'none' ? 'settings' : 'all');
   if (folder.settings.fleet?.remoteCommands !== true)
     throw invalidError(
@@ -44,7 +48,18 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
   const runner = hosts.find(isActive);
   if (runner === undefined) throw unreachableError(`no running host of ${dir} can be reached`, 'start them with  reknit install');
   onLine('stderr', `The fleet of ${folder.file}, through host ${runner.name}:`);
-  return use === 'none' ? (await runner.reknit(words, { onLine })).code : await applyThrough(runner, hosts, folder, command);
+  return use === 'none' ? await runConfirmed(runner, command) : await applyThrough(runner, hosts, folder, command);
+}
+
+async function runConfirmed(
+  runner: RemoteHost,
+  { words, confirm, onLine }: Pick<Forwarded, 'words' | 'confirm' | 'onLine'>,
+): Promise<number> {
+  if (confirm !== undefined) {
+    const [first = ''] = (await runner.reknit([...words, '--dry-run', '--json'])).output.trim().split(/^(?=\{)/m);
+    await confirm(Object(parseJson(first)).releases ?? []);
+  }
+  return (await runner.reknit(words, { onLine })).code;
 }
 
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;
@@ -84,7 +99,7 @@ async function applyThrough(
   runner: RemoteHost,
   hosts: readonly RemoteHost[],
   folder: FleetFolder,
-  { words, use, onLine }: Forwarded,
+  { words, use, onLine, confirm }: Forwarded,
 ): Promise<number> {
   if (use === 'deploy' && hosts.some(({ machine }) => machine.facts.isLocked))
     throw new OperationError('reknit install  is at work on this fleet', 'wait until it has finished');
@@ -104,7 +119,9 @@ async function applyThrough(
     const staging = hosts.map((host) => host.stage(staged, yamls.get(host)!));
     await Promise.allSettled(staging.map((each, at) => (hosts[at] === runner ? each : each.catch(tolerate))));
     await staging[hosts.indexOf(runner)];
-    const { code } = await runner.reknit([...words, '-f', path], {
+    const code = await runConfirmed(runner, {
+      words: [...words, '-f', path],
+      confirm,
       onLine: (stream, line) => onLine(stream, line.replaceAll(path, folder.file)),
     });
     // The command also exits with 1 if it has changed only some hosts.

@@ -1,5 +1,6 @@
 // Where `reknit install` keeps things on a host.
 import { shellWord } from '@reknit/base';
+import { operatorName } from '../common/operator-name.js';
 import type { FleetFolder } from './fleet-folder.js';
 
 /** `next` is uploaded but not in use, and `older` is what the last upgrade has replaced. */
@@ -17,4 +18,4 @@ export const LOCKS = { run: '/run/reknit-install.lock', restart: '/run/reknit-in
 export const variablesOf = ({ configDir, data, program, dir }: FleetFolder): string =>
   `etc=${shellWord(configDir)} data=${shellWord(data)} program=${shellWord(program)}
 record="$etc/.installed" pending="$etc/.restart-pending"
-export REKNIT_DATA="$data" REKNIT_FLEET_FOLDER=${shellWord(dir)}`;
+export REKNIT_DATA="$data" REKNIT_BY=${shellWord(operatorName())} REKNIT_FLEET_FOLDER=${shellWord(dir)}`;

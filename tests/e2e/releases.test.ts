@@ -1,0 +1,50 @@
+// Releases behind a link on one host: their names in every view, and the question before a withdrawn one returns.
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { expect } from 'vitest';
+import { test } from '../support/apply-site.js';
+import { requireShape } from '../support/json-shapes.js';
+import { COMMAND_PACE, LAUNCHER } from '../support/reknit-command.js';
+
+test('every view names the release and who deployed it, and a terminal is asked before a withdrawn one returns', async ({
+  site,
+}) => {
+  const link = (name: string): void => {
+    mkdirSync(site.path(name));
+    site.write(`${name}/settings`, name);
+    rmSync(site.path('current'), { force: true });
+    symlinkSync(name, site.path('current'));
+  };
+  const running = async () => (await site.served(1))[0]!;
+  const atTerminal = (words: string, answer: string) =>
+    site
+      .startProgram('sh', '-c', `echo ${answer} | CI= NO_COLOR=1 REKNIT_BY=deployer script -qec '${LAUNCHER} ${words}' /dev/null`)
+      .ended();
+  const APPLY = 'apply -f reknit.yaml';
+  link('r41');
+  site.declare({ web: site.web('v1', { cwd: 'current', instances: 1 }) });
+  await site.begin();
+  link('r42');
+  expect(await atTerminal(APPLY, 'n')).toMatchObject({ code: 0, output: expect.stringContaining('web: r42 replaces r41') });
+
+  process.kill((await running()).pid, 'SIGKILL');
+  const crash = async () =>
+    JSON.parse((await site.command('incidents', '--json')).output).incidents.find(({ diagnosis }) => diagnosis);
+  await expect.poll(crash, COMMAND_PACE).toMatchObject({ phase: { kind: 'resolved' }, release: { name: 'r42', by: 'deployer' } });
+  expect(await site.change('rollback')).toMatchObject({ code: 0, releases: [{ name: 'r41', from: { name: 'r42' } }] });
+  expect((await site.command('incident', (await crash()).id)).output).toMatch(/Release +r42, deployed by deployer/);
+  expect((await site.command('status')).output).toMatch(/release +web: r41, deployed by .*now leads to \S+r42/);
+  expect((await site.command('history')).output).toMatch(/deployer +applied +r42 \(withdrawn\)/);
+  for (const name of ['status', 'history'] as const) requireShape(name, JSON.parse((await site.command(name, '--json')).output));
+
+  expect(await atTerminal(APPLY, 'n')).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/withdrawn\s+release\s+r42.*\[y\/N\]/s),
+  });
+  expect((await running()).settings).toBe('r41');
+  expect([(await atTerminal(APPLY, 'y')).code, (await running()).settings]).toEqual([0, 'r42']);
+  await site.change('rollback');
+  expect(await site.command(...APPLY.split(' '))).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('withdrawn release r42'),
+  });
+});
