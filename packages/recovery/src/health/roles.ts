@@ -6,7 +6,7 @@ import { lagBehind } from '../replication/record.js';
 import { formatBytes, labelOf } from '../replication/step.js';
 import { type InstanceRole, type Judgement, STORE_ID } from './condition.js';
 import { FRESH_MS, type HealthEvidence, type HostEvidence, isReporting, nameIfRemote } from './evidence.js';
-import { differingSettings } from './setting-differences.js';
+import { differingSettings, partialArchive } from './setting-differences.js';
 
 /** The reason names this many differences, and the condition's field all of them. */
 const DIFFERENCES_SHOWN = 3;
@@ -133,6 +133,7 @@ function withPrimary(base: Judgement, all: readonly Known[], primary: Known, rol
     ...(ill === undefined || told.includes(ill.report.problem ?? '') ? [] : [`${labelIn(ill)}: ${ill.report.problem}`]),
     ...(base.state === 'ok' ? idle.map(describeIdle) : [base.reason]),
     ...findingsOf(all),
+    ...partialArchive(inspectionsOf(all)),
   ];
   const lead = `${labelIn(primary)} is the primary`;
   const replicas = roles.filter(({ role }) => role !== 'primary').map((role) => `${labelOf(role)}: ${describeRole(role)}`);

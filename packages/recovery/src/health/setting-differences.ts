@@ -25,3 +25,16 @@ export function unsharedSettings(instances: readonly Pick<Inspection, 'settings'
   const names = namesIn(instances).filter((name) => new Set(instances.map(({ settings }) => ownValue(settings, name))).size > 1);
   return names.length === 0 ? [] : [`the same ${names.join(', ')}, where it differs from this primary`];
 }
+
+/** An instance that lacks one of these archives nothing as the primary. Their values may differ by host. */
+const ARCHIVE_SETTINGS = ['archive_mode', 'archive_command', 'archive_library'];
+
+/** Returns a problem if only some instances are set up for an archive, as after ALTER SYSTEM on one of them. */
+export function partialArchive(instances: readonly Instance[]): readonly string[] {
+  const names = ARCHIVE_SETTINGS.filter((name) => new Set(instances.map(({ settings }) => name in settings)).size > 1);
+  const lacking = instances.filter(({ settings }) => names.some((name) => !(name in settings))).map(({ label }) => label);
+  if (lacking.length === 0) return [];
+  return [
+    `no WAL is archived while ${lacking.join(' or ')} is the primary, because it lacks ${names.join(' and ')}: declare the archive under  settings:  , which reaches every instance`,
+  ];
+}

@@ -74,6 +74,16 @@ test('differing settings and what does not replicate are named, and change no st
   expect(condition.reason).toMatch(/jit differs.*would lose a table/);
 });
 
+test.each(['archive_mode', 'archive_command'])('a %s that one instance lacks makes the database degraded', (name) => {
+  const [one, other, none] = [{ [name]: 'a' }, { [name]: 'b' }, {}].map((settings) => found({ settings }));
+  expect(conditionWith(one, none)).toMatchObject({
+    state: 'degraded',
+    reason: expect.stringContaining('no WAL is archived while db-2'),
+  });
+  expect(conditionWith(none, one).reason).toContain(`while db-1 is the primary, because it lacks ${name}`);
+  expect(conditionWith(one, other).state).toBe('ok');
+});
+
 test('an instance of an older agent, which reports no settings, is not said to differ', () => {
   expect(conditionWith(found({ settings: { jit: 'off' } })).differences).toBeUndefined();
 });
