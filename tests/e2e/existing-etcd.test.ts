@@ -97,7 +97,7 @@ test('status names each refusal with its cure, and the cure needs no restart', a
   copyFileSync(bench.path('servers.pem'), bench.path('ca.pem'));
   await expectStore('c', 'down', /refuses the client certificate .*cert\.pem.*fleet\.store\.tls\.cert/);
   useCertificate('agent');
-  await expectStore('c', 'down', /refuses the password of user shop.*\/password$/);
+  await expectStore('c', 'down', /refuses the password of user shop .trailing white space.*\/password$/);
   bench.write('password', `${PASSWORD}\n`);
   await expectStore('c', 'down', /user shop has no permission .* readwrite \/teams\/shop\/$/);
   await etcdctl('role', 'grant-permission', 'shop', '--prefix=true', 'readwrite', PREFIX);

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { shellWord } from '@reknit/base';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import type { TlsFiles } from '../node/cluster-tls.js';
+import { WHITE_SPACE_HINT } from '../password-hint.js';
 
 export interface ExistingEtcd {
   /** The endpoints, each as `http://host:port` or `https://host:port`. */
@@ -42,7 +43,7 @@ export function readPassword(file: string): string {
 export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd, failure: string): string | undefined {
   if (failure.startsWith(UNUSABLE_FILE)) return `${failure}; correct the file, or its path under fleet.store`;
   if (failure.includes('authentication failed'))
-    return `etcd refuses the password of user ${user}, or has no such user; write the right password into ${passwordFile}`;
+    return `etcd refuses the password of user ${user} ${WHITE_SPACE_HINT}, or has no such user; write the right password into ${passwordFile}`;
   if (failure.includes('user name is empty')) return 'etcd requires a user; set user and passwordFile under fleet.store';
   if (failure.includes('permission denied')) {
     const who = user === undefined ? "the user in this host's certificate" : `user ${user}`;

@@ -3,6 +3,7 @@
 // A database of version 0.2 is migrated here. Its primary creates the agent's role once all agents are upgraded, and each instance
 // drops the lines for older agents when it sees that role.
 import type { Millis } from '@reknit/base';
+import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded, changeAccessState, hostAddresses, readAccessState, resolveHosts } from './access-state.js';
 import type { Check, Inspected } from './check.js';
 import { majorOf } from './data-directory.js';
@@ -67,7 +68,7 @@ async function wrongPassword({ site, server, status, call }: Inspected): Promise
   );
   if (role === undefined || matchesVerifier(role.verifier, REPLICATION_USER, site.password(REPLICATION_USER))) return [];
   return [
-    `REPLICATION_PASSWORD is not the password of ${REPLICATION_USER}, so replicas cannot reconnect: correct the env file, or run  \\password ${REPLICATION_USER}  in psql on the primary`,
+    `REPLICATION_PASSWORD is not the password of ${REPLICATION_USER} ${WHITE_SPACE_HINT}, so replicas cannot reconnect: correct the env file, or run  \\password ${REPLICATION_USER}  in psql on the primary`,
   ];
 }
 

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded } from './access-state.js';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
 import { writingLedger } from './archive/ledger.js';
@@ -57,7 +58,9 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   const question = `select 'stored:' || rolpassword from pg_authid where rolname = ${sqlText(SUPERUSER)}`;
   const stored = /"stored:([^"]+)"/.exec(await runSingleUser(tools, layout, { data, statements: [question] }))?.[1];
   if (stored !== undefined && !matchesVerifier(stored, SUPERUSER, site.password(SUPERUSER)))
-    throw new Error(`POSTGRES_PASSWORD is not the password of the user postgres in ${data}: correct it in the env file`);
+    throw new Error(
+      `POSTGRES_PASSWORD is not the password of the user postgres in ${data} ${WHITE_SPACE_HINT}: correct it in the env file`,
+    );
   // A password would open the superuser to whoever the rules ask for one. Only older agents need that.
   const statements = [...(areAgentsUpgraded(call) ? [] : superuserStatements(site)), ...roleStatements(site, data, call)];
   await runSingleUser(tools, layout, { data, statements });

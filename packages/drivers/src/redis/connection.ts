@@ -2,6 +2,7 @@
 import { messageOf } from '@reknit/base';
 import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
+import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { causeOf } from './refusals.js';
 
 export type Endpoint = Pick<Peer, 'address' | 'port'>;
@@ -176,7 +177,7 @@ export class Connection {
     }
     throw new RedisError(
       'password',
-      `the server at ${textOfEndpoint(this.#endpoint)} refuses the password; put the one that it has into REDIS_PASSWORD`,
+      `the server at ${textOfEndpoint(this.#endpoint)} refuses the password ${WHITE_SPACE_HINT}; put the one that it has into REDIS_PASSWORD`,
     );
   }
 
