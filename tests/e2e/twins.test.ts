@@ -7,6 +7,6 @@ describeTwins(
   'PostgreSQL',
   postgres,
   ['unlogged tables', 'prepared transactions', 'its own access rules', "Debian's layout"],
-  ['adoption', 'restart'],
+  ['adoption', 'restart', 'leave'],
 );
 describeTwins('Redis', redis, ['its own users', 'full memory'], ['adoption', 'switchover']);

@@ -19,21 +19,23 @@ export class PatroniNode {
   readonly #owner = { uid: idOf('-u'), gid: idOf('-g') };
   readonly #apiPort: number;
   readonly #databasePort: number;
+  readonly #data: string;
   #patroni: ChildProcess | undefined;
 
-  private constructor(name: string, apiPort: number, databasePort: number) {
+  private constructor(name: string, apiPort: number, databasePort: number, data: string | undefined) {
+    this.#data = data ?? join(this.#directory, 'data');
     this.name = name;
     this.#apiPort = apiPort;
     this.#databasePort = databasePort;
   }
 
   /** `hosts` names the store's members as `host:port,host:port`. */
-  static async create(name: string, hosts: string): Promise<PatroniNode> {
+  static async create(name: string, hosts: string, server: { data?: string; port?: number } = {}): Promise<PatroniNode> {
     const [apiPort, databasePort] = await freePorts(2);
-    const node = new PatroniNode(name, apiPort!, databasePort!);
+    const node = new PatroniNode(name, apiPort!, server.port ?? databasePort!, server.data);
     chownSync(node.#directory, node.#owner.uid, node.#owner.gid);
     // JSON is valid YAML.
-    writeFileSync(join(node.#directory, 'patroni.yml'), JSON.stringify(node.#configuration(hosts)));
+    writeFileSync(node.configFile, JSON.stringify(node.#configuration(hosts)));
     return node;
   }
 
@@ -62,7 +64,7 @@ export class PatroniNode {
         listen: database,
         connect_address: database,
         bin_dir: `${INSTALLATIONS}/${version}/bin`,
-        data_dir: join(this.#directory, 'data'),
+        data_dir: this.#data,
         pgpass: join(this.#directory, 'pgpass'),
         basebackup: { checkpoint: 'fast' },
         authentication: { superuser: { username: 'postgres' }, replication: { username: 'replicator' } },
@@ -76,6 +78,17 @@ export class PatroniNode {
     const log = openSync(join(this.#directory, 'log'), 'a');
     const env = { PATH: '/usr/bin:/bin', HOME: this.#directory };
     this.#patroni = spawn('patroni', ['patroni.yml'], { ...this.#owner, cwd: this.#directory, env, stdio: ['ignore', log, log] });
+  }
+
+  /** Stops Patroni as its service does. A paused one leaves its PostgreSQL running. */
+  async stop(): Promise<void> {
+    const patroni = this.#patroni;
+    this.#patroni = undefined;
+    if (patroni?.kill()) await once(patroni, 'exit');
+  }
+
+  get configFile(): string {
+    return join(this.#directory, 'patroni.yml');
   }
 
   get log(): string {
@@ -115,7 +128,7 @@ export class PatroniNode {
     await exit;
     try {
       // On SIGQUIT the server ends all its processes at once, without a checkpoint, and leaves no shared memory behind.
-      process.kill(Number.parseInt(readFileSync(join(this.#directory, 'data/postmaster.pid'), 'utf8'), 10), 'SIGQUIT');
+      process.kill(Number.parseInt(readFileSync(join(this.#data, 'postmaster.pid'), 'utf8'), 10), 'SIGQUIT');
     } catch (error) {
       if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     }

@@ -35,7 +35,7 @@ export interface State {
   readonly loss?: { readonly in: readonly Operation[]; readonly named: RegExp };
 }
 
-export const OPERATIONS = ['adoption', 'restart', 'apply', 'switchover', 'crash'] as const;
+export const OPERATIONS = ['adoption', 'restart', 'apply', 'switchover', 'crash', 'leave'] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 /** The applied change needs a restart, so it changes the primary too. */
@@ -48,6 +48,8 @@ export interface Database<Name extends string = string> {
   create(server: Server, settings: Readonly<Record<string, string>>): Promise<void>;
   /** Starts it without Reknit. @returns what stops it in order */
   start(server: Server): Promise<Release>;
+  /** Starts the stopped primary without Reknit, as the manual says. @returns what stops it in order */
+  leave(server: Server): Promise<Release>;
   /** The fields of the component, as the manual tells a user to write them for a server with these settings. */
   declare(settings: Readonly<Record<string, string>>): { readonly driver: string; readonly settings: object };
   /** A setting that needs a restart, and how its value is read. */

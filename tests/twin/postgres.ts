@@ -8,6 +8,7 @@ import { expect } from 'vitest';
 import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { freePorts } from '../support/ports.js';
 import { ACCOUNT, type SqlClient } from '../support/postgres-servers.js';
+import { DATA, stepsOf } from '../support/procedures.js';
 import { CHANGES_OF_PRIMARY, type Database, PASSWORD, type Release, type Server, type State } from './database.js';
 import { isAdmitted, logIn, sql } from './postgres-clients.js';
 
@@ -207,6 +208,15 @@ export const postgres: Database<keyof typeof states> = {
   start(server) {
     const outside = join(server.home, 'etc/postgresql.conf');
     return start(server, fs.existsSync(outside) ? `-c config_file=${outside}` : '');
+  },
+  async leave(server) {
+    const { script } = stepsOf('Leaving Reknit').find(({ isAsPostgres }) => isAsPostgres)!;
+    // The default directory of the socket belongs to the system.
+    await run('sh', '-ec', script.replaceAll(DATA, server.data).replace('pg_ctl start', `$& -o "-k ''"`));
+    const left =
+      "select rolname from pg_roles where rolname ^@ 'reknit' union select slot_name from pg_replication_slots where slot_name ^@ 'reknit'";
+    await expect.poll(() => sql(server, left)).toEqual([]);
+    return () => run('pg_ctl', 'stop', '-D', server.data);
   },
   declare: () => ({ driver: 'postgres', settings: {} }),
   change: {

@@ -142,6 +142,10 @@ export const redis: Database<keyof typeof states> = {
     );
   },
   start,
+  leave(server) {
+    const appends = /^appendonly no$/m.test(fs.readFileSync(join(server.home, 'redis.conf'), 'utf8')) ? 'no' : 'yes';
+    return start(server, '--port', `${server.port}`, '--dir', server.data, '--appendonly', appends);
+  },
   declare: (settings) => ({ driver: 'redis', settings }),
   change: {
     name: 'databases',

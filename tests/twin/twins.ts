@@ -2,7 +2,7 @@
 // Two equal servers in a used state. One is left alone, and Reknit takes the other through its operations. After each of them the two
 // must be equal, or Reknit must have named the difference beforehand.
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { HealthCondition } from '@reknit/recovery';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
@@ -102,12 +102,13 @@ class Twins {
     const before = this.#primary;
     const pid = await this.#database.pidOf(before);
     const ports = this.#instances.map(({ port }) => port);
-    const [obstacle] = [...this.#states.values()].flatMap((state) => state.obstacle ?? []);
+    // Reknit takes no part in the start of a server that has left, so it could name no obstacle.
+    const [obstacle] = operation === 'leave' ? [] : [...this.#states.values()].flatMap((state) => state.obstacle ?? []);
     const releases: (Release | undefined)[] = [];
     try {
       for (const { occupy } of this.#states.values()) releases.push(await occupy?.(before, ports));
       await (obstacle === undefined ? this.#perform(operation, pid) : this.#performDespite(obstacle, operation, pid));
-      this.#primary = await this.#settle();
+      if (operation !== 'leave') this.#primary = await this.#settle();
       // After a crash, the last primary may be back before its replica is ready. An obstacle may cause a crash.
       if (operation !== 'crash' && obstacle === undefined)
         expect(this.#primary !== before).toBe(CHANGES_OF_PRIMARY.includes(operation));
@@ -148,6 +149,8 @@ class Twins {
         return this.#succeed('apply', '-f', 'reknit.yaml');
       case 'switchover':
         return this.#switchOver();
+      case 'leave':
+        return this.#leave();
       case 'crash':
         process.kill(pid, 'SIGKILL');
         return this.#up?.said(/is the primary, in epoch/, this.output.length);
@@ -172,6 +175,14 @@ class Twins {
     expect([operation, await failure]).toEqual([expect.stringMatching(/apply|switchover/), expect.stringMatching(named)]);
     await this.#settle();
     await this.#perform(operation, pid);
+  }
+
+  async #leave(): Promise<void> {
+    const primary = this.#primary;
+    for (const { data } of [...this.#instances.filter((each) => each !== primary), primary])
+      await this.#succeed('stop', basename(data));
+    await this.#succeed('down');
+    this.#stops.set(primary, await this.#database.leave(primary));
   }
 
   async #switchOver(): Promise<void> {

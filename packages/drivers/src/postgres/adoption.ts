@@ -28,6 +28,9 @@ export interface Found {
 /** @throws if Debian would start the server too */
 export function findConfiguration(layout: Layout): Found {
   const lastCommand = layout.readText(layout.inData('postmaster.opts'));
+  // Data that Reknit has run, or that pg_upgrade has made of them, have their files. Debian's originals are older.
+  if (lastCommand.includes(`${layout.own}/`))
+    return { file: layout.inData('postgresql.conf'), directory: layout.data, settings: inheritable(userSettings(layout)) };
   // -D may name a directory that holds only the configuration.
   const directory = resolve(layout.data, /"-D" "(\/[^"]+)"/.exec(lastCommand)?.[1] ?? '.');
   const named = /"(?:--)?config[-_]file=([^"]+)"/.exec(lastCommand)?.[1];

@@ -32,10 +32,13 @@ export const PINNED: readonly string[] = ['synchronous_commit', 'fsync', 'full_p
 /** This file in the data gives a restored backup the settings that are otherwise only beside them. */
 const FOR_BACKUPS = 'postgresql.reknit.conf';
 
+/** Reknit's slots stay in the data. Without these a server would not start with them, or would keep all WAL for them. */
+const FOR_SLOTS = ['wal_level', 'max_replication_slots', 'max_slot_wal_keep_size'];
+
 /** These would change where the WAL receiver connects, or with which password. */
 const UNSET = 'PGPASSWORD PGHOSTADDR PGSERVICE PGOPTIONS PGTARGETSESSIONATTRS POSTGRES_PASSWORD REPLICATION_PASSWORD';
 
-function defaults({ wal }: Layout): Readonly<Record<string, string>> {
+export function defaults({ wal }: Layout): Readonly<Record<string, string>> {
   const share = (part: number, megabytesMax: number): string =>
     `${Math.max(32, Math.min(megabytesMax, Math.floor((spaceAt(wal).totalBytes * part) / MB)))}MB`;
   return {
@@ -141,8 +144,8 @@ function settingsTextOf(site: Site, base: Values, limits: Values): string {
 export function writeBackupSettings(site: Site): void {
   const { layout, instance } = site;
   const declared = [...inheritable(valuesOf(instance.settings))].filter(([name]) => !name.startsWith('archive_'));
-  const level = chosenSettings(site).get('wal_level') ?? 'replica';
-  const values = new Map([...declared, ...startedLimits(layout), ['wal_level', level]]);
+  const inForce = new Map([...Object.entries(defaults(layout)), ...chosenSettings(site)]);
+  const values = new Map([...declared, ...startedLimits(layout), ...[...inForce].filter(([name]) => FOR_SLOTS.includes(name))]);
   const main = layout.inData('postgresql.conf');
   const include = `${settingLine('include_if_exists', FOR_BACKUPS).trim()} # for a server that runs without Reknit\n`;
   attempt(() => {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { HOME_FILE, hasHomeFile } from '../kinds/backup-histories.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded } from './access-state.js';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
@@ -65,6 +66,9 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   const statements = [...(areAgentsUpgraded(call) ? [] : superuserStatements(site)), ...roleStatements(site, data, call)];
   await runSingleUser(tools, layout, { data, statements });
   adoptConfiguration(layout, found);
+  // They replace another database, as after pg_upgrade. That one keeps its history, and they begin their own like a copy.
+  if (site.instance.settings.backup !== undefined && managedDataset(layout) !== '' && !hasHomeFile(data))
+    layout.write(layout.inData(HOME_FILE), 'a successor\n');
   separateCopy(layout);
   noteManaged(layout, dataset);
   renewIncarnation(layout);

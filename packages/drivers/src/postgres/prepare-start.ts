@@ -17,6 +17,7 @@ import {
 import { incarnationOf, readControl, readOnlyMark, renewIncarnation, rewindMark } from './data-directory.js';
 import type { Layout } from './layout.js';
 import type { Site } from './site.js';
+import { writeStandalone } from './standalone.js';
 import { contains, forgetTimeline, readLineage, timelinesAfter, tipOf } from './timelines.js';
 import { type ControlData, readControlData } from './tools.js';
 import { settleWalVolume } from './wal-volume.js';
@@ -47,6 +48,7 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
   writeSettings(site, { data: layout.data, control });
   writeStartScript(site, tools.directory);
   writeBackupSettings(site);
+  writeStandalone(site);
   await prepareArchive(site);
 }
 

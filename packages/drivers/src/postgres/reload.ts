@@ -12,6 +12,7 @@ import type { PostgresSettings } from './fields.js';
 import { GENERATED, type Generated, isGeneratedFrom, writeGenerated } from './generated-file.js';
 import { isLimit, limitsIn, lowerLimits } from './limits.js';
 import { sqlText } from './names.js';
+import { writeStandalone } from './standalone.js';
 import { ToolFailure } from './tools.js';
 
 type Running = Omit<Inspected, 'status'>;
@@ -82,7 +83,7 @@ export async function regenerate(running: Running, names: readonly Generated[]):
     (name) => !isGeneratedFrom(layout, name, texts[name]) && (name !== 'postgresql.conf' || refusal === undefined),
   );
   for (const name of outdated) writeGenerated(layout, name, texts[name]);
-  if (refusal === undefined) writeBackupSettings(site);
+  if (refusal === undefined) for (const write of [writeBackupSettings, writeStandalone]) write(site);
   return { hasChanged: outdated.length > 0, refusal };
 }
 
