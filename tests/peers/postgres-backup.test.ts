@@ -71,6 +71,9 @@ test.each([
   ['no pgBackRest', {}, { PATH: '/nowhere' }, /apt install pgbackrest/],
   ['an archive_command', { settings: { Archive_Command: 'true' } }, {}, /does not replace yours/],
   ['no key file', { backup: { ...db.settings, keyFile: join(db.directory, 'absent') } }, {}, /openssl rand/],
+  ['a misspelt option', { backup: { ...db.settings, pgbackrest: { 'compres-level': '1' } } }, {}, /option 'compres-level'/],
+  ['a level out of range', { backup: { ...db.settings, pgbackrest: { 'compress-level': '99' } } }, {}, /out of range/],
+  ['a wrong value for backups', { backup: { ...db.settings, pgbackrest: { 'start-fast': 'soon' } } }, {}, /start-fast/],
   ['S3 without TLS', { backup: { ...db.settings, to: 's3://backups', endpoint: 'http://localhost' } }, {}, /https:/],
 ])('a declaration with %s is refused, but keeps no server from starting', (_, change, env, message) => {
   const options = { ...ACCOUNT, cwd: db.directory, env: { ...PASSWORDS, ...env } };

@@ -17,7 +17,7 @@ export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'tester', AWS_SECRET_ACCESS_K
 export const S3_ENV_FILE = Object.entries(S3_CREDENTIALS).reduce((text, pair) => `${text}${pair.join('=')}\n`, '');
 
 /** It has one bucket, `backups`. */
-export async function startS3(directory: string, tls?: TestCertificate): Promise<S3Server> {
+export async function startS3(directory: string, tls?: TestCertificate, flags: readonly string[] = []): Promise<S3Server> {
   mkdirSync(join(directory, 'backups'), { recursive: true });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const words = ['serve', 's3', directory, '--addr', address, '--auth-key', Object.values(S3_CREDENTIALS).join(), '--config', ''];
@@ -25,7 +25,7 @@ export async function startS3(directory: string, tls?: TestCertificate): Promise
   let kill = async (): Promise<void> => undefined;
   const start = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const child = spawn('rclone', words, {
+      const child = spawn('rclone', [...words, ...flags], {
         env: { PATH: process.env.PATH, HOME: directory },
         stdio: ['ignore', 'ignore', 'pipe'],
       });

@@ -14,6 +14,8 @@ export { BackupError, type BackupFault, isFileFault } from './errors.js';
 export { ChunkReader } from './format/chunk-reader.js';
 export { fingerprintOf, readKeyFile, readKeyFiles } from './format/encryption.js';
 export type { Repository } from './format/framing.js';
+export { keyInUse } from './format/key-of-file.js';
+export { readingsOf } from './format/key-readings.js';
 export { demandRoom, explainLocal } from './scratch-file.js';
 export { bucketAccess, openStorage } from './storage/open-storage.js';
 export type { Chunks } from './storage/storage.js';

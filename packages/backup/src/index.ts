@@ -10,7 +10,7 @@ export {
 export { BackupError, type BackupFault } from './errors.js';
 export { type BackupKey, fingerprintOf, readKeyFile, readKeyFiles } from './format/encryption.js';
 export type { Keys, Repository } from './format/framing.js';
-export { type KeyOfFile, readKeyOfFile } from './format/key-of-file.js';
+export { type KeyOfFile, keyInUse, readKeyOfFile } from './format/key-of-file.js';
 export { isSameHistory, newestRestorable, rivalsOf } from './history.js';
 export { pruneWithKeyspaces } from './keyspaces/expired.js';
 export {

@@ -89,6 +89,26 @@ test.each([
   expect(bucketAddress(settings)).toEqual({ url, region });
 });
 
+test.each([
+  ['*.s3.example.com:9000', 'shop.s3.example.com:9000'],
+  ['oss-cn-hangzhou-internal.aliyuncs.com', 'shop.oss-cn-hangzhou-internal.aliyuncs.com'],
+  ['s3.oss-cn-hangzhou.aliyuncs.com', 'shop.s3.oss-cn-hangzhou.aliyuncs.com'],
+  ['cos.ap-beijing.myqcloud.com', 'shop.cos.ap-beijing.myqcloud.com'],
+  ['shop.cos.ap-beijing.myqcloud.com', 'shop.cos.ap-beijing.myqcloud.com'],
+  ['shop.example.com', 'shop.example.com/shop'],
+])('with the endpoint %s the bucket is at %s', (host, address) => {
+  expect(bucketAddress({ bucket: 'shop', endpoint: `https://${host}` }).url).toBe(`https://${address}`);
+});
+
+test('a bucket that cannot go into the host name is refused with the cure', async () => {
+  expect(() => bucketAddress({ bucket: 'Old_Name', endpoint: 'https://*.example.com' })).toThrow('capital letters');
+  expect(() => bucketAddress({ bucket: 'shop', endpoint: 'https://s3.*.example.com' })).toThrow('must begin');
+  const { mock, storage } = await bench();
+  mock.fault = () => refusal(403, 'PathStyleDomainForbidden');
+  await expect(storage.list()).rejects.toThrow('Put a * for it into the endpoint');
+  expect(mock.seen).toHaveLength(1);
+});
+
 test.each<[string, Fault]>([
   ['503 SlowDown', () => refusal(503, 'SlowDown')],
   ['a 502 of a proxy', () => ({ status: 502, body: '<html>Bad Gateway</html>' })],

@@ -22,6 +22,7 @@ export type { ComponentFields } from './schema/component.js';
 export type { Limits, OutputLog } from './schema/execution.js';
 export type { Fleet } from './schema/fleet.js';
 export type { ChannelSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource } from './schema/pages.js';
+export { whyOptionIsReserved } from './schema/pgbackrest.js';
 export type { ReloadSignal, StopSignal } from './schema/signals.js';
 export type { StoreSettings } from './schema/store.js';
 export type { CertificateFiles } from './schema/tls.js';

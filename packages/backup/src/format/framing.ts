@@ -11,6 +11,7 @@ import { BackupError, codeOf } from '../errors.js';
 import type { Chunks, Storage } from '../storage/storage.js';
 import { ChunkReader } from './chunk-reader.js';
 import { type BackupKey, decrypt, deriveFileKey, encrypt, fingerprintOf } from './encryption.js';
+import { readingsOf } from './key-readings.js';
 
 export interface Keys {
   /** With a key, files are encrypted, and files that are not encrypted are refused. */
@@ -111,7 +112,10 @@ export async function readHeader(storage: Storage, name: string, signal?: AbortS
 }
 
 export const keyFor = ({ key, oldKeys = [] }: Keys, { salt, check }: Encryption): BackupKey | undefined =>
-  [key, ...oldKeys].find((each) => each !== undefined && deriveFileKey(each, salt).check === check);
+  [key ?? [], oldKeys]
+    .flat()
+    .flatMap(readingsOf)
+    .find((each) => deriveFileKey(each, salt).check === check);
 
 function parseHeader(start: string, name: string): StoredHeader {
   if (!MAGIC.startsWith(start.slice(0, MAGIC.length)))

@@ -1,7 +1,9 @@
 // Tells from a file's header which key it needs.
+import { readCatalogue } from '../catalogue.js';
 import { isFileFault } from '../errors.js';
-import { fingerprintOf } from './encryption.js';
+import { type BackupKey, fingerprintOf } from './encryption.js';
 import { keyFor, type Repository, readHeader } from './framing.js';
+import { isReadingOf, readingsOf } from './key-readings.js';
 
 export interface KeyOfFile {
   /** `current` and `old` are keys of the repository. With `unreadable` the header is damaged or the file is gone. */
@@ -20,9 +22,28 @@ export async function readKeyOfFile(
     if (encryption === undefined) return { kind: 'plain' };
     const key = keyFor(repository, encryption);
     if (key === undefined) return { kind: 'other', fingerprint: encryption.fingerprint };
-    return { kind: key === repository.key ? 'current' : 'old', fingerprint: fingerprintOf(key) };
+    return { kind: isReadingOf(repository.key, key) ? 'current' : 'old', fingerprint: fingerprintOf(key) };
   } catch (error) {
     if (isFileFault(error)) return { kind: 'unreadable' };
     throw error;
   }
+}
+
+/**
+ * Returns the reading of the key that the backup has, or else the key as it is written.
+ * @param newestFirst the files to look at; the default is the snapshots of a cluster
+ */
+export async function keyInUse(
+  { storage, key }: Repository,
+  signal?: AbortSignal,
+  newestFirst?: readonly { readonly name: string }[],
+): Promise<BackupKey | undefined> {
+  const readings = key === undefined ? [] : readingsOf(key);
+  if (readings.length < 2) return key;
+  const files = newestFirst ?? (await readCatalogue(storage, signal)).branches.flatMap(({ snapshots }) => snapshots.toReversed());
+  for (const file of files) {
+    const { kind, fingerprint } = await readKeyOfFile({ storage, key }, file, signal);
+    if (kind === 'current') return readings.find((each) => fingerprintOf(each) === fingerprint);
+  }
+  return key;
 }

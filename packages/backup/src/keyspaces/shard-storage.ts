@@ -52,6 +52,7 @@ function underPrefix(storage: Storage, prefix: string, place: string): Storage {
   const whole = (file: string): string => (file.startsWith('place-') ? file : `${prefix}${file}`);
   return {
     place,
+    whole: storage,
     list: async (signal) => (await storage.list(signal)).flatMap(own),
     read: (file, signal) => storage.read(whole(file), signal),
     write: (file, chunks, signal) => storage.write(whole(file), chunks, signal),

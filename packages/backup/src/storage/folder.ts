@@ -9,6 +9,11 @@ import type { Chunks, Storage, StoredFile } from './storage.js';
 const READ_BYTES = 1024 * 1024;
 /** A large file is synced as it grows, so that one long sync does not delay the log of a member on the same disk. */
 const SYNC_BYTES = 8 * 1024 * 1024;
+/** File systems, file servers and their clients put these into a share. Some may not even be listed. */
+const OF_THE_FILE_SYSTEM =
+  /^(?:lost\+found|System Volume Information|\$RECYCLE\.BIN|[#@.]recycle|[#~.]snapshot|@eaDir|Thumbs\.db|desktop\.ini|\.DS_Store)$/i;
+/** An SMB share may answer so. Its server changes a directory before it replies. */
+const CANNOT_SYNC_FOLDERS = ['EINVAL', 'ENOTSUP', 'ENOSYS'];
 
 export function folderStorage(root: string): Storage {
   // A folder that has held files and is gone may lie on a disk that was unmounted, so it is not made again.
@@ -55,11 +60,11 @@ export function folderStorage(root: string): Storage {
 async function list(root: string, folder: string): Promise<StoredFile[]> {
   const files: StoredFile[] = [];
   for (const entry of (await readdir(join(root, folder)).catch(unlessGone)) ?? []) {
+    if (OF_THE_FILE_SYSTEM.test(entry)) continue;
     const name = folder === '' ? entry : `${folder}/${entry}`;
     const found = await stat(join(root, name)).catch(unlessGone);
     if (found?.isFile()) files.push({ name, bytes: found.size, changedAt: found.mtimeMs });
-    else if (found?.isDirectory() && folder === '' && entry !== 'lost+found')
-      for (const file of await list(root, name)) files.push(file);
+    else if (found?.isDirectory() && folder === '') for (const file of await list(root, name)) files.push(file);
   }
   return files;
 }
@@ -118,7 +123,13 @@ async function syncFolder(path: string): Promise<void> {
   // Windows cannot sync a directory.
   if (process.platform === 'win32') return;
   const folder = await open(path, 'r');
-  await folder.sync().finally(() => folder.close());
+  try {
+    await folder.sync();
+  } catch (error) {
+    if (!CANNOT_SYNC_FOLDERS.includes(codeOf(error) ?? '')) throw error;
+  } finally {
+    await folder.close();
+  }
 }
 
 function explain(root: string, error: unknown): unknown {

@@ -36,11 +36,13 @@ export async function openStorage(
   return s3Storage({ place: to, ...access, clock });
 }
 
-/** Finds the address and the credentials of an `s3://` place. */
+/** Finds the address and the credentials of an `s3://` place. `variables` are all those of its env file. */
 export async function bucketAccess(
   settings: StorageSettings,
   environment: Environment = process.env,
-): Promise<Pick<S3Settings, 'url' | 'region' | 'prefix' | 'credentials'> & { readonly bucket: string }> {
+): Promise<
+  Pick<S3Settings, 'url' | 'region' | 'prefix' | 'credentials'> & { readonly bucket: string; readonly variables: Environment }
+> {
   const { to, envFile } = settings;
   const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]*)(?:\/(.*))?$/.exec(to) ?? [];
   const folders = path.split('/').filter((part) => part !== '');
@@ -53,7 +55,13 @@ export async function bucketAccess(
   const source = envFile ?? 'the environment';
   credentialsIn(env, source);
   const credentials = async (): Promise<S3Credentials> => credentialsIn(await readEnvironment(), source);
-  return { bucket, ...address, prefix: folders.map((part) => `${part}/`).join(''), credentials };
+  return {
+    bucket,
+    ...address,
+    prefix: folders.map((part) => `${part}/`).join(''),
+    credentials,
+    variables: envFile === undefined ? {} : env,
+  };
 }
 
 const AMAZON_HOST = /(?:^|\.)s3(?:-fips)?(?:\.dualstack)?[.-]([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com(?:\.cn)?$/;
@@ -69,10 +77,26 @@ export function bucketAddress({
     throw refuse('The S3 endpoint must be a URL without user or path, such as https://s3.example.com:9000.');
   const region = given || AMAZON_HOST.exec(url?.hostname ?? '')?.[1] || 'us-east-1';
   if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is not a valid region. Give one such as eu-west-1.`);
-  if (url !== undefined) return { url: `${url.origin}/${bucket}`, region };
+  if (url !== undefined) return { url: bucketUrl(url, bucket), region };
   const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   // Amazon's certificate does not cover a host name with more dots, and the name of an old bucket may be no host name.
   return { url: /^[a-z\d-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`, region };
+}
+
+/** Alibaba's OSS and Tencent's COS refuse a bucket in the path. Their consoles show the endpoint with and without the bucket. */
+const HOST_STYLE_SERVICE =
+  /^(?:(?:s3\.)?oss-[a-z\d-]+\.aliyuncs\.com|cos(?:-internal)?\.[a-z\d-]+\.(?:myqcloud\.com|tencentcos\.cn))$/;
+
+/** A `*` stands for the bucket. Any other host may begin with the bucket's name by chance, as backups.example.com does. */
+function bucketUrl({ protocol, host, origin }: URL, bucket: string): string {
+  const withoutBucket = host.startsWith(`${bucket}.`) ? host.slice(bucket.length + 1) : host;
+  const service = /^\*\.(.+)/.exec(host)?.[1] ?? [host, withoutBucket].find((each) => HOST_STYLE_SERVICE.test(each));
+  if ((service ?? host).includes('*'))
+    throw refuse('A * stands for the bucket, and must begin the S3 endpoint, as in https://*.s3.example.com.');
+  if (service === undefined) return `${origin}/${bucket}`;
+  if (/[A-Z_]/.test(bucket))
+    throw refuse(`The bucket ${bucket} cannot be part of a host name. Use one without capital letters and underscores.`);
+  return `${protocol}//${bucket}.${service}`;
 }
 
 function credentialsIn(env: Environment, source: string): S3Credentials {

@@ -1,12 +1,12 @@
 // Sends single requests to an S3 server: signed, with checksums, and repeated after a transient failure. Redirects are not
-// followed, so no request goes to another host than the endpoint.
+// followed, so no request goes to another host than the endpoint, or the bucket's own name below it.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import { fetchOutbound } from '@reknit/outbound';
 import { BackupError } from '../errors.js';
 import { type BackupClock, pause } from '../time.js';
-import { failureOfAnswer, failureOfNetwork, failureOfRefusal, S3Failure } from './s3-failure.js';
+import { failureOfAnswer, failureOfNetwork, failureOfRefusal, NEEDS_HOST_STYLE, S3Failure } from './s3-failure.js';
 import { encodeKey, encodeQuery, type S3Credentials, signedHeaders } from './s3-signature.js';
 import { rootOf } from './s3-xml.js';
 import type { Chunks } from './storage.js';
@@ -76,7 +76,7 @@ export class Attempts {
 }
 
 export class S3Client {
-  readonly #settings: S3ClientSettings;
+  #settings: S3ClientSettings;
   #hasAnswered = false;
 
   constructor(settings: S3ClientSettings) {
@@ -129,8 +129,17 @@ export class S3Client {
 
   async #refused(answer: S3Answer<string>, used: S3Credentials): Promise<S3Failure> {
     const failure = failureOfRefusal(this.#settings.url, answer, used);
+    if (NEEDS_HOST_STYLE.test(failure.details.code ?? '') && this.#moveBucketToHost())
+      return new S3Failure(failure.fault, failure.message, { isTransient: true });
     const isRenewed = failure.fault === 'storage-denied' && !isDeepStrictEqual(await this.#credentials(), used);
     return isRenewed ? new S3Failure(failure.fault, failure.message, { isTransient: true }) : failure;
+  }
+
+  /** A private installation of OSS or COS shows only by its refusal. Returns false if the endpoint is an IP address. */
+  #moveBucketToHost(): boolean {
+    const url = this.#settings.url.replace(/\/\/([^/]+)\/(.+)/, '//$2.$1');
+    if (URL.canParse(url)) this.#settings = { ...this.#settings, url };
+    return this.#settings.url === url;
   }
 
   async #send({ method, key, query = {}, body, signal, ...rest }: S3Request, credentials: S3Credentials): Promise<OpenAnswer> {

@@ -36,8 +36,15 @@ const MESSAGE_MAX = 300;
 /** These come with a status below 500. The last three mean that the body was damaged on its way. */
 const TRANSIENT_CODE =
   /^(?:SlowDown|Throttling\w*|RequestTimeout|OperationAborted|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/;
+/** The codes with which OSS and COS refuse a bucket in the path. */
+export const NEEDS_HOST_STYLE: RegExp = /(?:SecondLevel|PathStyle)DomainForbidden/;
 /** A wrong name or an untrusted certificate stays so. */
 const LASTING_NETWORK_CODE = /^ENOTFOUND$|CERT|SIGNATURE|^ERR_SSL_WRONG_VERSION_NUMBER$/;
+
+function regionHint(headers: Headers, body: string): string {
+  const region = /^[\w-]{1,40}$/.exec(headers.get('x-amz-bucket-region') ?? textOf(body, 'Region') ?? '')?.[0];
+  return region === undefined ? '' : ` The bucket's region is ${region}.`;
+}
 
 /** @param url the URL of the bucket */
 export function failureOfRefusal(url: string, { status, headers, body }: Refusal, credentials: S3Credentials): S3Failure {
@@ -49,10 +56,14 @@ export function failureOfRefusal(url: string, { status, headers, body }: Refusal
   const fail = (fault: BackupFault, text: string, isTransient = false): S3Failure =>
     new S3Failure(fault, text, { isTransient, status, code, retryAfterMs });
   const server = `The S3 server of ${url}`;
-  const region = /^[\w-]{1,40}$/.exec(headers.get('x-amz-bucket-region') ?? textOf(body, 'Region') ?? '')?.[0];
-  const ofRegion = region === undefined ? '' : ` The bucket's region is ${region}.`;
+  const ofRegion = regionHint(headers, body);
   if (code === 'NoSuchBucket')
     return fail('storage-away', `The bucket ${url} does not exist (${answer}). Create it, or correct its name.`);
+  if (NEEDS_HOST_STYLE.test(code))
+    return fail(
+      'bad-setting',
+      `${server} needs the bucket in the host name (${answer}). Put a * for it into the endpoint, as in https://*.s3.example.com.`,
+    );
   if (status === 507 || (status !== 429 && /quota|storagefull|capexceeded/i.test(code)))
     return fail('storage-full', `${server} is full (${answer}). Make room there, or keep backups for a shorter time.`);
   if (/^(?:ExpiredToken|InvalidToken|TokenRefreshRequired)$/.test(code))

@@ -12,6 +12,8 @@ export interface StoredFile {
 export interface Storage {
   /** The folder or URL, for messages. */
   readonly place: string;
+  /** The storage that this one is a part of, as that of a shard is. */
+  readonly whole?: Storage;
   list(signal?: AbortSignal): Promise<readonly StoredFile[]>;
   /** Throws the fault `missing` if there is no such file. */
   read(name: string, signal?: AbortSignal): Chunks;

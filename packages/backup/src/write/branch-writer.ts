@@ -92,7 +92,7 @@ export class BranchWriter {
       after: continues?.after ?? first!.content.revision,
       leases: first?.content.leases ?? [],
     };
-    this.#log = new LogWriter(options, this.#start);
+    this.#log = new LogWriter({ storage, key: branch.key }, this.#start);
     this.#followed = { revision: this.#start.after, time: continues?.branch.lastTime ?? first!.time, lateMs: LATE_MS.first };
     if (first !== undefined) this.#storedAuth = authText(first.content.auth.enabled, first.content.auth.revision);
     const stored = continues?.branch.snapshots.at(-1);

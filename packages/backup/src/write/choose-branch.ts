@@ -16,7 +16,8 @@ import {
   readCatalogue,
 } from '../catalogue.js';
 import { BackupError } from '../errors.js';
-import { readKeyOfFile } from '../format/key-of-file.js';
+import type { BackupKey } from '../format/encryption.js';
+import { keyInUse, readKeyOfFile } from '../format/key-of-file.js';
 import { differ, firstRevisionOf, historyOf, isJump } from '../history.js';
 import { adoptPlace, GuardedStorage, otherPlace, type PlaceMemory, type PlaceRecord, randomId } from '../place.js';
 import { chunksOf, type Storage } from '../storage/storage.js';
@@ -28,6 +29,8 @@ import { readStoreIdentity, type StoreIdentity } from './store-identity.js';
 export interface ChosenBranch extends Origin {
   readonly name: string;
   readonly cluster: string;
+  /** The reading of the key with which it is written. */
+  readonly key: BackupKey | undefined;
   /** The id of the place. It is absent if the caller has no memory. */
   readonly place?: string | undefined;
   /** The id of the cluster's history, if the branch is to name it. */
@@ -76,7 +79,8 @@ export async function chooseBranch(options: Options): Promise<ChosenBranch> {
   const branch = await decide(options, catalogue, named(known?.history ?? fresh));
   const record = memory && (await adoptPlace({ storage, memory, signal }, catalogue, known, known?.history ?? fresh));
   const newestGeneration = Math.max(Number.parseInt(branch.name, 10), catalogue.branches[0]?.generation ?? 0);
-  return { ...branch, newestGeneration, place: record?.place, history: record && named(record.history) };
+  const key = await keyInUse({ ...options, storage: storage.whole ?? storage }, signal);
+  return { ...branch, key, newestGeneration, place: record?.place, history: record && named(record.history) };
 }
 
 /** Throws what `chooseBranch` would, and writes nothing. */

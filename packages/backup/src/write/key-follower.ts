@@ -1,10 +1,11 @@
 // Follows the files that hold the keys. A key that cannot be read, or that is still being written, never replaces the working one.
 import { fingerprintOf } from '../format/encryption.js';
 import type { Keys } from '../format/framing.js';
+import { isReadingOf } from '../format/key-readings.js';
 
 const textOf = ({ key, oldKeys = [] }: Keys): string => [key, ...oldKeys].map((each) => each && fingerprintOf(each)).join();
 
-export const hasSameKey = (a: Keys, b: Keys): boolean => textOf({ key: a.key }) === textOf({ key: b.key });
+export const hasSameKey = (a: Keys, b: Keys): boolean => (b.key === undefined ? a.key === undefined : isReadingOf(a.key, b.key));
 
 export class KeyFollower {
   /** The keys that the writer uses. */

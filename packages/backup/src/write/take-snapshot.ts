@@ -46,7 +46,7 @@ export async function takeSnapshot(
 }
 
 export async function storeSnapshot(
-  { storage, key }: Repository,
+  { storage }: Repository,
   branch: ChosenBranch,
   taken: TakenSnapshot,
   signal: AbortSignal,
@@ -61,7 +61,7 @@ export async function storeSnapshot(
     time,
   };
   const name = fileNameOf(header);
-  return { ...header, name, bytes: await storage.write(name, frame(header, file.chunks(), key), signal) };
+  return { ...header, name, bytes: await storage.write(name, frame(header, file.chunks(), branch.key), signal) };
 }
 
 type Complete = SourceOptions & { readonly clock: BackupClock; readonly signal: AbortSignal } & Pick<

@@ -14,6 +14,7 @@ import {
   removeBranch,
   tryPlace,
 } from '../../src/index.js';
+import { locateBranch } from '../../src/keyspaces/shard-storage.js';
 import { volatileMemory } from '../../src/place.js';
 import { systemClock } from '../../src/time.js';
 import { Bench, HOUR, type Writer } from '../support/bench.js';
@@ -235,6 +236,35 @@ test('a changed key is followed and reported until the old one is declared, and 
   keys = { key: second, oldKeys: [first] };
   await expect.poll(() => faultsOf(writer)).toEqual([]);
   await bench.restore({ ...keys, revision: early });
+});
+
+const BASE64 = `${'A'.repeat(64)}\n${'B'.repeat(22)}==`;
+const SAVED = {
+  LF: Buffer.from(BASE64),
+  CRLF: Buffer.from(BASE64.replace('\n', '\r\n')),
+  'UTF-16': Buffer.from(`\ufeff${BASE64}\r\n`, 'utf16le'),
+};
+
+test.each([
+  ['LF', 'CRLF'],
+  ['CRLF', 'LF'],
+  ['LF', 'UTF-16'],
+] as const)('a backup whose key was saved with %s is read and continued with one in %s', async (before, after) => {
+  const bench = await Bench.start();
+  const { storage, client, load, scratchDirectory } = bench;
+  const [first, key] = [createSecretKey(SAVED[before]), createSecretKey(SAVED[after])];
+  await backupNow({ storage, client, scratchDirectory, key: first });
+  const writer = await bench.begin({ key });
+  await load.run(client, 3);
+  await confirmed(writer);
+  expect(faultsOf(writer)).toEqual([]);
+  expect((await bench.restore({ key })).revision).toBe(load.revision);
+  await writer.stop();
+  const ofNewShard = locateBranch(storage, `shard-${'0'.repeat(16)}-1-0-`).storage;
+  await backupNow({ storage: ofNewShard, client, scratchDirectory, key });
+  const files = (await storage.list()).filter(({ name }) => name.endsWith('.rkb'));
+  const used = await Promise.all(files.map(async (file) => (await readKeyOfFile({ storage }, file)).fingerprint));
+  expect(new Set(used)).toEqual(new Set([fingerprintOf(first)]));
 });
 
 test('a key that is put back continues its branch, and nothing is left to report', async () => {

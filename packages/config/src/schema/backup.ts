@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { BACKUP_DEFAULTS, isInS3 } from '../rules.js';
 import { variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
+import { pgBackRestOptions } from './pgbackrest.js';
 import { absolute, duration, text } from './scalars.js';
 import { convert, field, list, map, type Output, omitEmpty, refine, shorthand, storedAs } from './schema.js';
 import * as stored from './stored-form.js';
@@ -37,7 +38,10 @@ const retention = duration({ minMs: 1000, maxDays: 3650 });
 
 const PLACE_FIELDS = {
   to: field(place, 'A folder on another disk, or `s3://bucket/prefix`.', { required: true }),
-  endpoint: field(endpoint, "The URL of an S3-compatible service. The default is Amazon's."),
+  endpoint: field(
+    endpoint,
+    "The URL of an S3-compatible service, where a leading `*.` stands for the bucket. The default is Amazon's.",
+  ),
   region: field(text('a region, such as eu-west-1'), 'The region of the bucket.'),
   envFile: field(
     absolute(text('the path of a file with the credentials for S3')),
@@ -97,6 +101,7 @@ const ofDatabase = convert(
       absolute(text('the path of a PEM file')),
       'The certificate authority of the S3 service, if it is a private one.',
     ),
+    pgbackrest: field(pgBackRestOptions, 'For PostgreSQL, further options of pgBackRest, such as `{ process-max: 8 }`.'),
     every: field(interval, 'The time between two backups. The default is 1d for PostgreSQL, and 1h for Redis.', {
       as: 'everyMs',
     }),
@@ -113,6 +118,7 @@ const ofDatabase = convert(
     if (variablesIn(to).length > 0) given.get('to').fail('has a variable: expected one place for all instances');
     if (caFile !== undefined && !isInS3(to)) given.failAt('caFile', ONLY_FOR_S3);
     if (verifyQuery !== undefined && !hasLog) given.failAt('verifyQuery', 'applies to  driver: postgres');
+    if (values.pgbackrest !== undefined && !hasLog) given.failAt('pgbackrest', 'applies to  driver: postgres');
     if (oldKeyFiles !== undefined && hasLog)
       given.failAt('oldKeyFiles', 'cannot be used, because a repository of pgBackRest has one key: give a new key a new place');
     return { ...values, everyMs };

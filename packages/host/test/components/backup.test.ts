@@ -86,3 +86,30 @@ describe('backup: in reknit.yaml', () => {
     );
   });
 });
+
+describe('backup.pgbackrest', () => {
+  const declaring = (options: string, driver = 'postgres'): string =>
+    `components: { db: { driver: ${driver}, data: db, backup: { to: /mnt, pgbackrest: { ${options} } } } }`;
+
+  it('takes options in the form of pgBackRest', () => {
+    expect(JSON.stringify(read(declaring('db-timeout: 60, start-fast: false, repo-block: true')))).toContain(
+      '"pgbackrest":{"db-timeout":"60","start-fast":"n","repo1-block":"y"}',
+    );
+    expect(problems(declaring('process-max: 8', 'redis'))).toContain('applies to  driver: postgres');
+  });
+
+  it.each([
+    ['repo1-retention-full: 2', 'keep:'],
+    ['retention-full: 2', 'keep:'],
+    ['repo2-path: /other', 'to:'],
+    ['repo1-cipher-pass: a', 'keyFile:'],
+    ['repo1-s3-key-secret: a', 'envFile:'],
+    ['repo1-s3-sse-customer-key: a', 'is a secret'],
+    ['archive-push-queue-max: 1GB', 'complete'],
+    ['db-include: shop', 'its own value'],
+    ['--compress-level: 1', 'not the name'],
+    ['no-online: y', 'not the name'],
+    ['compress-level: "1\\nonline=n"', 'one line'],
+    ['compress-level: [1]', 'one line'],
+  ])('refuses %s', (option, cure) => expect(problems(declaring(option))).toContain(cure));
+});

@@ -5,6 +5,7 @@ import {
   fingerprintOf,
   isSameHistory,
   type KeyOfFile,
+  keyInUse,
   mapInBatches,
   newestRestorable,
   type Repository,
@@ -43,7 +44,6 @@ export interface BackupListing {
 }
 
 export async function describeBackup(repository: Repository): Promise<BackupListing> {
-  const { key } = repository;
   const storage = await withFixedListing(repository.storage);
   const catalogue = await readCatalogue(storage);
   const { strangers } = catalogue;
@@ -51,6 +51,7 @@ export async function describeBackup(repository: Repository): Promise<BackupList
   const others = await keyspacesOfOthers(storage, catalogue.branches[0]?.name);
   for (const branch of catalogue.branches)
     branches.push({ ...(await describeBranch(repository, catalogue, branch)), keyspaces: others.get(branch.name) });
+  const key = await keyInUse({ ...repository, storage });
   const fingerprint = key && fingerprintOf(key);
   const { keyspaces, problem } = await listStoredKeyspaces(storage);
   const sharded = keyspaces.length === 0 ? {} : { keyspaces };

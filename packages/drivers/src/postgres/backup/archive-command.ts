@@ -6,7 +6,9 @@ import type { Values } from '../config-file.js';
 import { datasetOf, readControl, writeGeneration } from '../data-directory.js';
 import type { Layout } from '../layout.js';
 import type { Site } from '../site.js';
+import { asConfiguration } from './options.js';
 import { openPlace, ownHistory, type Place, stanzaOf } from './place.js';
+import { CANNOT_SYNC_FOLDERS } from './share.js';
 
 const FILES = { script: 'pgbackrest-push', options: 'pgbackrest.conf', error: 'archive-error' } as const;
 const HEADER = '# Reknit writes this file. Make changes under  backup:  in reknit.yaml.\n';
@@ -34,8 +36,9 @@ export function archiveSettings({ instance, layout }: Site, chosen: Values): Rea
 }
 
 function optionsText(layout: Layout, { options }: Place): string {
-  const lines = Object.entries(options).map(([name, value]) => `${name}=${value}\n`);
-  return `${HEADER}[global]\n${lines.join('')}\n[${ownStanza(layout)}]\npg1-path=${layout.data}\n`;
+  // PostgreSQL repeats a failed push anyway, and only a failure tells the cause.
+  const global = asConfiguration({ 'io-timeout': '15', ...options });
+  return `${HEADER}${global}\n[${ownStanza(layout)}]\npg1-path=${layout.data}\n`;
 }
 
 const ownStanza = (layout: Layout): string => stanzaOf(readControl(layout.data)?.dataset ?? '');
@@ -44,18 +47,13 @@ export const archivesTo = (layout: Layout, place: Place): boolean =>
   layout.readText(layout.inOwn(FILES.options)) === optionsText(layout, place);
 
 export function pointArchiveAt(layout: Layout, place: Place): void {
-  // PostgreSQL repeats a failed push anyway, and only a failure tells the cause.
-  const push = [
-    place.program,
-    `--config=${layout.inOwn(FILES.options)}`,
-    `--stanza=${ownStanza(layout)}`,
-    '--io-timeout=15',
-    'archive-push',
-  ];
+  const push = [place.program, `--config=${layout.inOwn(FILES.options)}`, `--stanza=${ownStanza(layout)}`, 'archive-push'];
   const script = [
     '# No recovery reads a partial segment, and two promotions can leave different ones of the same name.',
     'case $1 in *.partial) exit 0; esac',
-    `said=$(/usr/bin/env -i ${push.map(shellWord).join(' ')} "$1" 2>&1) && exit 0`,
+    `push() { said=$(/usr/bin/env -i ${push.map(shellWord).join(' ')} "$@" 2>&1) && exit 0; }`,
+    'push "$1"',
+    `case $said in ${CANNOT_SYNC_FOLDERS}) push --repo1-type=cifs "$1"; esac`,
     `printf '%s\\n' "$said" >&2`,
     `printf '%s\\n' "$said" >${shellWord(layout.inOwn(FILES.error))}`,
     'exit 1',

@@ -1,31 +1,50 @@
 // Runs a command of pgBackRest, and explains its failures.
 import { availableParallelism } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import { BackupError, type BackupFault } from '@reknit/backup/files';
+import { isInS3 } from '@reknit/config';
 import { NoAnswer } from '../session.js';
-import type { Place } from './place.js';
+import { asVariables } from './options.js';
+import { type Place, withFreshCredentials } from './place.js';
 import { type Job, LONG_SILENCE_MS, type ProgramOptions, runProgram } from './run-program.js';
+import { optionsForFolder } from './share.js';
 
 /** Half of the cores are left to the database. */
 const processCount = (): number => Math.max(1, Math.min(4, Math.floor(availableParallelism() / 2)));
 const CAUSE_CHARACTERS_MAX = 300;
+/** With the shortest credentials of Amazon's this is six hours. */
+const RENEWALS_MAX = 24;
+/** These arguments give way to a user's option. */
+const DEFAULT_ARGUMENT = /^--(process-max|io-timeout|archive-timeout|start-fast)\b/;
 
 export interface PlaceJob extends Job {
   readonly place: Place;
 }
 
-export const variablesOf = ({ options }: Place): Record<string, string> =>
-  Object.fromEntries(
-    Object.entries(options).map(([name, value]) => [`PGBACKREST_${name.toUpperCase().replaceAll('-', '_')}`, value]),
-  );
-
-/** @returns its output */
+/** pgBackRest reads its credentials once, so a command that outlasts them goes on with the renewed ones. @returns its output */
 export async function pgBackRest(job: PlaceJob, words: readonly string[], options: ProgramOptions = {}): Promise<string> {
+  let place = await withFreshCredentials(job.place);
+  for (let renewals = 0; ; renewals++) {
+    try {
+      return await runOnce({ ...job, place }, renewals > 0 && words[0] === 'restore' ? [...words, '--delta'] : words, options);
+    } catch (error) {
+      if (error instanceof NoAnswer) throw explainFailure(place, error.message);
+      if (!(error instanceof BackupError && error.fault === 'storage-denied') || renewals === RENEWALS_MAX) throw error;
+      const refused = place;
+      place = await withFreshCredentials(place);
+      if (isDeepStrictEqual(place.options, refused.options)) throw error;
+      job.call.onProgress('going on with renewed credentials');
+    }
+  }
+}
+
+async function runOnce(job: PlaceJob, [command = '', ...words]: readonly string[], options: ProgramOptions): Promise<string> {
   const { place } = job;
-  const env = { ...variablesOf(place), ...options.env };
-  const exit = await runProgram(job, [place.program, '--no-config', ...words], { ...options, env }).catch((error: unknown) => {
-    throw error instanceof NoAnswer ? explainFailure(place, error.message) : error;
-  });
-  if (exit.code !== 0) throw explainFailure(place, exit.errors || `pgbackrest ${words[0]} has exited with code ${exit.code}`);
+  const ofFolder = isInS3(place.to) ? {} : await optionsForFolder(job, { folder: place.to, command });
+  const env = { ...asVariables({ ...place.options, ...ofFolder }), ...options.env };
+  const kept = words.filter((word) => place.options[DEFAULT_ARGUMENT.exec(word)?.[1] ?? ''] === undefined);
+  const exit = await runProgram(job, [place.program, '--no-config', command, ...kept], { ...options, env });
+  if (exit.code !== 0) throw explainFailure(place, exit.errors || `pgbackrest ${command} has exited with code ${exit.code}`);
   return exit.output;
 }
 
@@ -51,7 +70,13 @@ export async function copyFiles(
 const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
   [/No space left|quota exceeded|failed with 507/i, 'storage-full', 'free some space there, or shorten  keep:'],
   [/certificate/, 'bad-setting', "name the authority of the S3 service in  caFile:  and let the server's user read that file"],
-  [/failed with 40[013]/, 'storage-denied', 'check the credentials, the region and the policy of the bucket'],
+  [/\[032\]/, 'bad-setting', 'correct that option under  pgbackrest:'],
+  // Most commands begin with a HEAD request, whose refusal names no cause.
+  [
+    /failed with 40[013]/,
+    'storage-denied',
+    'check the credentials and their expiry, the region, the policy of the bucket, and whether the service needs the bucket in the host name, as in  https://*.s3.example.com',
+  ],
   [
     /Permission denied|Read-only file|not permitted/,
     'storage-denied',
@@ -81,7 +106,9 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
 ];
 
 export function explainFailure({ to, options }: Place, errors: string): Error {
-  const secrets = Object.entries(options).flatMap(([name, value]) => (/(pass|secret|token)$/.test(name) ? [value] : []));
+  const secrets = Object.entries(options).flatMap(([name, value]) =>
+    /(pass|secret|token|customer-key)$/.test(name) ? [value] : [],
+  );
   const text = secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), errors);
   // A line that ends with a colon only introduces the cause. What follows that may be the content of a file or of a request.
   const lines = text.split('\n').map((line) => line.trim().replace(/^.*ERROR: \[\d+\]: (raised from .*?: )?/, ''));

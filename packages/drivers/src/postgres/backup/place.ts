@@ -1,6 +1,6 @@
 // Turns `backup:` into the options of pgBackRest. They hold secrets, so they never become arguments.
 import { delimiter, resolve } from 'node:path';
-import { BackupError, bucketAccess, fingerprintOf, readKeyFile } from '@reknit/backup/files';
+import { BackupError, bucketAccess, fingerprintOf, readingsOf, readKeyFile } from '@reknit/backup/files';
 import { attempt } from '@reknit/base';
 import { type DatabaseBackupSettings, isInS3 } from '@reknit/config';
 import { historyOf } from '@reknit/recovery';
@@ -9,10 +9,11 @@ import { placeOfHistory } from '../../kinds/backup-histories.js';
 import type { Launch } from '../../process/launch.js';
 import { datasetOf } from '../data-directory.js';
 import type { Site } from '../site.js';
+import { bucketOptionsAmong, type Options, requireAccepted } from './options.js';
 
 export const NO_KEY = 'plain';
 
-type Options = Readonly<Record<string, string>>;
+const DEFAULTS: Options = { 'compress-type': 'zst' };
 
 export interface Place {
   /** The repository of the history, which is `root` or lies below it. */
@@ -24,6 +25,10 @@ export interface Place {
   readonly options: Options;
   /** The fingerprint of the key, or `NO_KEY`. */
   readonly key: string;
+  /** The passphrase of each reading of the key file, by its fingerprint. */
+  readonly passphrases: ReadonlyMap<string, string>;
+  /** Reads the credentials again. It is absent unless they are in a file. */
+  readonly readCredentials: (() => Promise<Options>) | undefined;
 }
 
 /** The stanza names the database, so that pgBackRest itself refuses an unmounted folder and the repository of another database. */
@@ -37,10 +42,12 @@ export async function openPlace({ instance, layout }: Site, settings: DatabaseBa
   const to = placeOfHistory(root, history);
   const program = findPgBackRest(instance.launch());
   const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
+  const bucket = isInS3(to) ? await bucketAccess({ ...settings, to }) : undefined;
   const options = {
-    ...(isInS3(to) ? await bucketOptions({ ...settings, to }) : { 'repo1-path': to }),
+    ...DEFAULTS,
+    ...settings.pgbackrest,
+    ...(bucket === undefined ? { 'repo1-path': to } : { ...bucketOptions(bucket, settings), ...(await credentialsOf(bucket)) }),
     ...(key && { 'repo1-cipher-type': 'aes-256-cbc', 'repo1-cipher-pass': passphraseOf(key.export()) }),
-    'compress-type': 'zst',
     'lock-path': layout.inOwn('pgbackrest'),
     // A restore empties the spool, and the default one may be that of another installation.
     'spool-path': layout.inOwn('pgbackrest'),
@@ -49,18 +56,51 @@ export async function openPlace({ instance, layout }: Site, settings: DatabaseBa
     'log-level-stderr': 'error',
     'log-timestamp': 'n',
   };
-  return { to, root, history, program, options, key: key === undefined ? NO_KEY : fingerprintOf(key) };
+  const passphrases = new Map(key && readingsOf(key).map((each) => [fingerprintOf(each), passphraseOf(each.export())]));
+  const readCredentials = bucket === undefined || settings.envFile === undefined ? undefined : () => credentialsOf(bucket);
+  return {
+    to,
+    root,
+    history,
+    program,
+    options,
+    key: key === undefined ? NO_KEY : fingerprintOf(key),
+    passphrases,
+    readCredentials,
+  };
 }
+
+export const withOptions = (place: Place, options: Options | undefined): Place => ({
+  ...place,
+  options: { ...place.options, ...options },
+});
+
+/** The file may be missing or incomplete while it is renewed, and the known credentials then stay. */
+export const withFreshCredentials = async (place: Place): Promise<Place> => {
+  const fresh = await place.readCredentials?.().catch(() => undefined);
+  const { 'repo1-s3-token': _expired, ...options } = place.options;
+  return fresh === undefined ? place : withOptions({ ...place, options }, fresh);
+};
 
 /** A key of one word is the passphrase, which makes a restore without Reknit easy. */
 const passphraseOf = (key: Buffer): string => key.toString(/^[!-~]+$/.test(key.toString('latin1')) ? 'latin1' : 'hex');
 
-async function bucketOptions(settings: DatabaseBackupSettings): Promise<Options> {
-  const { url, bucket, region, prefix, credentials } = await bucketAccess(settings);
+type Bucket = Awaited<ReturnType<typeof bucketAccess>>;
+
+async function credentialsOf({ credentials }: Bucket): Promise<Options> {
   const { accessKeyId, secretAccessKey, sessionToken } = await credentials();
+  return {
+    'repo1-s3-key': accessKeyId,
+    'repo1-s3-key-secret': secretAccessKey,
+    ...(sessionToken && { 'repo1-s3-token': sessionToken }),
+  };
+}
+
+function bucketOptions({ url, bucket, region, prefix, variables }: Bucket, settings: DatabaseBackupSettings): Options {
   const { host, pathname } = new URL(url);
   requireHttps(url);
   return {
+    ...bucketOptionsAmong(variables),
     'repo1-type': 's3',
     'repo1-path': `/${prefix.slice(0, -1)}`,
     'repo1-s3-bucket': bucket,
@@ -69,9 +109,6 @@ async function bucketOptions(settings: DatabaseBackupSettings): Promise<Options>
     'repo1-s3-uri-style': pathname === '/' ? 'host' : 'path',
     // The other types ask a metadata service.
     'repo1-s3-key-type': 'shared',
-    'repo1-s3-key': accessKeyId,
-    'repo1-s3-key-secret': secretAccessKey,
-    ...(sessionToken && { 'repo1-s3-token': sessionToken }),
     ...(settings.caFile && { 'repo1-storage-ca-file': settings.caFile }),
   };
 }
@@ -95,8 +132,9 @@ function findPgBackRest({ env, cwd }: Launch['options']): string {
 }
 
 /** Checks what can be known without touching the place. */
-export function requireUsable({ endpoint = '', keyFile }: DatabaseBackupSettings, options: Launch['options']): void {
-  findPgBackRest(options);
+export function requireUsable({ endpoint = '', keyFile, pgbackrest }: DatabaseBackupSettings, options: Launch['options']): void {
+  const program = findPgBackRest(options);
+  if (pgbackrest !== undefined) requireAccepted(program, { ...DEFAULTS, ...pgbackrest }, options.ids);
   requireHttps(endpoint);
   if (keyFile !== undefined && !fs.existsSync(keyFile))
     throw new Error(`the backup's key ${keyFile} is missing: put it back, or make a first one with  openssl rand -hex 32`);

@@ -24,6 +24,7 @@ import {
   type PlaceIdentity,
   type Repository,
   RepositoryReader,
+  withKeyInUse,
 } from './repository.js';
 import { restore } from './restore.js';
 import { type Examined, StoredWal } from './stored-wal.js';
@@ -125,7 +126,8 @@ export class PostgresBackup implements BackupDriver, BackupReader {
   /** Each call has a connection of its own, if it needs one, so none waits for another. */
   async #run<Result>(call: Call, work: (job: ServerJob) => Promise<Result>): Promise<Result> {
     const site = this.#site();
-    const place = await openPlace(site, this.settings, this.#historyToRead ?? ownHistory(site));
+    const declared = await openPlace(site, this.settings, this.#historyToRead ?? ownHistory(site));
+    const place = await withKeyInUse({ site, call, place: declared });
     const server = new LocalServer(site.layout);
     return work({ site, call, place, server }).finally(() => server.close());
   }

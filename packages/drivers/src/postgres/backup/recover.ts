@@ -1,7 +1,6 @@
 // Restores a backup into a directory, and replays a chain on it. Trials, side copies and restores in place all take this path.
 import { join } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
-import { shellWord } from '@reknit/base';
 import { HOME_FILE } from '../../kinds/backup-histories.js';
 import { readSettings, settingsText } from '../config-file.js';
 import { inheritable } from '../configuration.js';
@@ -10,7 +9,8 @@ import { MB, spaceAt } from '../layout.js';
 import { hasLinkedTablespace } from '../tablespaces.js';
 import { historyFile, parseLineage, segmentStart, tipOf, withNextMark } from '../timelines.js';
 import type { BaseBackup, Chain } from './chains.js';
-import { copyFiles, type PlaceJob, variablesOf } from './pgbackrest.js';
+import { type WalFetcher, withWalFetcher } from './fetch-wal.js';
+import { copyFiles, type PlaceJob } from './pgbackrest.js';
 import { stanzaOf } from './place.js';
 import type { Repository } from './repository.js';
 import { requireRoom, reserveOf, whileRoomLasts } from './room.js';
@@ -54,7 +54,9 @@ export async function recover(job: PlaceJob, plan: Plan, work: (scratch: Scratch
   requireRoom(data, { bytes: backup.restoredBytes + walBytes + reserveOf(spaceAt(data).totalBytes), purpose });
   await whileRoomLasts(job, { path: data, fault: 'scratch-full', purpose }, async (watched) => {
     await restoreFiles(watched, plan);
-    await replay({ ...watched, data, binaries }, plan, segments, work);
+    await withWalFetcher(watched, { origin: repository.origin, data }, (fetcher) =>
+      replay({ ...watched, data, binaries, fetcher }, plan, segments, work),
+    );
   });
   requireReached(job, plan);
 }
@@ -75,12 +77,12 @@ async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): 
 }
 
 async function replay(
-  scratch: Scratch & PlaceJob,
+  scratch: Scratch & { readonly fetcher: WalFetcher },
   plan: Plan,
   segments: readonly string[],
   work: (scratch: Scratch) => Promise<void>,
 ): Promise<void> {
-  const { site, place, call, data } = scratch;
+  const { site, fetcher, call, data } = scratch;
   const { repository, chain, target, purpose } = plan;
   const { number } = tipOf(chain.lineage);
   const wal = join(data, 'pg_wal');
@@ -92,11 +94,10 @@ async function replay(
   site.layout.write(join(wal, historyFile(number)), history);
   if (isInPlace) reserveNextTimeline(site, wal, number);
   site.layout.write(join(data, SEGMENT_LIST), `${segments.join('\n')}\n`);
-  const fetch = [place.program, '--no-config', `--stanza=${stanzaOf(repository.origin)}`, `--pg1-path=${data}`, 'archive-get'];
   const settings = {
     ...BY_PURPOSE[purpose],
     // PostgreSQL would take an abandoned timeline's segment for a missing one, and any code below 126 for the end of the WAL.
-    restore_command: `grep -qxF %f ${SEGMENT_LIST} || exit 1; ${fetch.map(shellWord).join(' ').replaceAll('%', '%%')} %f %p || exit 255`,
+    restore_command: `grep -qxF %f ${SEGMENT_LIST} || exit 1; ${fetcher.command} || exit 255`,
     recovery_target_timeline: `${number}`,
     ...('name' in target && { recovery_target_name: target.name }),
     ...('time' in target && {
@@ -108,7 +109,7 @@ async function replay(
     const name = /restored log file "(\w{24})"/.exec(text)?.[1];
     if (name !== undefined) call.onProgress(`replaying WAL: segment ${segments.indexOf(name) + 1} of at most ${segments.length}`);
   };
-  await withScratchServer(scratch, { settings, env: variablesOf(place), onOutput }, () => work(scratch));
+  await withScratchServer(scratch, { settings, env: fetcher.env, onOutput }, () => work(scratch));
   site.layout.remove(join(data, SEGMENT_LIST));
 }
 

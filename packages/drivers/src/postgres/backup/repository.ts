@@ -10,7 +10,7 @@ import { type Layout, MB } from '../layout.js';
 import { parseLineage, parseLsn } from '../timelines.js';
 import type { BaseBackup, Contents } from './chains.js';
 import { explainFailure, type PlaceJob, pgBackRest } from './pgbackrest.js';
-import { NO_KEY, type Place, stanzaOf } from './place.js';
+import { NO_KEY, type Place, stanzaOf, withOptions } from './place.js';
 
 /** With these annotations of each backup, a host without data can read the WAL: pgBackRest wants a pg_control for that. */
 const ANNOTATIONS = { segmentBytes: 'wal-segment-bytes', control: 'pg-control' } as const;
@@ -94,11 +94,22 @@ async function listFiles(job: PlaceJob, folder: string): Promise<readonly Stored
   );
 }
 
+const PLACE_STANZA = /^place-(\w+)-(\w+)$/m;
+
+/** Chooses the reading of the key file that the repository has. */
+export async function withKeyInUse(job: PlaceJob): Promise<Place> {
+  const { place } = job;
+  if (place.passphrases.size < 2) return place;
+  const key = PLACE_STANZA.exec((await listNames(job, 'archive')).join('\n'))?.[2] ?? '';
+  const passphrase = place.passphrases.get(key);
+  return passphrase === undefined ? place : withOptions({ ...place, key }, { 'repo1-cipher-pass': passphrase });
+}
+
 /** @throws unless the place is empty, or is one of Reknit's that the key opens */
 export async function identify(job: PlaceJob): Promise<PlaceIdentity> {
   const { to, key } = job.place;
   const names = (await listNames(job, 'archive')).filter((name) => /^[\w-]+$/.test(name));
-  const [, id, keyOfPlace = key] = /^place-(\w+)-(\w+)$/m.exec(names.join('\n')) ?? [];
+  const [, id, keyOfPlace = key] = PLACE_STANZA.exec(names.join('\n')) ?? [];
   const origin = /^reknit-(\d+)$/m.exec(names.join('\n'))?.[1];
   if (origin === undefined) {
     const other =

@@ -7,10 +7,12 @@ import { BackupError } from '@reknit/backup/files';
 import { attempt, type Millis } from '@reknit/base';
 import { isInS3 } from '@reknit/config';
 import { makeDirectory } from '../../files/guarded-fs.js';
+import { readControl } from '../data-directory.js';
 import { AGENT_USER } from '../names.js';
 import { historyFile, tipOf } from '../timelines.js';
 import { type Archiver, type ServerJob, storeKnownWrite } from './archiver.js';
 import { backupFor, chainsOf, fullsToKeep, liesOn } from './chains.js';
+import { zoneAfter } from './labels.js';
 import { copyFiles, type PlaceJob, pgBackRest } from './pgbackrest.js';
 import { stanzaOf } from './place.js';
 import { annotationsOf, listNames, type PlaceIdentity, type Repository } from './repository.js';
@@ -53,6 +55,11 @@ export async function takeBackup(job: ServerJob, order: Order): Promise<void> {
     await pgBackRest(job, ['archive-push', ...ofDatabase(job, stanza), join(site.layout.wal, historyFile(number))]);
   // pgBackRest would give up on a long backlog, and would not name the cause of a failing archive.
   if (order.archiver.queued.length > 0) await storeKnownWrite(job);
+  // pgBackRest takes the timeline from pg_control, and the checkpoint that follows a promotion is spread over minutes.
+  if (readControl(site.layout.data)?.checkpoint.timeline !== number) {
+    job.call.onProgress('waiting for a checkpoint');
+    await job.server.query('checkpoint', job.call, LONG_SILENCE_MS);
+  }
   if (isInS3(place.to)) await copyDatabase(job, order);
   else
     await whileRoomLasts(job, { path: place.to, fault: 'storage-full', purpose: 'the backup' }, (watched) =>
@@ -66,7 +73,7 @@ export async function takeBackup(job: ServerJob, order: Order): Promise<void> {
   await storeKnownWrite(job);
 }
 
-function copyDatabase(job: PlaceJob, order: Order): Promise<void> {
+async function copyDatabase(job: PlaceJob, order: Order): Promise<void> {
   const { layout, instance } = job.site;
   const { origin, major } = order.repository;
   const words = [
@@ -78,10 +85,13 @@ function copyDatabase(job: PlaceJob, order: Order): Promise<void> {
     `--pg1-port=${instance.self.port}`,
     `--pg1-user=${AGENT_USER}`,
     '--archive-timeout=300',
-    ...['--start-fast', '--repo1-bundle', '--no-resume', '--no-expire-auto'],
+    ...['--start-fast', '--repo1-bundle', '--no-expire-auto'],
+    // Temporary credentials may expire before any backup could finish.
+    ...('repo1-s3-token' in job.place.options ? [] : ['--no-resume']),
   ];
   const timeouts = ['statement_timeout', ...(major >= 14 ? ['idle_session_timeout'] : [])];
   const env = {
+    TZ: zoneAfter(await listNames(job, `backup/${stanzaOf(origin)}`), new Date()),
     PGOPTIONS: timeouts.map((name) => `-c ${name}=0`).join(' '),
     PGBACKREST_ANNOTATION: annotationsOf(layout, order.archiver.segmentBytes),
   };

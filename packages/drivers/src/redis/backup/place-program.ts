@@ -8,6 +8,7 @@ import {
   demandRoom,
   expiredDumps,
   explainLocal,
+  keyInUse,
   listDumps,
   openStorage,
   type Repository,
@@ -76,8 +77,9 @@ async function change(repository: Repository, listing: DumpListing, task: Extrac
   for (const { name } of [...abandoned, ...expired]) await storage.remove(name, signal);
   if (listing.place === undefined) await claimForDumps(repository, task.origin, signal);
   if (task.kind !== 'store') return;
+  const key = await keyInUse(repository, signal, listing.dumps.toReversed());
   const content = await openSnapshot(task.source, signal);
-  await writeDump(repository, { ...task, time: Date.now() }, withProgress(content, 'stored'), signal);
+  await writeDump({ storage, key }, { ...task, time: Date.now() }, withProgress(content, 'stored'), signal);
 }
 
 async function run({ task, settings }: PlaceJob): Promise<PlaceMessage> {

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { attempt, parseCredentials } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
 
-const SECRET_NAME = /^AWS_.*(?:KEY|TOKEN)/;
+const SECRET_NAME = /^(?:AWS|PGBACKREST)_.*(?:KEY|TOKEN)/;
 
 export const backupCredentials = ({ envFile }: BackupSettings, environment: NodeJS.ProcessEnv): readonly string[] =>
   [...entriesOf(envFile), ...Object.entries(environment)].flatMap(([name, value]) =>
