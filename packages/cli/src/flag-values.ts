@@ -3,6 +3,7 @@
 import { formatDuration, parseLenientDuration } from '@reknit/base';
 import type { RemoteHost } from '@reknit/operations/cluster';
 import { invalidError, type OperationError } from '@reknit/operations/common';
+import { exactMoment } from './moment.js';
 
 /** The help text of --endpoints in every command. */
 export const ENDPOINTS: string =
@@ -44,27 +45,11 @@ export const durationFrom =
     );
   };
 
-/** It also fits what psql, the log of PostgreSQL and pgBackRest print. Other names of zones, such as CST, are ambiguous. */
-const DATE_AND_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?) ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?$/;
-
-const isoZone = (zone: string): string =>
-  zone.replace(/UTC|GMT/, 'Z').replace(/(\d\d):?(\d\d)?/, (_, hours, minutes = '00') => `${hours}:${minutes}`);
-
-/** Parses a past time into milliseconds since 1970. It is a date with a time, local unless it has a zone, or a duration before now. */
+/** Parses a past time into whole milliseconds since 1970. */
 export const moment =
   (flag: string, now: () => number = Date.now): ((text: string) => number) =>
-  (text) => {
-    const [, day, clock, zone = ''] = DATE_AND_TIME.exec(text.trim()) ?? [];
-    // Date.parse would take 30 February for a day in March.
-    const exists = day !== undefined && new Date(day).getUTCDate() === Number(day.slice(-2));
-    const ago = /[a-z]/.test(text) ? parseLenientDuration(text.replace(/ ago$/, '')) : undefined;
-    const time = exists ? Date.parse(`${day}T${clock}${isoZone(zone)}`) : Math.floor(now() - (ago ?? Number.NaN));
-    if (time >= 0 && time <= now()) return time;
-    throw invalidError(
-      `${flag} is ${JSON.stringify(text)}${time > now() ? ', which is in the future' : ''}`,
-      'use a past time such as 2030-01-31T14:05:00Z, "2030-01-31 15:05+01", the local "2030-01-31 14:05", or 10m for ten minutes ago',
-    );
-  };
+  (text) =>
+    Math.floor(exactMoment(flag, text, now()));
 
 export interface JsonFlag {
   readonly json?: boolean | undefined;
