@@ -30,13 +30,16 @@ test('a backup is encrypted, shows its progress, and passes a trial that stores 
   expect(db.primary.log).not.toContain(KEY);
 });
 
-test('a restore in place brings back a dropped table, and the backup goes on', async () => {
+test('a restore in place brings back what was dropped, keeps the configuration, and the backup goes on', async () => {
   await db.restart();
+  await db.primary.sql('create database shop');
   const { at, rows } = await db.write();
-  await db.write();
-  await db.primary.sql('drop table t');
+  for (const statement of ['drop database shop', 'drop table t', "alter system set work_mem = '33MB'"])
+    await db.primary.sql(statement);
   await db.expectStored();
   expect(await db.restoreInPlace(at)).toBe(rows);
+  expect(await db.primary.sql("select pg_database_size('shop') > 0")).toEqual([true]);
+  expect(await db.primary.sql('show work_mem')).toEqual(['33MB']);
   expect((await db.expectStored()).ranges).toHaveLength(2);
   await db.primary.driver.discardOldData(call);
   const replaced = (): string[] => filesIn(db.directory, /reknit-replaced-\w+$/);

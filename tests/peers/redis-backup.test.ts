@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFi
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { S3Mock } from '../../packages/backup/test/support/s3-mock.js';
+import { loadAndFind } from '../../packages/drivers/src/redis/backup/scratch-server.js';
 import { call, PATIENCE, type RedisInstance, redisInstances, replicated } from '../support/redis-instances.js';
 
 const beside = ({ data }: RedisInstance, name: string): string => join(dirname(dirname(data)), name);
@@ -99,8 +100,11 @@ test('a wrong key, a foreign place, a used directory, a full disk and damage are
   mkdirSync(disk);
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk]);
   onTestFinished(() => void execFileSync('umount', [disk]));
-  await expect(backup.restore({ target: { into: disk } }, call())).rejects.toMatchObject(refusal('scratch-full', /Make room/));
-  expect(readdirSync(disk)).toEqual([]);
+  writeFileSync(join(disk, 'ballast'), Buffer.alloc(1_000_000));
+  await expect(backup.restore({ target: { into: join(disk, 'copy') } }, call())).rejects.toMatchObject(
+    refusal('scratch-full', /needs .* Make room/),
+  );
+  expect(readdirSync(disk)).toEqual(['ballast']);
 
   const rotated = backupOf(a, { ...newKey, oldKeyFiles: [keyFile(a, 'key')] });
   await rotated.backUp(FROM_PRIMARY, call());
@@ -109,4 +113,17 @@ test('a wrong key, a foreign place, a used directory, a full disk and damage are
   expect([message, existsSync(into)]).toEqual([expect.stringMatching(/is truncated.* --to /), false]);
   await rotated.restore({ to: Date.parse(message.split(' ').at(-1)), target: { into } }, call());
   expect(readFileSync(join(into, 'dump.rdb'), 'latin1')).toMatch(/^(REDIS|VALKEY)/);
+});
+
+test.each([
+  ['of a newer version', 'REDIS0099', 'bad-setting'],
+  ['with more databases', 'REDIS0009\xfe\x20', 'bad-setting'],
+  ['that ends early', 'REDIS0009\xfe', 'damaged'],
+])('a snapshot %s fails a trial with the right fault', async (_, content, fault) => {
+  const [a] = await redisInstances();
+  const directory = beside(a, 'trial');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'dump.rdb'), content, 'latin1');
+  const scratch = { directory, settings: { data: directory, settings: {} }, launch: { cwd: directory, env: {} } };
+  await expect(loadAndFind(scratch, 'key', call())).rejects.toMatchObject({ fault });
 });

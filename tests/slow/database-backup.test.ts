@@ -72,3 +72,18 @@ test('the place of another database is neither written to nor pruned, and is res
     const { log } = place.folderOf(newHistory!).snapshots.at(-1)!;
     expect(databases.all[2]!.log.slice(0, log.length)).toEqual(log);
   }));
+
+test('a bad page is paged, causes no extra backup, and keeps the last clean one until the database is mended', () =>
+  inSite({ everyMs: 30_000, keepMs: 30_000 }, async ({ world, place, checker, claimOn, order }) => {
+    const clean = (await order('a', 'verify')).verified!.backup;
+    place.damage = 'a page has a wrong checksum';
+    expect((await order('b', 'now')).problem).toMatch(/wrong checksum. The last clean backup, of .* is kept/);
+    await expect(order('b', 'verify')).rejects.toThrow('wrong checksum');
+    await world.wait(80_000);
+    expect(await claimOn('c')).toMatchObject({ state: 'degraded', backup: { problem: 'damaged' } });
+    expect(world.pages()).toContainEqual(expect.objectContaining({ subject: 'backup/db' }));
+    expect(place.folder.snapshots.map(({ id, damage }) => damage ?? id)).toEqual([clean, ...Array(3).fill(place.damage)]);
+    place.damage = undefined;
+    await order('a', 'now');
+    await checker.awaitVerified();
+  }));

@@ -88,6 +88,7 @@ export type Feature =
   | 'withdrawals'
   | 'users'
   | 'backup-histories'
+  | 'restore-room'
   | 'copy-links'
   | 'deferred-voters'
   | 'fleet-rollouts'
@@ -136,6 +137,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'instance-names': 7,
   /** An older agent would back a restored database up into the history that it was read from. */
   'backup-histories': 7,
+  /** An older agent cannot read a report that asks a replica whether it has room for a restore. */
+  'restore-room': 7,
 };
 
 /** The level that this version speaks. */

@@ -21,6 +21,7 @@ interface Snapshot {
   readonly dataset: string;
   readonly log: readonly number[];
   isDamaged: boolean;
+  readonly damage?: string | undefined;
 }
 
 interface Folder {
@@ -43,6 +44,8 @@ export class DatabasePlace {
   readonly hanging: Set<string> = new Set();
   /** Each new snapshot is damaged. */
   spoils = false;
+  /** What each new snapshot finds in the database. */
+  damage: string | undefined;
   /** Every call so far, such as `trial on b`. */
   readonly calls: string[] = [];
   #unmounted: Folder | undefined;
@@ -97,7 +100,14 @@ export class DatabasePlace {
             place,
             origin,
             generation: newest && Math.max(...snapshots.map(({ dataset }) => generationOf(dataset))),
-            backups: snapshots.map(({ id, time, isDamaged }) => ({ id, time, kind: 'full', bytes: 1, stamp: `${isDamaged}` })),
+            backups: snapshots.map(({ id, time, isDamaged, damage }) => ({
+              id,
+              time,
+              damage,
+              kind: 'full',
+              bytes: 1,
+              stamp: `${isDamaged}`,
+            })),
             ranges: snapshots.map(({ time }) => ({ from: time, to: time })),
             ...(newest?.dataset === database.dataset ? { storedUntil: newest?.time } : { needsBackup: true }),
           };
@@ -114,7 +124,14 @@ export class DatabasePlace {
           if (this.#isFull) throw failure('storage-full', 'the place is full');
           if (!database.isPrimary) throw new Error('the connection is lost');
           const time = Math.floor(clock.wall());
-          snapshots.push({ id: `${time}`, time, dataset: database.dataset!, log: [...database.log], isDamaged: this.spoils });
+          snapshots.push({
+            id: `${time}`,
+            time,
+            dataset: database.dataset!,
+            log: [...database.log],
+            isDamaged: this.spoils,
+            damage: this.damage,
+          });
         },
         mark: async (call) => (await work('mark', call)).snapshots.at(-1)?.id ?? '',
         trial: async (token, call) => sound((await work('trial', call)).snapshots.find(({ id }) => id === token)).id,

@@ -5,6 +5,7 @@ import { formatBytes, formatElapsed } from '@reknit/operations/common';
 import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { HostFlag, JsonFlag } from '../flag-values.js';
+import { exactText } from '../moment.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { succeed, terminalFor } from '../output/terminal.js';
@@ -18,7 +19,7 @@ interface Flags extends JsonFlag, HostFlag {
 }
 
 interface RestoreFlags extends Flags, Omit<Parameters<typeof restoreDatabase>[1], 'to' | 'by'> {
-  readonly to?: { readonly time: number };
+  readonly to?: { readonly exact: number };
 }
 
 const nameOf = ({ place, history = MAIN_HISTORY }: Pick<BackupListing, 'place' | 'history'>): string =>
@@ -37,12 +38,12 @@ export async function backup(
   const job = flags.newPlace === true ? 'new-place' : command;
   const listing = await backUpDatabase(component, job, { onProgress }, flags.remote).finally(terminal.endProgress);
   const { backups, verified, problem } = listing;
-  const ok = command !== 'list' || problem === undefined;
+  const ok = command === 'list' ? problem === undefined : backups.at(-1)?.damage === undefined;
   if (flags.json === true) jsonDocument<'database-backup'>({ format: 1, command, component, ok, ...listing });
   if (command === 'list') for (const line of [...describeListing(listing), ...describeAlternatives(listing)]) terminal.line(line);
-  else if (command === 'now')
+  else if (ok && command === 'now')
     succeed(terminal, `${component} is stored in ${nameOf(listing)} (${formatBytes(backups.at(-1)?.bytes ?? 0)})`);
-  else
+  else if (ok)
     succeed(
       terminal,
       `a trial restore of ${component} gave back a known write${verified ? ` (${formatElapsed(verified.tookMs)})` : ''}`,
@@ -60,11 +61,11 @@ const describeAlternatives = ({ otherHistories = [], undoTo, undoHistory }: Back
 function describeListing(listing: BackupListing): readonly string[] {
   const { backups, ranges, verified } = listing;
   if (backups.length === 0) return [];
-  const rows = backups.map(({ id, time, kind, bytes }) => [
+  const rows = backups.map(({ id, time, kind, bytes, damage }) => [
     isoTime(time),
     kind,
     formatBytes(bytes),
-    id === verified?.backup ? isoTime(verified.at) : '-',
+    id === verified?.backup ? isoTime(verified.at) : damage === undefined ? '-' : 'damaged',
   ]);
   return [
     nameOf(listing),
@@ -79,7 +80,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   const { component, into } = flags;
   const terminal = terminalFor(flags);
   const onProgress = (text: string): void => terminal.progress(`  ${text}`);
-  const options = { ...flags, to: flags.to?.time, by: userName(flags), onProgress };
+  const options = { ...flags, to: flags.to?.exact, by: userName(flags), onProgress };
   if (flags.confirm === component) terminal.line('  Once the agent has begun the restore, Ctrl-C does not cancel it.');
   const result = await restoreDatabase(component, options, flags.remote).finally(terminal.endProgress);
   const { outcome, time, tookMs, warnings, startCommand, undoTo, undoHistory, newHistory } = result;
@@ -99,6 +100,7 @@ export async function restore(flags: RestoreFlags): Promise<number> {
   else if (startCommand !== undefined) terminal.line(`  Start a server on it with:  ${startCommand}`);
   if (into !== undefined && result.isOtherDatabase)
     terminal.line(`  It comes from ${nameOf(result)}, which is not the backup of the running ${component}.`);
+  if (into === undefined) for (const note of result.notes ?? []) terminal.line(`  ${note}`);
   if (newHistory !== undefined) terminal.line(`  From now on it is backed up into a history of its own, ${newHistory}.`);
   if (undoTo !== undefined) terminal.line(`  To undo this, restore again with  ${undoFlags(undoTo, undoHistory)}`);
   return EXIT.ok;
@@ -115,6 +117,7 @@ function describePlan(component: string, plan: DatabaseRestore): readonly string
     `  1. Restore ${isoTime(time)} from ${nameOf(plan)} beside its data, while it serves.`,
     '  2. Stop the primary, and promote the restored copy. Clients cannot write meanwhile.',
     `  3. Copy it to the replicas${hasBackup ? backUp : ''}. ${fateOfOldData(plan)}`,
+    ...(plan.notes ?? []),
     `It loses ${loss}${isOtherDatabase ? ', because the backup is that of another database' : ''}.`,
   ];
 }
@@ -129,11 +132,16 @@ function approvalOf(given: RestoreFlags, { to, isOtherDatabase }: DatabaseRestor
     component,
     ...where,
     ...source,
-    to: to === undefined ? undefined : isoTime(to),
+    to: to === undefined ? undefined : exactText(to),
     confirm: component,
   });
   const words = flags.flatMap(([name, values = []]) =>
     [values].flat().flatMap((value) => [`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`, shellWord(value)]),
   );
-  return ['reknit restore', ...words, ...(isOtherDatabase ? ['--force'] : [])].join(' ');
+  return [
+    'reknit restore',
+    ...words,
+    ...(isOtherDatabase ? ['--force'] : []),
+    ...(given.allowUnusable ? ['--allow-unusable'] : []),
+  ].join(' ');
 }

@@ -2,6 +2,7 @@
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { duration, moment, oneOf, whole } from '../flag-values.js';
+import { exactMoment } from '../moment.js';
 
 const KEEP_MS_MAX = 3650 * 24 * 3_600_000;
 
@@ -31,9 +32,13 @@ const addKeys = (command: ReknitCommand): ReknitCommand =>
   );
 
 const timeOption = (): Option =>
-  new Option('--to <time>', 'restore to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)').argParser(
-    (text) => ({ time: moment('--to')(text), isRelative: !/^\d{4}-/.test(text.trim()) }),
-  );
+  new Option(
+    '--to <time>',
+    'restore to a time: 2030-01-31T14:05:00Z, "2030-01-31 15:05 CET" (local without a zone), or 10m (ago)',
+  ).argParser((text) => {
+    const exact = exactMoment('--to', text);
+    return { time: Math.floor(exact), exact, isRelative: !/^\d{4}-/.test(text.trim()) };
+  });
 
 const addPlace = (command: ReknitCommand): ReknitCommand =>
   addAccess(

@@ -63,9 +63,10 @@ Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the com
     )
     .option('--history <name>', 'the history to restore, from "reknit backup list" (default: its own, else the only one)')
     .option('--ca-file <file>', 'with --from, the private certificate authority of the S3 server')
+    .option('--allow-unusable', 'go on although one of the restored PostgreSQL databases takes no connection')
     .option('--confirm <name>', 'approve the restore in place; without it only the plan is shown, and the exit code is 2')
     .takesDatabase('database-restore', {
-      own: ['into', 'confirm', 'history', 'caFile'],
+      own: ['into', 'confirm', 'history', 'caFile', 'allowUnusable'],
       shared: ['to', 'force', 'host', 'from', 'keyFile', 'oldKeyFile', 's3Endpoint', 's3Region', 'envFile'],
     });
   restore.runs(async (snapshot, options) => {

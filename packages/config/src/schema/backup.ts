@@ -107,6 +107,10 @@ const ofDatabase = convert(
     }),
     keep: field(retention, 'How far back a restore can go.', { as: 'keepMs', default: '14d' }),
     verifyEvery: field(interval, 'The time between two trial restores.', { as: 'verifyEveryMs', default: '1d' }),
+    scratch: field(
+      absolute(text('a directory on another disk')),
+      'A directory on another local disk, for trial restores, and for a restore that does not fit beside the data.',
+    ),
     verifyQuery: field(text('an SQL query'), 'For PostgreSQL, a query that each trial restore must pass.'),
   }),
   (values, given, { replicationSupport }) => {
@@ -116,6 +120,8 @@ const ofDatabase = convert(
     const { everyMs = Math.min(keepMs, DATABASE_EVERY_MS[hasLog ? 'withLog' : 'withoutLog']) } = values;
     checkTogether({ to, everyMs, keepMs }, given);
     if (variablesIn(to).length > 0) given.get('to').fail('has a variable: expected one place for all instances');
+    if (values.scratch !== undefined && liesIn(values.scratch, to))
+      given.failAt('scratch', 'lies in the destination, and would hold unencrypted data there: name a directory outside it');
     if (caFile !== undefined && !isInS3(to)) given.failAt('caFile', ONLY_FOR_S3);
     if (verifyQuery !== undefined && !hasLog) given.failAt('verifyQuery', 'applies to  driver: postgres');
     if (values.pgbackrest !== undefined && !hasLog) given.failAt('pgbackrest', 'applies to  driver: postgres');

@@ -86,7 +86,7 @@ function refuseSharedPlaces(all: readonly Component[], given: Field): void {
 function refuseBackupsInData(all: readonly Component[], given: Field): void {
   const directories = all.flatMap((each) => dataDirectoriesOf(each, given.get(each.name)));
   for (const { name, backup } of all) {
-    for (const path of [backup?.to, backup?.keyFile, backup?.envFile, ...(backup?.oldKeyFiles ?? [])]) {
+    for (const path of [backup?.to, backup?.scratch, backup?.keyFile, backup?.envFile, ...(backup?.oldKeyFiles ?? [])]) {
       const data = path && directories.find((each) => liesIn(path, each));
       if (data)
         given.get(name).get('backup').fail(`has ${path}, which would be lost with the data: expected a path outside ${data}`);

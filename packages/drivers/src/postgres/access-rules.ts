@@ -2,9 +2,8 @@
 import { dirname, resolve } from 'node:path';
 import { attempt } from '@reknit/base';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import { configFilesIn, INCLUDE_DEPTH_MAX } from './config-file.js';
+import { type ConfigReader, configFilesIn, INCLUDE_DEPTH_MAX } from './config-file.js';
 import { majorOf } from './data-directory.js';
-import type { Layout } from './layout.js';
 
 /** A list goes on after a comma and a space. */
 const FIELD = /(?:"[^"]*"?|,\s*|[^\s",])+/g;
@@ -22,7 +21,7 @@ export const linesOf = (text: string): readonly string[] =>
     .filter((line) => line !== '');
 
 /** Included files and `@` lists are put in place. A missing one keeps its absolute path, so that the server reports it. */
-export function readRules(layout: Layout, file: string, depth = 0): readonly string[] {
+export function readRules(layout: ConfigReader, file: string, depth = 0): readonly string[] {
   const pathOf = (name: string): string => resolve(dirname(file), name.replaceAll('"', ''));
   const read = (path: string): readonly string[] | undefined =>
     depth < INCLUDE_DEPTH_MAX && layout.read(path) !== undefined ? readRules(layout, path, depth + 1) : undefined;

@@ -10,13 +10,15 @@ const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r
 /** PostgreSQL has the same limit. */
 export const INCLUDE_DEPTH_MAX = 10;
 
+export type ConfigReader = Pick<Layout, 'data' | 'read' | 'readText' | 'list'>;
+
 type Follows = (path: string) => boolean;
 
 /** Returns the last value of each setting, by default with all includes followed. A missing file has none. */
-export const readSettings = (layout: Layout, file: string, follows: Follows = () => true): Values =>
+export const readSettings = (layout: ConfigReader, file: string, follows: Follows = () => true): Values =>
   new Map(entriesOf(layout, file, follows, 0));
 
-function entriesOf(layout: Layout, file: string, follows: Follows, depth: number): readonly (readonly [string, string])[] {
+function entriesOf(layout: ConfigReader, file: string, follows: Follows, depth: number): readonly (readonly [string, string])[] {
   if (depth > INCLUDE_DEPTH_MAX) return [];
   return layout
     .readText(file)
@@ -33,7 +35,7 @@ function entriesOf(layout: Layout, file: string, follows: Follows, depth: number
     });
 }
 
-export const configFilesIn = (layout: Layout, directory: string): readonly string[] =>
+export const configFilesIn = (layout: ConfigReader, directory: string): readonly string[] =>
   layout
     .list(directory)
     .filter((name) => /^[^.].*\.conf$/.test(name))

@@ -4,15 +4,20 @@ import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { attempt } from '@reknit/base';
+import { renameDurably, syncDirectory } from '../files/disk.js';
 import { guardedFs as fs, listDirectory, makeDirectory, readBytes, unlessUnreadable } from '../files/guarded-fs.js';
 import { withPinnedSync } from '../files/pinned-path.js';
+import { entriesWith } from '../kinds/scratch-disk.js';
 import type { Launch } from '../process/launch.js';
 import { isClosedTo, withAncestors } from '../process/start-obstacle.js';
+
+export { MB, removeTree, renameDurably, sizeText, spaceAt } from '../files/disk.js';
 
 export const OWN_SUFFIX = '.reknit';
 export const START_SCRIPT = 'start';
 
 type Ids = Launch['options']['ids'];
+type ScratchOf = (data: string) => string | undefined;
 
 /** A clone leaves `old` data until it streams, and a restore `replaced` data until its result is verified. */
 export type AsideKind = 'old' | 'replaced';
@@ -24,18 +29,25 @@ export class Layout {
   /** The user of the server, if that is not the agent's. */
   readonly ids: Ids;
   readonly #hasRefusedLink: boolean;
+  readonly #scratchOf: ScratchOf | undefined;
 
-  constructor(declared: string, { cwd, ids }: Launch['options']) {
+  constructor(declared: string, { cwd, ids }: Launch['options'], scratchOf?: ScratchOf) {
     const path = resolve(cwd, declared);
     this.data = linkTarget(path) ?? path;
     this.own = `${path}${OWN_SUFFIX}`;
     this.ids = ids;
+    this.#scratchOf = scratchOf;
     this.#hasRefusedLink = this.data === path && attempt(() => fs.readlinkSync(path)) !== undefined;
   }
 
   /** A new copy is built here, and renamed when it is complete. */
   get staging(): string {
     return `${this.data}${OWN_SUFFIX}-new`;
+  }
+
+  /** The instance's directory in `backup.scratch`, which a reload may change. */
+  get scratch(): string | undefined {
+    return this.#scratchOf?.(this.data);
   }
 
   get wal(): string {
@@ -56,8 +68,8 @@ export class Layout {
   }
 
   asides(kind: AsideKind = 'old'): readonly string[] {
-    const [parent, prefix] = [dirname(this.data), `${basename(this.data)}${OWN_SUFFIX}-${kind}-`];
-    return listDirectory(parent).flatMap((name) => (name.startsWith(prefix) ? [join(parent, name)] : []));
+    const parents = [dirname(this.data), kind === 'replaced' ? this.scratch : undefined];
+    return entriesWith(`${basename(this.data)}${OWN_SUFFIX}-${kind}-`, parents);
   }
 
   get uid(): number {
@@ -136,28 +148,7 @@ export class Layout {
   }
 }
 
-export function renameDurably(from: string, to: string): void {
-  fs.renameSync(from, to);
-  syncDirectory(dirname(to));
-}
-
-export const removeTree = (path: string): Promise<void> => fs.promises.rm(path, { recursive: true, force: true });
-
-/** Measures the file system on which the path lies, or would lie. */
-export function spaceAt(path: string): { readonly freeBytes: number; readonly totalBytes: number } {
-  if (!fs.existsSync(path)) return spaceAt(dirname(path));
-  const { bavail, blocks, bsize } = fs.statfsSync(path);
-  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-}
-
-export const MB: number = 2 ** 20;
-
-export const sizeText = (bytes: number): string =>
-  bytes < 1024 * MB ? `${Math.round(bytes / MB)} MB` : `${(bytes / 1024 / MB).toFixed(1)} GB`;
-
 const statOf = (path: string): Stats | undefined => attempt(() => fs.statSync(path));
-
-const syncDirectory = (path: string): void => withOpen(path, 'r', fs.fsyncSync);
 
 /**
  * Returns where a link leads, if whoever controls the link may write there. Any other link stays in the path, where each use of it

@@ -2,7 +2,16 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
-import type { BackupReader, BackupSource, Call, Inspection, Observation, Peer, ReplicaSet } from '@reknit/recovery';
+import type {
+  BackupReader,
+  BackupSource,
+  Call,
+  Inspection,
+  Observation,
+  Peer,
+  ReplicaSet,
+  RestoreOutlook,
+} from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
@@ -12,6 +21,7 @@ import { Archive } from './archive/archive.js';
 import { dropBacklogOfStopped } from './backup/backlog.js';
 import { discard, installRestored, setAside } from './backup/directories.js';
 import { PostgresBackup } from './backup/postgres-backup.js';
+import { previewRestore } from './backup/restore.js';
 import { ClosedStandby } from './closed-standby.js';
 import { ConfigurationKeeper } from './configuration-keeper.js';
 import { dropSupersededSlots, holdConsumersBack } from './failover-slots.js';
@@ -105,6 +115,10 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     return new PostgresBackup(settingsToRead(source ?? this.#instance.settings.backup), () => this.#parts.site, history);
   }
 
+  async previewRestore(outlook: RestoreOutlook): Promise<readonly string[]> {
+    return previewRestore(this.#parts.site, outlook);
+  }
+
   async discardAfterRestore(what: 'scratch' | 'replaced'): Promise<void> {
     await discard(this.#parts.site.layout, what);
   }
@@ -176,8 +190,8 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     await setAside(this.#parts.site);
   }
 
-  async installRestored(dataset: string): Promise<void> {
-    await installRestored(this.#parts.site, dataset);
+  async installRestored(dataset: string, call: Call): Promise<void> {
+    await installRestored(this.#parts.site, dataset, call);
   }
 
   async inspect(call: Call): Promise<Inspection> {

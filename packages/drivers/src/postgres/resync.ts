@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { Call, Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
+import { hasOtherDisk, moveAsidesOut, shortage } from '../kinds/scratch-disk.js';
 import { saveUnarchived } from './archive/queue.js';
 import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
 import { datasetOf, majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
@@ -32,7 +33,7 @@ import { settleWalVolume, withWalVolume } from './wal-volume.js';
 const CHECKPOINT_MS: Millis = 30 * 60_000;
 const MEASURE_MS: Millis = 60_000;
 /** A clone also needs room for the WAL that is written meanwhile. */
-const CLONE_MARGIN = { share: 0.1, segments: 4 } as const;
+export const CLONE_MARGIN = { share: 0.1, segments: 4 } as const;
 
 export interface Resync {
   readonly site: Site;
@@ -92,6 +93,10 @@ export async function clone(resync: Resync): Promise<void> {
     purpose: `a clone of ${from.name}`,
   };
   const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress'];
+  await removeTree(layout.staging);
+  const replaced = layout.asides('replaced');
+  if (replaced.length > 0 && hasOtherDisk(layout) && shortage(layout.data, need.bytes) !== undefined)
+    await moveAsidesOut(layout, replaced, call);
   await replaceData(layout, need, async (staging) => {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
     await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));

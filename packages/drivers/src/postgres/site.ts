@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { scratchOf } from '../kinds/scratch-disk.js';
 import type { Launch } from '../process/launch.js';
 import { majorOf, removeStaleLock, requireStopped } from './data-directory.js';
 import type { PostgresSettings } from './fields.js';
@@ -21,7 +22,7 @@ export class Site {
     const { data, bin } = instance.settings;
     const options = instance.launch();
     this.instance = instance;
-    this.layout = new Layout(data, options);
+    this.layout = new Layout(data, options, (path) => scratchOf(instance, path));
     this.#bin = bin === undefined ? undefined : resolve(options.cwd, bin);
   }
 

@@ -4,8 +4,8 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
+import { copyTree, syncDirectory } from '../files/disk.js';
 import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
-import { placeFile } from './archive/queue.js';
 import { type AsideKind, type Layout, removeTree, renameDurably } from './layout.js';
 
 const OF_POSTGRES = /^([0-9A-F]{8}|(archive_status|summaries)$)/;
@@ -87,16 +87,11 @@ export async function moveWalToVolume(layout: Layout, data: string): Promise<voi
   if (targetOf(volumeOf(layout)) === undefined) return;
   if (targetOf(wal) === undefined) {
     if (fs.existsSync(wal)) renameDurably(wal, moving);
-    await withWalVolume(layout, () => copyTree(layout, { from: moving, to: arriving(layout) }));
+    await withWalVolume(layout, () => copyTree({ from: moving, to: arriving(layout) }));
+    syncDirectory(volumeOf(layout));
     setLink({ link: wal, target: arriving(layout) });
   }
   await removeTree(moving);
-}
-
-async function copyTree(layout: Layout, { from, to }: Record<'from' | 'to', string>): Promise<void> {
-  if (!fs.lstatSync(from).isDirectory()) return placeFile(to, (temporary) => fs.promises.copyFile(from, temporary, layout.ids));
-  layout.makeDirectory(to);
-  for (const name of listDirectory(from)) await copyTree(layout, { from: join(from, name), to: join(to, name) });
 }
 
 export async function discardOldWal(layout: Layout, kind: AsideKind = 'old'): Promise<void> {

@@ -190,3 +190,10 @@ export class Connection {
     throw new RedisError('refused', `${server} refuses ${command}: ${messageOf(error).replace(/, with args .*/s, '')}`);
   }
 }
+
+export function unlessUnreachable(error: unknown): undefined {
+  if (!failedWith(error, 'unreachable')) throw error;
+  return undefined;
+}
+
+export const replicationUser = (dataset: string): string => `reknit-${dataset}`;

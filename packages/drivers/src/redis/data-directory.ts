@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
+import type { Observation } from '@reknit/recovery';
 import { guardedFs as fs, makeDirectory } from '../files/guarded-fs.js';
 import { datasetOfCopy, HOME_FILE, homeOf, isHomeNoted } from '../kinds/backup-histories.js';
 import type { Launch } from '../process/launch.js';
@@ -19,9 +20,11 @@ const LOG_DIRECTORY = 'appendonlydir';
 const SINGLE_LOG = 'appendonly.aof';
 const MANIFEST = `${SINGLE_LOG}.manifest`;
 const SET_ASIDE = '.unused-';
+/** The snapshot may be older than the append-only file, so it goes aside first. An interruption then leaves all data or none. */
+const USUAL = [SNAPSHOT, SINGLE_LOG, LOG_DIRECTORY, LABEL_FILE];
 /** The prefixes of directories. They lie inside the data directory, because that may be a mount point. */
-const SCRATCH = 'reknit-scratch-';
-const REPLACED = 'reknit-replaced-';
+export const SCRATCH = 'reknit-scratch-';
+export const REPLACED = 'reknit-replaced-';
 /** With less than this, the next writes to the append-only file fail. */
 const FREE_BYTES_MIN = 64 * 1024;
 
@@ -83,6 +86,12 @@ export class DataDirectory {
     return file === own || (file.endsWith(CONFIGURATION_FILE) && (await ifPresent(realpath(file))) === (await realpath(own)));
   }
 
+  async observe(): Promise<Pick<Observation, 'data' | 'dataset'>> {
+    const label = (await this.hasFiles()) ? await this.label() : undefined;
+    if (label !== undefined) return { data: 'present', dataset: label.dataset };
+    return { data: (await this.holdsData()) ? 'present' : 'empty' };
+  }
+
   async hasFiles(): Promise<boolean> {
     return (await this.#dataFiles()).length > 0;
   }
@@ -108,44 +117,30 @@ export class DataDirectory {
     if ((await this.configuration()) !== configuration) await this.#write(CONFIGURATION_FILE, configuration, owner);
   }
 
-  /** @param purpose `trial`, or the dataset of staged data */
-  scratchFor(purpose: string): string {
-    return join(this.path, SCRATCH + purpose);
+  /** Returns the paths that `setAllAside` moves. */
+  usualPaths(): Promise<readonly string[]> {
+    return this.#named((name) => USUAL.includes(name));
   }
 
-  scratches(): Promise<readonly string[]> {
-    return this.#named((name) => name.startsWith(SCRATCH));
-  }
-
-  /** The snapshot may be older than the append-only file, so it goes first. An interruption then leaves all data or none. */
-  async setAllAside(owner: Owner): Promise<void> {
-    const usual = [SNAPSHOT, SINGLE_LOG, LOG_DIRECTORY, LABEL_FILE];
+  /** @returns the directory that then holds them */
+  async setAllAside(owner: Owner): Promise<string> {
     const aside = join(this.path, `${REPLACED}${Date.now()}`);
     // Other files are a person's own, and are never removed.
-    await this.#setAside((await readdir(this.path)).filter((name) => isDataFile(name) && !usual.includes(name)));
+    await this.#setAside((await readdir(this.path)).filter((name) => isDataFile(name) && !USUAL.includes(name)));
     makeDirectory(aside, owner);
-    for (const name of usual) {
+    for (const name of USUAL) {
       await ifPresent(rename(join(this.path, name), join(aside, name)));
       await this.#sync();
     }
+    return aside;
   }
 
   /** A label without data counts for nothing, so the last rename is the one step that installs them. */
-  async installRestored(dataset: string, owner: Owner): Promise<void> {
-    const staged = join(this.scratchFor(dataset), SNAPSHOT);
-    if ((await this.label())?.dataset === dataset && (await this.hasFiles())) return;
-    if ((await ifPresent(stat(staged))) === undefined) throw new Error(`${staged} is gone: run the restore again`);
+  async install({ staged, dataset }: Record<'staged' | 'dataset', string>, owner: Owner): Promise<void> {
     await this.setAllAside(owner);
     await this.writeLabel({ dataset }, owner);
     await rename(staged, join(this.path, SNAPSHOT));
     await this.#sync();
-  }
-
-  /** A server without persistence must not load the restored snapshot again at a later start. */
-  async discardReplaced(persistence: Persistence): Promise<void> {
-    const replaced = await this.#named((name) => name.startsWith(REPLACED));
-    if (replaced.length > 0 && persistence === 'none') await rm(join(this.path, SNAPSHOT), { force: true });
-    for (const path of replaced) await rm(path, { recursive: true, force: true });
   }
 
   /** Somebody else has run the last server, or has turned its append-only file off and saved that with CONFIG REWRITE. */

@@ -10,14 +10,34 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import type { BackupReader, BackupSource, Call, Inspection, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import type {
+  BackupReader,
+  BackupSource,
+  Call,
+  Inspection,
+  Observation,
+  Peer,
+  Position,
+  ReplicaSet,
+  RestoreOutlook,
+} from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
 import { hasHomeFile, settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
-import { discard, RedisBackup, type Site } from './backup/redis-backup.js';
-import { type Command, Connection, type Endpoint, failedWith, type Login, textOfEndpoint } from './connection.js';
+import { discard, installRestored, previewRestore, type Site, setAside } from './backup/directories.js';
+import { RedisBackup } from './backup/redis-backup.js';
+import {
+  type Command,
+  Connection,
+  type Endpoint,
+  failedWith,
+  type Login,
+  replicationUser,
+  textOfEndpoint,
+  unlessUnreachable,
+} from './connection.js';
 import { DataDirectory } from './data-directory.js';
 import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
 import { isComputing } from './main-thread.js';
@@ -45,19 +65,13 @@ const CHANGE_MS_MAX: Millis = 5000;
 const EXPLAIN_MS_MAX: Millis = 300;
 /** Files are synced, which takes long on a busy disk. */
 const FILES_MS_MAX: Millis = 30_000;
+const COPY_MS_MAX: Millis = 6 * 3_600_000;
 /** The contract asks for a minute. */
 const PAUSE_MS: Millis = 90_000;
 
 const READY_PAUSES_MS: readonly Millis[] = [0, 20, 40, 80, 160];
 
 const EVENTS = 'notify-keyspace-events';
-
-function unlessUnreachable(error: unknown): undefined {
-  if (!failedWith(error, 'unreachable')) throw error;
-  return undefined;
-}
-
-const replicationUser = (dataset: string): string => `reknit-${dataset}`;
 
 /** The only way in which a call changes anything. Both throw once the call was cancelled or has timed out. */
 interface Changes {
@@ -89,10 +103,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   observe(isRunning: boolean, call: Call): Promise<Observation> {
     // Without a process it searches all others, which takes long on a busy machine, and a start depends on it.
     return this.#within(isRunning ? OBSERVE_MS_MAX : FILES_MS_MAX, call, async () => {
-      if (!isRunning) return { ...(await this.#dataOnDisk()), role: (await this.#isUsedByOther()) ? 'unmanaged' : 'stopped' };
+      if (!isRunning)
+        return { ...(await this.#directory.observe()), role: (await this.#isUsedByOther()) ? 'unmanaged' : 'stopped' };
       const { info, isLast = false } = (await this.#info().catch(unlessUnreachable)) ?? {};
-      if (info === undefined) return { ...(await this.#dataOnDisk()), role: 'starting' };
-      if (!(await this.#isOwn(info))) return { ...(await this.#dataOnDisk()), role: 'unmanaged' };
+      if (info === undefined) return { ...(await this.#directory.observe()), role: 'starting' };
+      if (!(await this.#isOwn(info))) return { ...(await this.#directory.observe()), role: 'unmanaged' };
       const [data, fault] = await Promise.all([this.#dataOf(info), this.#faultOf(info)]);
       const { peers, settings } = this.#instance;
       // A call that has ended sends nothing more, and what it had sent on this connection ran before INFO.
@@ -105,7 +120,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     return this.#within(FILES_MS_MAX, call, async (changes) => {
       const directory = this.#directory;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
-      if ((await (info === undefined ? this.#dataOnDisk() : this.#dataOf(info))).dataset !== undefined)
+      if ((await (info === undefined ? this.#directory.observe() : this.#dataOf(info))).dataset !== undefined)
         return await changes.write(() => directory.separateCopy(this.#instance.launch().ids));
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
@@ -125,11 +140,15 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   setAside(call: Call): Promise<void> {
-    return this.#whileStopped(call, () => this.#directory.setAllAside(this.#instance.launch().ids));
+    return this.#whileStopped(call, () => setAside(this.#site, call), COPY_MS_MAX);
   }
 
   installRestored(dataset: string, call: Call): Promise<void> {
-    return this.#whileStopped(call, () => this.#directory.installRestored(dataset, this.#instance.launch().ids));
+    return this.#whileStopped(call, () => installRestored(this.#site, dataset, call), COPY_MS_MAX);
+  }
+
+  previewRestore(outlook: RestoreOutlook): Promise<readonly string[]> {
+    return previewRestore(this.#site, outlook);
   }
 
   get backup(): RedisBackup | undefined {
@@ -312,18 +331,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     return this.#knownDirectory;
   }
 
-  #whileStopped(call: Call, change: () => Promise<void>): Promise<void> {
-    return this.#within(FILES_MS_MAX, call, async (changes) => {
+  #whileStopped(call: Call, change: () => Promise<void>, limitMs: Millis = FILES_MS_MAX): Promise<void> {
+    return this.#within(limitMs, call, async (changes) => {
       await this.#refuseOtherServer();
       await changes.write(change);
     });
-  }
-
-  async #dataOnDisk(): Promise<Pick<Observation, 'data' | 'dataset'>> {
-    const directory = this.#directory;
-    const label = (await directory.hasFiles()) ? await directory.label() : undefined;
-    if (label !== undefined) return { data: 'present', dataset: label.dataset };
-    return { data: (await directory.holdsData()) ? 'present' : 'empty' };
   }
 
   async #dataOf(info: Info): Promise<Pick<Observation, 'data' | 'dataset' | 'isRestored'>> {

@@ -35,6 +35,8 @@ interface DatabaseRestoreOptions extends Watching {
   readonly confirm?: string | undefined;
   /** It allows the backup of another database than the one that runs. */
   readonly force?: boolean | undefined;
+  /** A restored database that takes no connection only causes a warning. */
+  readonly allowUnusable?: boolean | undefined;
 }
 
 /** Returns a host that reports an instance of the database, unless this one has one. @throws OperationError */
@@ -67,14 +69,24 @@ export function restoreDatabase(
   options: DatabaseRestoreOptions,
   cluster?: ClusterChoice,
 ): Promise<DatabaseRestore> {
-  const { by, to, into, confirm, force, history } = options;
+  const { by, to, into, confirm, force, history, allowUnusable } = options;
   requireDatabase(component, cluster);
   if ((confirm ?? component) !== component) throw invalidError(`--confirm names "${confirm}"`, `the database is ${component}`);
   if (into === '') throw invalidError('--into is empty', 'name a new directory');
   if (history !== undefined && !isHistoryName(history))
     throw invalidError(`"${history}" is not the name of a history`, `take one from  reknit backup list --component ${component}`);
   const from = sourceOf(options);
-  const request = { component, by, to, from, history, force, into: into && resolve(into), isApproved: confirm !== undefined };
+  const request = {
+    component,
+    by,
+    to,
+    from,
+    history,
+    force,
+    allowUnusable,
+    into: into && resolve(into),
+    isApproved: confirm !== undefined,
+  };
   const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
   const cure = from === undefined ? `see  reknit why ${component}` : FLAGS_OF_SOURCE;
   return askAgent(cluster, component, async (agent) => resultOf(cluster, await agent.call(kind, request), options, cure));

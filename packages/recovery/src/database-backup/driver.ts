@@ -45,6 +45,10 @@ export interface StoredBackup {
   readonly bytes: number;
   /** It changes when its files do. The engine then verifies it anew. */
   readonly stamp?: string | undefined;
+  /** The room that its restore needs, if the format tells that. */
+  readonly roomBytes?: number | undefined;
+  /** What was damaged in the database when it was copied. Another backup would copy that again. */
+  readonly damage?: string | undefined;
 }
 
 export interface TimeRange {
@@ -73,8 +77,10 @@ export interface Survey {
 }
 
 export interface RestoreOrder {
-  /** Without it, all that is stored is restored. */
+  /** Without it, all that is stored is restored. Its fraction holds the microseconds. */
   readonly to?: number | undefined;
+  /** A part of the data that clients cannot open only causes a warning. */
+  readonly allowUnusable?: boolean | undefined;
   /** The absolute path of a side copy, which must be empty or absent, or else the generation and history of data for `installRestored`. */
   readonly target: { readonly into: string } | { readonly generation: number; readonly history?: string };
 }
@@ -86,6 +92,17 @@ export interface Restored {
   readonly dataset: string;
   /** For a side copy, the command that starts a server on it. */
   readonly startCommand?: string | undefined;
+  /** It is given if the survey could not tell it. */
+  readonly roomBytes?: number | undefined;
+  readonly warnings?: readonly string[] | undefined;
+}
+
+/** What a restore in place would mean for one instance. */
+export interface RestoreOutlook {
+  readonly as: 'primary' | 'replica';
+  readonly bytes: number;
+  /** The database that is restored. */
+  readonly origin?: string | undefined;
 }
 
 export interface BackupDriver {
@@ -121,6 +138,8 @@ export interface BackedUpDriver extends ReplicationDriver {
   readonly backup?: BackupDriver | undefined;
   /** It does no I/O. @param source the default is the declared place */
   readBackup?(history: string, source?: BackupSource): BackupReader;
+  /** Returns sentences for the plan. @throws with the fault `scratch-full` if the instance has no room for the restore */
+  previewRestore?(outlook: RestoreOutlook): Promise<readonly string[]>;
   /** It is `BackupDriver.discard` for an instance without `backup`. */
   discardAfterRestore?: BackupDriver['discard'];
 }

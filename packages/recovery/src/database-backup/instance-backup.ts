@@ -9,10 +9,11 @@ import type { BackupDriver, BackupFailure, Survey } from './driver.js';
 import { datasetOf, Histories, type HistorySummary } from './histories.js';
 import { JobExchange } from './job-exchange.js';
 import { type BackupPorts, backupError, Calls, failureOf, heardOthers, SILENT_MS_MAX, Turns } from './ports.js';
+import { answerRoom } from './preview.js';
 import type { BackupJob, BackupMemory, InstanceBackupReport, Verification } from './report.js';
 import { type DatabaseRestore, type RestoreRequest, restoreDatabase } from './restore.js';
 import { BackupRunner, SURVEY_EVERY_MS } from './runner.js';
-import { objectionToPlace } from './schedule.js';
+import { damageOfSource, objectionToPlace } from './schedule.js';
 
 const STEP_EVERY_MS: Millis = 500;
 const CHECK_EVERY_MS: Millis = 60_000;
@@ -55,6 +56,10 @@ export class InstanceBackup {
     this.#timer = ports.clock.after(0, () => this.#step());
   }
 
+  get isRestoring(): boolean {
+    return this.#isRestoring;
+  }
+
   /** Returns undefined if no backup is declared. */
   report(): InstanceBackupReport | undefined {
     if (this.#settings === undefined) return undefined;
@@ -82,7 +87,10 @@ export class InstanceBackup {
     this.#hearMemories(to);
     const { memory, failures: own = [] } = this.report() ?? {};
     const { failures = own } = heardOthers(this.#ports).find(({ backup }) => backup?.runner)?.backup ?? {};
-    const failure = (memory && objectionToPlace(this.#ports.component, memory, survey)) ?? failures[0];
+    const failure =
+      (memory && objectionToPlace(this.#ports.component, memory, survey)) ??
+      damageOfSource(this.#ports.component, survey) ??
+      failures[0];
     const problem = failure?.message ?? (backups.length === 0 ? `${to} holds no backup` : undefined);
     const isVerified = memory?.doubt === undefined && backups.some(({ id }) => id === memory?.verified?.backup);
     const verified = isVerified ? memory?.verified : undefined;
@@ -92,7 +100,7 @@ export class InstanceBackup {
     return {
       place: to,
       history,
-      backups,
+      backups: backups.map(({ roomBytes: _, ...backup }) => backup),
       ranges,
       verified,
       problem,
@@ -109,7 +117,7 @@ export class InstanceBackup {
     const { newest, origin, history = MAIN_HISTORY } = this.report()?.memory ?? {};
     const dataset = datasetOf(ports) ?? '';
     const isBackedUp = newest !== undefined && origin === originOf(dataset) && history === historyOf(dataset);
-    const context = { ports, isBackedUp, calls: this.#calls, flush };
+    const context = { ports, isBackedUp, calls: this.#calls, exchange: this.#exchange, flush };
     this.#isRestoring = true;
     try {
       await this.#cleaning;
@@ -243,14 +251,16 @@ export class InstanceBackup {
     return verified !== undefined && verified.dataset === dataset && verified.at >= restoredAt && doubt === undefined;
   }
 
-  /** It is defined once this instance serves or streams the data that a restore has left. */
+  /** It is defined once this instance serves or streams the data that a restore has left, or fails to copy verified ones. */
   #proofOfRestore(): string | undefined {
     const { role } = this.#ports;
     const { dataset, superseded } = role.record ?? {};
     if (superseded === undefined) return undefined;
-    const { observation, term, restraint } = role.report();
+    const { observation, term, restraint, problem } = role.report();
+    // The old data may be what leaves no room for a copy.
+    const isStuck = observation?.data === 'absent' && problem !== undefined && this.#isRestoreVerified();
     const isInUse = observation?.dataset === dataset && (observation?.isStreaming === true || term?.isVerified === true);
-    return isInUse && (restraint?.kind ?? 'passive') === 'passive' ? superseded.at(-1) : undefined;
+    return (isInUse || isStuck) && (restraint?.kind ?? 'passive') === 'passive' ? superseded.at(-1) : undefined;
   }
 
   #askPrimary(job: BackupJob, call: Call): Promise<string> {
@@ -260,6 +270,7 @@ export class InstanceBackup {
   }
 
   async #perform(job: BackupJob, call: Call): Promise<string> {
+    if (job.kind === 'room') return await answerRoom(this.#ports, job);
     if (job.kind === 'trial') return await this.#turns.take(() => this.#driver().trial(job.token ?? '', call));
     this.#followRole(this.#driver());
     if (this.#running === undefined)

@@ -15,7 +15,7 @@ export interface BackupPorts {
   readonly role: Pick<RoleExecutor, 'report' | 'servingEpoch' | 'record' | 'requestRestore'>;
   readonly memory: BackupMemory | undefined;
   driver(): BackupDriver | undefined;
-  database(): Pick<BackedUpDriver, 'readBackup' | 'discardAfterRestore'>;
+  database(): Pick<BackedUpDriver, 'readBackup' | 'previewRestore' | 'discardAfterRestore'>;
   replication(): ReplicationSettings;
   others(): readonly HeardReport[];
   isParked(): boolean;

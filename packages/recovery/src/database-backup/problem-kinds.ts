@@ -22,6 +22,7 @@ const KINDS: Readonly<Record<string, ProblemKind>> = {
   missing: 'incomplete',
   empty: 'incomplete',
   damaged: 'damaged',
+  'damaged-source': 'damaged',
   differs: 'damaged',
   'key-missing': 'undecryptable',
   'wrong-key': 'undecryptable',

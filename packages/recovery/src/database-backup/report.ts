@@ -26,11 +26,12 @@ export interface BackupMemory {
   readonly doubt?: { readonly backup: string; readonly failure?: BackupFailure | undefined } | undefined;
 }
 
-/** `flush` stores what the primary has acknowledged. Any instance does a `trial`, and the primary all others. */
-export const BACKUP_JOBS = ['now', 'new-place', 'verify', 'flush', 'trial'] as const;
+/** `flush` stores what the primary has acknowledged. Any instance does a `trial` or checks its `room`, and the primary does the rest. */
+export const BACKUP_JOBS = ['now', 'new-place', 'verify', 'flush', 'trial', 'room'] as const;
 
 export interface BackupJob {
   readonly kind: (typeof BACKUP_JOBS)[number];
+  /** For `room` it is the size of the restored data. */
   readonly token?: string | undefined;
 }
 

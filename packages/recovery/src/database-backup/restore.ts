@@ -9,7 +9,8 @@ import { isForeign } from '../replication/replica.js';
 import { mayBePrimary } from '../replication/step.js';
 import type { BackupSource } from './driver.js';
 import { type ChosenHistory, datasetOf, Histories } from './histories.js';
-import { type BackupPorts, backupError, type Calls, failureOf, heardOthers } from './ports.js';
+import { type BackupPorts, backupError, failureOf, heardOthers } from './ports.js';
+import { type Instances, previewRestore, requireRoomOnReplicas } from './preview.js';
 
 const LOOK_EVERY_MS: Millis = 100;
 /** A primary that is part of the emergency must not hold the restore up. */
@@ -29,6 +30,7 @@ export interface RestoreRequest {
   readonly isApproved?: boolean | undefined;
   /** The backup may be that of another database than the one that runs. */
   readonly force?: boolean | undefined;
+  readonly allowUnusable?: boolean | undefined;
   /** Gets what the next agent needs to report the outcome of a restore in place. That agent passes it as `staged`, and only waits. */
   readonly onStaged?: (staged: Staged) => void;
   readonly staged?: Staged;
@@ -59,23 +61,23 @@ export interface DatabaseRestore {
   readonly undoHistory?: string | undefined;
   readonly isOtherDatabase: boolean;
   readonly loss: string;
+  /** What else a restore in place does. */
+  readonly notes?: readonly string[] | undefined;
   readonly warnings: readonly string[];
   readonly tookMs: Millis;
   readonly startCommand?: string | undefined;
 }
 
-interface Context {
-  readonly ports: BackupPorts;
+interface Context extends Instances {
   /** The running database has stored a backup of its own. */
   readonly isBackedUp: boolean;
-  readonly calls: Calls;
   readonly call: Call;
   flush(call: Call): Promise<unknown>;
 }
 
 export async function restoreDatabase(request: RestoreRequest, context: Context): Promise<DatabaseRestore> {
   const { ports, calls, call } = context;
-  const { into, from } = request;
+  const { into, from, allowUnusable } = request;
   if (request.staged !== undefined) return await completeRestore(request.staged, context);
   const begunAt = ports.clock.now();
   const tookMs = (): Millis => Math.round(ports.clock.now() - begunAt);
@@ -90,8 +92,20 @@ export async function restoreDatabase(request: RestoreRequest, context: Context)
     throw backupError('other-cluster', `${whyNotOwn(request, source)} add  --force  to lose ${plan.loss}`);
   call.onProgress(`restoring ${isoTime(plan.time)} from ${plan.place}`);
   if (into === undefined) return { ...(await restoreInPlace(request, { plan, source }, context)), tookMs: tookMs() };
-  const { time, startCommand } = await source.reader.restore({ to: plan.to, target: { into } }, call);
-  return { ...plan, outcome: 'copied', loss: 'nothing', time, startCommand, tookMs: tookMs() };
+  const {
+    time,
+    startCommand,
+    warnings = [],
+  } = await source.reader.restore({ to: plan.to, allowUnusable, target: { into } }, call);
+  return {
+    ...plan,
+    outcome: 'copied',
+    loss: 'nothing',
+    time,
+    startCommand,
+    warnings: [...plan.warnings, ...warnings],
+    tookMs: tookMs(),
+  };
 }
 
 const sharedWarning = (place: string): string =>
@@ -106,7 +120,7 @@ function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: Ch
 
 /** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
 async function restoreInPlace(
-  { by, onStaged }: RestoreRequest,
+  { by, allowUnusable, onStaged }: RestoreRequest,
   { plan, source }: { readonly plan: DatabaseRestore; readonly source: ChosenHistory },
   context: Context,
 ): Promise<DatabaseRestore> {
@@ -114,7 +128,13 @@ async function restoreInPlace(
   const begunAt = ports.clock.wall();
   const begun = source.owner === 'self' ? undefined : newHistory(ports.clock.wall(), ports.newId());
   const target = { generation: nextGeneration(ports), history: begun ?? source.name };
-  const { time, dataset } = await source.reader.restore({ to: plan.to, target }, call);
+  const {
+    time,
+    dataset,
+    roomBytes,
+    warnings: ofData = [],
+  } = await source.reader.restore({ to: plan.to, allowUnusable, target }, call);
+  if (roomBytes !== undefined) await requireRoomOnReplicas(context, roomBytes);
   const canUndo = source.owner === 'self' || (source.owner === 'other' && context.isBackedUp);
   const { warnings, undo } = canUndo ? await prepareUndo(source, context) : { ...plan, undo: undefined };
   await requireReplaceable(ports, source.owner);
@@ -122,7 +142,7 @@ async function restoreInPlace(
     ...plan,
     outcome: 'restored',
     time,
-    warnings,
+    warnings: [...ofData, ...warnings],
     newHistory: plan.hasBackup ? begun : undefined,
     undoTo: undo?.to,
     undoHistory: undo?.history,
@@ -153,7 +173,7 @@ async function prepareUndo(
 }
 
 async function planRestore(
-  { to }: RestoreRequest,
+  { to, into }: RestoreRequest,
   { histories, source }: { readonly histories: Histories; readonly source: ChosenHistory },
   context: Context,
 ): Promise<DatabaseRestore> {
@@ -165,7 +185,8 @@ async function planRestore(
   const lags = reader.isContinuous || (survey.generation ?? Number.POSITIVE_INFINITY) < generationOf(running ?? '');
   const isRecent = lags && owner === 'self' && (to === undefined || to >= (survey.ranges.at(-1)?.to ?? 0));
   const unstored = isRecent ? await storeNewestWrites(context) : [];
-  const time = momentOf(isRecent ? await histories.read(name) : source, to, ports.component);
+  const latest = isRecent ? await histories.read(name) : source;
+  const time = Math.floor(momentOf(latest, to, ports.component));
   const ownLoss =
     running === undefined ? `nothing, because ${ports.component} has no data` : `every write after ${isoTime(time)}`;
   return {
@@ -177,6 +198,7 @@ async function planRestore(
     to: reader.isContinuous ? to : time,
     isOtherDatabase,
     loss: isOtherDatabase ? `ALL DATA that ${ports.component} has now` : ownLoss,
+    notes: into === undefined ? await previewRestore(context, latest.survey, time) : undefined,
     warnings: owner === 'shared' ? [sharedWarning(place)] : unstored,
     tookMs: 0,
   };
@@ -275,7 +297,7 @@ async function awaitInstalled(dataset: string, { ports, call }: Context): Promis
     const isRecorded = [record?.dataset, record?.restoring?.dataset].includes(dataset);
     const stage = record?.dataset === dataset ? 'verifying a write' : 'stopping the primary';
     const text = isRecorded
-      ? `${own.subject}: ${own.problem ?? own.whyNotPromoted ?? stage}`
+      ? `${own.subject}: ${own.activity ?? own.problem ?? own.whyNotPromoted ?? stage}`
       : 'recording the restore in the store';
     if (text !== told) {
       [told, toldAt] = [text, clock.now()];

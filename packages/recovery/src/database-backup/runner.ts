@@ -11,6 +11,7 @@ import { type BackupPorts, backupError, Calls, failureOf, heardOthers, SILENT_MS
 import type { BackupJob, BackupMemory, InstanceBackupReport } from './report.js';
 import {
   afterSurvey,
+  damageOfSource,
   type Facts,
   foreignPlace,
   isBackupDue,
@@ -98,12 +99,13 @@ export class BackupRunner {
   }
 
   report(): Pick<InstanceBackupReport, 'place' | 'failures' | 'runner'> {
-    const { clock } = this.#options.ports;
+    const { clock, component } = this.#options.ports;
     const { at, survey, failure } = this.#surveyed;
     const { doubt, to } = this.#memory;
     const ofTasks = [...this.#failed.values()].map((each) => each.failure).filter(({ fault }) => fault !== 'cluster-away');
     const ofTimes = survey && objectionToTimes(survey, clock.wall());
-    const failures = [failure, ofTimes, doubt?.failure, ...(survey?.failures ?? []), ...ofTasks].filter(
+    const ofSource = survey && damageOfSource(component, survey);
+    const failures = [failure, ofTimes, doubt?.failure, ...(survey?.failures ?? []), ofSource, ...ofTasks].filter(
       (each) => each !== undefined,
     );
     const old = survey && whyOld(this.#factsOf(survey), clock.now() - this.#beganAt);
@@ -216,6 +218,11 @@ export class BackupRunner {
       this.#failed.delete(task);
     } catch (error) {
       const [failure, { count = 0 } = {}] = [failureOf(error), this.#failed.get(task)];
+      // Each survey reports this for as long as it holds.
+      if (failure.fault === 'damaged-source') {
+        this.#failed.delete(task);
+        throw error;
+      }
       if (count === 0 && !this.#hasEnded) ports.tell(`${ACTIVITIES[task]} has failed: ${failure.message}`);
       const retryAt = ports.clock.now() + Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** count);
       this.#failed.set(task, { failure, count: count + 1, retryAt });
@@ -259,6 +266,8 @@ export class BackupRunner {
     const newest = survey.backups.at(-1);
     if (newest === undefined)
       throw backupError('empty', `nothing is stored yet: run  reknit backup now --component ${ports.component}`);
+    const damage = damageOfSource(ports.component, survey);
+    if (damage !== undefined) throw backupError(damage.fault, damage.message);
     const token = await driver().mark(call);
     const [host, begunAt] = [this.#hostOfTrial(survey), ports.clock.now()];
     const trial = host === undefined ? driver().trial(token, call) : exchange.ask(host, { kind: 'trial', token }, call);

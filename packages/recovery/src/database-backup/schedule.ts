@@ -41,9 +41,21 @@ export function afterSurvey(memory: BackupMemory, { place, backups }: Survey): B
     ...memory,
     place,
     newest: newest && { id: newest.id, stamp: newest.stamp },
-    verified: backups.some(({ id, stamp }) => id === verified?.backup && stamp === verified.stamp) ? verified : undefined,
+    verified: backups.some(({ id, stamp, damage }) => id === verified?.backup && stamp === verified.stamp && damage === undefined)
+      ? verified
+      : undefined,
     doubt: hasChanged ? { backup: newest.id } : doubt,
   };
+}
+
+/** Only a person can mend the database itself, so this leads to neither a trial nor an extra backup. */
+export function damageOfSource(component: string, { backups }: Survey): BackupFailure | undefined {
+  const { damage } = backups.at(-1) ?? {};
+  if (damage === undefined) return undefined;
+  const clean = backups.findLast((each) => each.damage === undefined);
+  const kept = clean === undefined ? 'No backup is clean' : `The last clean backup, of ${isoTime(clean.time)}, is kept`;
+  const cure = `Rebuild that table or index, or switch over to a sound replica, and run  reknit backup now --component ${component}`;
+  return { fault: 'damaged-source', message: `${damage}. ${kept}. ${cure}` };
 }
 
 /** A trial that fails like this shows that a restore would fail too. */
@@ -78,7 +90,7 @@ export const isVerified = ({ memory: { verified, doubt }, dataset }: Facts): boo
 
 export function isTrialDue(facts: Facts): boolean {
   const { survey, memory, settings, wall } = facts;
-  if (survey.backups.length === 0 || survey.needsBackup === true) return false;
+  if (survey.backups.length === 0 || survey.needsBackup === true || survey.backups.at(-1)?.damage !== undefined) return false;
   return !isVerified(facts) || hasPassed(settings.verifyEveryMs, memory.verified?.at ?? 0, wall);
 }
 

@@ -32,7 +32,7 @@ import { lead, observedAsPrimary, promoted } from './primary.js';
 import { isSuperseded, type RoleRecord } from './record.js';
 import { detach, follow, followed, resynced, setAside } from './replica.js';
 import { expectedDataset, reportOf, whyHeld } from './report.js';
-import { beginRestore, continueRestore } from './restore.js';
+import { beginRestore, continueRestore, noteInstallation } from './restore.js';
 import { asCandidate, startingRole } from './resume.js';
 import { initialState, NEVER, type RoleState, type Term } from './state.js';
 import { Step } from './step.js';
@@ -249,6 +249,7 @@ type Answered = {
 function note(step: Step, input: Input): void {
   const { self } = step;
   if (input.kind === 'progress') self.progress = input.text;
+  noteInstallation(step);
   if (input.kind === 'switchover') self.request = input.request;
   if (input.kind === 'restore') self.restore = input.request;
   if (input.kind !== 'answer') return;

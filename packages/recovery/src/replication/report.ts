@@ -27,9 +27,12 @@ export function expectedDataset({ self, record }: Step): string | undefined {
     : (record?.dataset ?? self.memory.dataset);
 }
 
-function whyHeldForRestore({ self, record }: Step, observation: Observation): string | undefined {
-  const isReplacing = ['set-aside', 'install-restored'].includes(self.busy.get('driver')?.command.kind ?? '');
-  if (isReplacing || isSuperseded(record, observation)) return 'a restore has replaced its data, which are set aside';
+const isReplacing = ({ self }: Step): boolean =>
+  ['set-aside', 'install-restored'].includes(self.busy.get('driver')?.command.kind ?? '');
+
+function whyHeldForRestore(step: Step, observation: Observation): string | undefined {
+  const { record } = step;
+  if (isReplacing(step) || isSuperseded(record, observation)) return 'a restore has replaced its data, which are set aside';
   return record?.restoring !== undefined && observation.dataset !== record.restoring.dataset
     ? 'a backup is being restored'
     : undefined;
@@ -64,7 +67,9 @@ export function reportOf(step: Step): RoleReport {
   const { self, view, now } = step;
   const { name, subject, address, port } = view.self;
   const { observed, term } = self;
-  const isWorking = ['resync', 'initialize'].includes(self.busy.get('driver')?.command.kind ?? '');
+  const isWorking =
+    ['resync', 'initialize'].includes(self.busy.get('driver')?.command.kind ?? '') ||
+    (isReplacing(step) && self.progress !== undefined);
   return {
     ...{ component: view.component, name, subject, address, port },
     declared: view.settings.peers.map((peer) => peer.subject),

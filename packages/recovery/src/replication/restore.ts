@@ -14,7 +14,7 @@ import { amendRecord, endTerm } from './term.js';
 
 /** An agent restarts within this time. */
 const SILENT_MS_MAX: Millis = 30_000;
-/** This covers an orderly stop and several starts. A server that still loads its data gets longer. */
+/** This covers an orderly stop and several starts. Data that are still being copied or loaded get longer. */
 const INSTALL_MS_MAX: Millis = 300_000;
 const INSTALL_ATTEMPTS_MAX = 6;
 
@@ -53,9 +53,18 @@ export function continueRestore(step: Step, record: RoleRecord, restoring: Resto
   return 'it installs the restored data';
 }
 
+/** Notes each advance of a copy between the disks of the restoring instance. */
+export function noteInstallation(step: Step): void {
+  const { self, record, now } = step;
+  const on = record?.restoring?.on;
+  if (on === undefined) return;
+  const text = on === step.name ? self.progress : step.heardFrom(on)?.report.activity;
+  if (text !== undefined && text !== self.installing?.text) self.installing = { text, at: now };
+}
+
 /** A restore is given up only while a copy of the old data can take over. */
 function whyAbandoned(step: Step, record: RoleRecord, { on }: Restoring, current: Observation): string | undefined {
-  const { known, failure } = step.self;
+  const { known, failure, installing } = step.self;
   const lastedMs = step.now - (known?.since ?? step.now);
   const copies = [current, ...step.others.map(({ name }) => step.freshObservation(name))];
   if (!copies.some((each) => each?.data === 'present' && each.dataset === record.dataset)) return undefined;
@@ -63,7 +72,8 @@ function whyAbandoned(step: Step, record: RoleRecord, { on }: Restoring, current
   if (on !== step.name && Math.min(lastedMs, step.heardFrom(on)?.ageMs ?? lastedMs) > SILENT_MS_MAX)
     return `${step.label(on)} does not report`;
   const isLoading = (on === step.name ? current : step.heardFrom(on)?.report.observation)?.role === 'starting';
-  return lastedMs > INSTALL_MS_MAX && !isLoading ? `${step.label(on)} has not started on the restored data` : undefined;
+  const stalledMs = Math.min(lastedMs, step.now - (installing?.at ?? Number.NEGATIVE_INFINITY));
+  return stalledMs > INSTALL_MS_MAX && !isLoading ? `${step.label(on)} has not started on the restored data` : undefined;
 }
 
 function promoteRestored(step: Step, record: RoleRecord, restoring: Restoring, current: Observation): string | undefined {

@@ -100,6 +100,8 @@ export interface RoleState {
   /** It has had a fault since its files were last repaired. */
   hadFault: boolean;
   progress: string | undefined;
+  /** How far the instance that installs restored data has come, and since when. */
+  installing: { readonly text: string; readonly at: Millis } | undefined;
   hold: string | undefined;
   /** The process that was told to end, and how. */
   evicted: string | undefined;
@@ -157,6 +159,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   diskWorkedAt: NEVER,
   hadFault: false,
   progress: undefined,
+  installing: undefined,
   hold: undefined,
   evicted: undefined,
   killed: undefined,

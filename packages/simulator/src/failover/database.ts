@@ -51,6 +51,8 @@ export class Database {
   replicas: ReplicaSet = { all: [], synchronous: [], isStrict: false };
   /** The length of its log that each connected replica has confirmed. */
   readonly confirmed: Map<string, number> = new Map();
+  /** Staged data on another disk are installed in steps that take these times. */
+  copyStepsMs: readonly number[] = [];
   /** The logs that restores have staged, by their datasets. */
   readonly staged: Map<string, readonly number[]> = new Map();
   hasDataAside = false;

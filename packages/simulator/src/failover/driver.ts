@@ -123,8 +123,13 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#change(() => this.#database.setAside());
   }
 
-  installRestored(dataset: string): Promise<void> {
-    return this.#change(() => this.#database.installRestored(dataset));
+  installRestored(dataset: string, call: Call): Promise<void> {
+    let tookMs: Millis | undefined;
+    for (const [step, ms] of this.#database.copyStepsMs.entries()) {
+      this.#world.after(tookMs ?? 0, () => this.#caller.deliver(() => call.onProgress(`copied ${step} GB`)));
+      tookMs = (tookMs ?? 0) + ms;
+    }
+    return this.#change(() => this.#database.installRestored(dataset), tookMs);
   }
 
   repairFiles(): Promise<void> {

@@ -93,6 +93,17 @@ export const RESTORE_SCENARIOS = {
     await site.settle();
     demand(allHave(site, before) && site.approvals === 0, 'the old data serve again');
   }),
+  'a long copy from another disk is awaited while it advances, and abandoned when it stalls': scenario(SYNC, async (site) => {
+    const host = third(site);
+    host.database.copyStepsMs = [160_000, 160_000];
+    const dataset = await restores(site, host, 330_000);
+    await site.settle();
+    third(site).database.copyStepsMs = [330_000];
+    site.restore(third(site));
+    await site.world.run(320_000);
+    demand(!nobodyWrites(site) && site.record?.dataset === dataset, 'the old data serve again');
+    await site.world.run(15_000);
+  }),
   'a restore fences a primary that has lost the store': scenario(SYNC, async (site) => {
     site.cut(site.primary.name, ['store']);
     await site.world.run(15_000);

@@ -87,8 +87,15 @@ export function chainsOn(lineage: Lineage, { backups, segments: stored, segmentB
 export const chainsOf = (contents: Contents): readonly Chain[] =>
   branchesOf(contents).flatMap((each) => chainsOn(each, contents));
 
-export const backupFor = ({ backups }: Chain, moment: number): BaseBackup =>
-  backups.findLast(({ time }) => time <= moment) ?? backups[0]!;
+/** A damaged page is not in the WAL unless it was written to, so an earlier backup can restore a later moment without it. */
+export function backupFor({ backups }: Chain, moment: number): BaseBackup {
+  const earlier = backups.filter(({ time }) => time <= moment);
+  return earlier.findLast(({ damage }) => damage === undefined) ?? earlier.at(-1) ?? backups[0]!;
+}
+
+/** Returns the room that a restore needs. Replay keeps about max_wal_size of WAL. */
+export const roomFor = ({ end }: Chain, { restoredBytes, start }: BaseBackup, segmentBytes: number): number =>
+  restoredBytes + Math.min(2 ** 30, end - start + 2 * segmentBytes);
 
 /** Returns a timeline that another server has begun since this lineage became the primary's. */
 export function rivalOf(lineage: Lineage, { lineages, backups }: Contents): number | undefined {

@@ -2,24 +2,23 @@
 import { join } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { HOME_FILE } from '../../kinds/backup-histories.js';
+import { shortage, USE_SCRATCH } from '../../kinds/scratch-disk.js';
 import { readSettings, settingsText } from '../config-file.js';
 import { inheritable } from '../configuration.js';
 import { GENERATION_FILE, readControl } from '../data-directory.js';
-import { MB, spaceAt } from '../layout.js';
 import { hasLinkedTablespace } from '../tablespaces.js';
-import { historyFile, parseLineage, segmentStart, tipOf, withNextMark } from '../timelines.js';
-import type { BaseBackup, Chain } from './chains.js';
+import { historyFile, lsnText, parseLineage, segmentStart, tipOf, withNextMark } from '../timelines.js';
+import { type BaseBackup, type Chain, roomFor } from './chains.js';
 import { type WalFetcher, withWalFetcher } from './fetch-wal.js';
+import { lastCommitBefore } from './last-commit.js';
 import { copyFiles, type PlaceJob } from './pgbackrest.js';
 import { stanzaOf } from './place.js';
 import type { Repository } from './repository.js';
-import { requireRoom, reserveOf, whileRoomLasts } from './room.js';
-import { type Scratch, withScratchServer } from './scratch-server.js';
+import { whileRoomLasts } from './room.js';
+import { type RestoredFiles, type Scratch, withScratchServer } from './scratch-server.js';
 import { reserveNextTimeline } from './timeline-numbers.js';
 
 const SEGMENT_LIST = 'reknit-segments';
-/** Replay keeps about max_wal_size of WAL. */
-const REPLAYED_BYTES_MAX: number = 1024 * MB;
 
 export interface Plan {
   readonly repository: Repository;
@@ -49,16 +48,29 @@ export async function recover(job: PlaceJob, plan: Plan, work: (scratch: Scratch
       `${purpose} would write into the tablespaces of the database: move their tables to pg_default, and drop them`,
     );
   const binaries = job.site.tools(job.call, repository.major).directory;
-  const segments = chain.segments.filter((name) => segmentStart(name, segmentBytes) + segmentBytes > backup.start);
-  const walBytes = Math.min(REPLAYED_BYTES_MAX, (segments.length + 2) * segmentBytes);
-  requireRoom(data, { bytes: backup.restoredBytes + walBytes + reserveOf(spaceAt(data).totalBytes), purpose });
+  const lack = shortage(data, roomFor(chain, backup, segmentBytes));
+  const orScratch = purpose === 'a trial restore' ? `, or ${USE_SCRATCH}` : '';
+  if (lack !== undefined) throw new BackupError('scratch-full', `${purpose} ${lack}: free some space${orScratch}`);
   await whileRoomLasts(job, { path: data, fault: 'scratch-full', purpose }, async (watched) => {
+    const stop = await stopSettings(watched, plan);
     await restoreFiles(watched, plan);
     await withWalFetcher(watched, { origin: repository.origin, data }, (fetcher) =>
-      replay({ ...watched, data, binaries, fetcher }, plan, segments, work),
+      replay({ ...watched, data, binaries, fetcher }, plan, stop, work),
     );
   });
   requireReached(job, plan);
+}
+
+const segmentsFrom = ({ chain, repository: { segmentBytes } }: Plan, offset: number): readonly string[] =>
+  chain.segments.filter((name) => segmentStart(name, segmentBytes) + segmentBytes > offset);
+
+async function stopSettings(job: PlaceJob, plan: Plan): Promise<Readonly<Record<string, string>>> {
+  const { repository, backup, target, data } = plan;
+  if ('name' in target) return { recovery_target_name: target.name };
+  if ('beyond' in target) return {};
+  const search = { repository, segments: segmentsFrom(plan, backup.stop), micros: Math.round(target.time * 1000), parent: data };
+  const offset = await lastCommitBefore(job, search);
+  return offset < backup.stop ? { recovery_target: 'immediate' } : { recovery_target_lsn: lsnText(offset) };
 }
 
 async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): Promise<void> {
@@ -77,13 +89,14 @@ async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): 
 }
 
 async function replay(
-  scratch: Scratch & { readonly fetcher: WalFetcher },
+  scratch: RestoredFiles & { readonly fetcher: WalFetcher },
   plan: Plan,
-  segments: readonly string[],
+  stop: Readonly<Record<string, string>>,
   work: (scratch: Scratch) => Promise<void>,
 ): Promise<void> {
   const { site, fetcher, call, data } = scratch;
-  const { repository, chain, target, purpose } = plan;
+  const { repository, chain, backup, purpose } = plan;
+  const segments = segmentsFrom(plan, backup.start);
   const { number } = tipOf(chain.lineage);
   const wal = join(data, 'pg_wal');
   const isInPlace = purpose === 'a restore in place';
@@ -99,17 +112,13 @@ async function replay(
     // PostgreSQL would take an abandoned timeline's segment for a missing one, and any code below 126 for the end of the WAL.
     restore_command: `grep -qxF %f ${SEGMENT_LIST} || exit 1; ${fetcher.command} || exit 255`,
     recovery_target_timeline: `${number}`,
-    ...('name' in target && { recovery_target_name: target.name }),
-    ...('time' in target && {
-      recovery_target_time: new Date(target.time).toISOString().replace('Z', '+00'),
-      recovery_target_inclusive: 'off',
-    }),
+    ...stop,
   };
   const onOutput = (text: string): void => {
     const name = /restored log file "(\w{24})"/.exec(text)?.[1];
     if (name !== undefined) call.onProgress(`replaying WAL: segment ${segments.indexOf(name) + 1} of at most ${segments.length}`);
   };
-  await withScratchServer(scratch, { settings, env: fetcher.env, onOutput }, () => work(scratch));
+  await withScratchServer(scratch, { settings, env: fetcher.env, onOutput }, work);
   site.layout.remove(join(data, SEGMENT_LIST));
 }
 

@@ -55,6 +55,8 @@ interface Info {
   readonly backup: readonly {
     readonly label: string;
     readonly type: string;
+    /** It holds a page with a wrong checksum. */
+    readonly error?: boolean;
     readonly reference: readonly string[] | null;
     readonly annotation?: Readonly<Record<string, string>>;
     readonly archive: { readonly start: string };
@@ -129,6 +131,8 @@ export class RepositoryReader {
   #listing: { readonly of: string; readonly at: Millis; readonly files: readonly StoredFile[] } | undefined;
   /** By the stamp of the file. */
   #histories: ReadonlyMap<string, string> = new Map();
+  /** By the label of the backup. */
+  readonly #damages: Map<string, string> = new Map();
 
   get isLarge(): boolean {
     return (this.#listing?.files.length ?? 0) > SMALL_FILES_MAX;
@@ -152,12 +156,14 @@ export class RepositoryReader {
         .map((file) => [basename(file.path).slice(0, 24), file]),
     );
     const histories = await this.#readHistories(job, files);
+    for (const { label } of info.backup.filter((each) => each.error === true && !this.#damages.has(each.label)))
+      this.#damages.set(label, await describeDamage(job, stanza, label));
     const annotated = (name: string): string | undefined =>
       info.backup.flatMap(({ annotation }) => annotation?.[name] ?? []).at(-1);
     return {
       origin,
       major: Number(version),
-      backups: backupsOf(info, files),
+      backups: backupsOf(info, files).map((backup) => ({ ...backup, damage: this.#damages.get(backup.id) })),
       segmentBytes: Number(annotated(ANNOTATIONS.segmentBytes) ?? 16 * MB),
       control: Buffer.concat([Buffer.from(annotated(ANNOTATIONS.control) ?? '', 'hex')], CONTROL_BYTES),
       segments: new Set(segmentFiles.keys()),
@@ -198,6 +204,13 @@ export class RepositoryReader {
     this.#histories = byStamp;
     return byTimeline;
   }
+}
+
+async function describeDamage(job: PlaceJob, stanza: string, label: string): Promise<string> {
+  const details = await pgBackRest(job, ['info', IMPATIENT, `--stanza=${stanza}`, `--set=${label}`]).catch(unlessDamaged);
+  const files = /error list: (.*)/.exec(details ?? '')?.[1]?.split(', ') ?? ['its files'];
+  const named = files.slice(0, 3).join(', ') + (files.length > 3 ? ` and ${files.length - 3} more` : '');
+  return `the backup ${label} has copied pages with a wrong checksum from the primary, in ${named}`;
 }
 
 /** Passes on every error but that of one bad file. */

@@ -2,28 +2,101 @@
 import { join, relative } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { attempt, shellWord } from '@reknit/base';
-import { type Restored, type RestoreOrder, withGeneration } from '@reknit/recovery';
+import { type Restored, type RestoreOrder, type RestoreOutlook, withGeneration } from '@reknit/recovery';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
+import { describeRoute } from '../../kinds/scratch-disk.js';
 import { isClosedTo, withAncestors } from '../../process/start-obstacle.js';
 import { writingLedger } from '../archive/ledger.js';
-import { SOCKET_DIRECTORY_BYTES_MAX } from '../configuration.js';
+import { readSettings } from '../config-file.js';
+import { SOCKET_DIRECTORY_BYTES_MAX, userSettings, valuesOf } from '../configuration.js';
 import { refuseMountPoint, writeGeneration } from '../data-directory.js';
 import { roleStatements } from '../initialize.js';
 import { OWN_SUFFIX, removeTree } from '../layout.js';
-import { backupFor } from './chains.js';
-import { restoredDirectory } from './directories.js';
+import { CLONE_MARGIN } from '../resync.js';
+import type { Site } from '../site.js';
+import type { ServerJob } from './archiver.js';
+import { backupFor, roomFor } from './chains.js';
+import { whyUnusable } from './checks.js';
+import { restoredDirectory, routeFor, routeOfStaged } from './directories.js';
+import { keepConfiguration, keepsConfiguration } from './keep-configuration.js';
 import type { PlaceJob } from './pgbackrest.js';
 import { type Plan, recover } from './recover.js';
-import { runScript } from './scratch-server.js';
+import { DATABASES, type Database, listDatabases, runScript } from './scratch-client.js';
+import { originLimitOf, type Scratch } from './scratch-server.js';
 import type { Examined } from './stored-wal.js';
 import { rangeOf, restorable } from './survey.js';
 
 type Source = Omit<Plan, 'data' | 'purpose'> & { readonly time: number };
 
-export function restore(job: PlaceJob, repository: Examined, { to, target }: RestoreOrder): Promise<Restored> {
+type Check = (scratch: Scratch) => Promise<void>;
+
+export async function restore(job: ServerJob, repository: Examined, order: RestoreOrder): Promise<Restored> {
+  const { to, target } = order;
   const source = sourceOf(job, repository, to);
-  if ('into' in target) return restoreSideCopy(job, source, target.into);
-  return stage(job, source, withGeneration(repository.origin, target.generation, target.history ?? job.place.history));
+  const { damage } = source.backup;
+  const warnings = damage === undefined ? [] : [`${damage}, and no clean backup leads to this moment`];
+  const check: Check = async (scratch) => void warnings.push(...(await checkDatabases(job, scratch, order)));
+  if ('into' in target) return { ...(await restoreSideCopy(job, source, target.into, check)), warnings };
+  const dataset = withGeneration(repository.origin, target.generation, target.history ?? job.place.history);
+  return { ...(await stage(job, source, dataset, check)), warnings };
+}
+
+export async function previewRestore(
+  { layout, instance }: Site,
+  { as, bytes, origin }: RestoreOutlook,
+): Promise<readonly string[]> {
+  const need = as === 'replica' ? { bytes: bytes * (1 + CLONE_MARGIN.share), stagedBytes: 0 } : { bytes, stagedBytes: bytes };
+  const route = await routeFor(layout, need);
+  const fate = keepsConfiguration(layout, origin) ? `stay as ${instance.self.subject} has them now` : 'are those of the backup';
+  return [
+    `postgresql.conf, pg_hba.conf, ALTER SYSTEM and the certificates in the data ${fate}.`,
+    'Roles, their passwords and their privileges are data, so they go back to that moment.',
+    'Unlogged tables come back empty, and replication slots do not come back.',
+    ...describeRoute(layout, route, bytes),
+  ];
+}
+
+/** @returns warnings about the databases that do not stop the restore */
+async function checkDatabases(
+  { server, call }: ServerJob,
+  scratch: Scratch,
+  { to, allowUnusable }: RestoreOrder,
+): Promise<readonly string[]> {
+  // An interrupted DROP DATABASE may have left one long ago.
+  const isStillInvalid = async ({ oid }: Database): Promise<boolean> =>
+    to === undefined ||
+    (await server.query<Database>(DATABASES, call).catch(() => [])).some((now) => now.oid === oid && now.isInvalid);
+  const warnings: string[] = [];
+  call.onProgress('connecting to each database');
+  for (const database of await listDatabases(scratch)) {
+    const why = await whyUnusable(scratch, database);
+    if (why === undefined) continue;
+    const finding = `the restored database ${database.name} takes no connection (${why})`;
+    if (allowUnusable !== true && !(database.isInvalid && (await isStillInvalid(database))))
+      throw new Error(
+        `${finding}, so nothing was changed: choose an earlier moment with  --to , or accept that with  --allow-unusable`,
+      );
+    warnings.push(finding);
+  }
+  return warnings;
+}
+
+const countOrigins = async (scratch: Scratch): Promise<number> =>
+  Number((await runScript(scratch, 'select count(*) from pg_replication_origin_status'))[0]);
+
+/** A server does not start with more replication origins than its limit, which would only show once the primary has stopped. */
+function requireOriginLimit({ layout, instance }: Site, data: string, origins: number): void {
+  const name = originLimitOf(data);
+  const inFiles = [
+    ...userSettings(layout, join(data, 'postgresql.conf')),
+    ...readSettings(layout, join(data, 'postgresql.auto.conf')),
+  ];
+  const limit = new Map([...inFiles, ...valuesOf(instance.settings)]).get(name) ?? (name === 'max_replication_slots' ? 20 : 10);
+  if (origins > Number(limit))
+    throw new BackupError(
+      'bad-setting',
+      `the restored data have ${origins} replication origins, and ${name} is ${limit}: raise it in  settings:`,
+    );
 }
 
 function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefined): Source {
@@ -31,13 +104,13 @@ function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefi
   if (newest === undefined)
     throw new BackupError('empty', `${place.to} holds no complete backup: put its files back, or take a backup`);
   if (to === undefined) {
-    const backup = newest.backups.at(-1)!;
+    const backup = backupFor(newest, Number.POSITIVE_INFINITY);
     const { time = backup.time, offset = 0 } = newest.lastCommit ?? {};
     return { repository, chain: newest, backup, time, target: { beyond: offset } };
   }
-  // Recovery stops before the first commit at or after its target, so it needs such a commit.
+  // Only a commit at or after the moment proves that all earlier ones are stored.
   const chain = repository.chains.find((each) => each.from <= to && to <= (rangeOf(each)?.to ?? 0));
-  if (chain !== undefined) return { repository, chain, backup: backupFor(chain, to), time: to, target: { time: to } };
+  if (chain !== undefined) return { repository, chain, backup: backupFor(chain, to), time: Math.floor(to), target: { time: to } };
   const { ranges } = restorable(repository);
   const [before, after] = [ranges.findLast((each) => each.to < to)?.to, ranges.find((each) => each.from > to)?.from];
   const text = (time: number): string => new Date(time).toISOString();
@@ -51,17 +124,26 @@ function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefi
   );
 }
 
-async function stage(job: PlaceJob, source: Source, dataset: string): Promise<Restored> {
+async function stage(job: PlaceJob, source: Source, dataset: string, check: Check): Promise<Restored> {
   const { site, call } = job;
-  const data = restoredDirectory(site.layout);
-  refuseMountPoint(site.layout);
-  await removeTree(data);
-  site.layout.makeDirectory(data);
+  const { layout } = site;
+  refuseMountPoint(layout);
+  for (const route of ['beside the data', 'through scratch'] as const) await removeTree(restoredDirectory(layout, route));
+  const bytes = roomFor(source.chain, source.backup, source.repository.segmentBytes);
+  const data = restoredDirectory(layout, await routeFor(layout, { bytes, stagedBytes: bytes }));
+  layout.makeDirectory(data);
   try {
-    // The replicas log in with the password of today.
+    let origins = 0;
     await recover(job, { ...source, data, purpose: 'a restore in place' }, async (scratch) => {
+      await check(scratch);
+      origins = await countOrigins(scratch);
+      // The replicas log in with the password of today.
       await runScript(scratch, roleStatements(site, data, call).join(';\n'));
     });
+    await keepConfiguration(site, data);
+    requireOriginLimit(site, data, origins);
+    // Replay may have made the data larger than their backup.
+    if (data !== restoredDirectory(layout, 'beside the data')) await routeOfStaged(layout);
     // This comes last, and marks the data as complete.
     writeGeneration(site.layout, data, dataset);
   } catch (error) {
@@ -71,27 +153,30 @@ async function stage(job: PlaceJob, source: Source, dataset: string): Promise<Re
   return { time: source.time, dataset };
 }
 
-async function restoreSideCopy(job: PlaceJob, source: Source, data: string): Promise<Restored> {
+async function restoreSideCopy(job: PlaceJob, source: Source, data: string, check: Check): Promise<Restored> {
+  let origins = 0;
   requireFree(job, data);
   const existed = fs.existsSync(data);
   job.site.layout.makeDirectory(data);
   try {
-    await recover(
-      job,
-      { ...source, data, purpose: 'a side copy' },
-      async (scratch) => void (await runScript(scratch, writingLedger(null))),
-    );
+    await recover(job, { ...source, data, purpose: 'a side copy' }, async (scratch) => {
+      await check(scratch);
+      origins = await countOrigins(scratch);
+      await runScript(scratch, writingLedger(null));
+    });
   } catch (error) {
     for (const path of existed ? fs.readdirSync(data).map((name) => join(data, name)) : [data]) await removeTree(path);
     throw error;
   }
-  return { time: source.time, dataset: source.repository.origin, startCommand: startCommand(job, source, data) };
+  return { time: source.time, dataset: source.repository.origin, startCommand: startCommand(job, source, data, origins) };
 }
 
 function requireFree({ site: { layout }, place }: PlaceJob, path: string): void {
   const refuse = (why: string): BackupError =>
     new BackupError('bad-setting', `${why}: name another new or empty directory in  --into`);
-  const holder = [layout.data, layout.own, place.root].find((each) => !/^\.\.(\/|$)/.test(relative(each, path)));
+  const holder = [layout.data, layout.own, layout.scratch ?? layout.own, place.root].find(
+    (each) => !/^\.\.(\/|$)/.test(relative(each, path)),
+  );
   if (holder !== undefined || path.startsWith(`${layout.data}${OWN_SUFFIX}`))
     throw refuse(`${path} belongs to ${holder ?? layout.data}`);
   if (fs.existsSync(path) && attempt(() => fs.readdirSync(path).length) !== 0) throw refuse(`${path} is not empty`);
@@ -107,9 +192,10 @@ function requireFree({ site: { layout }, place }: PlaceJob, path: string): void 
 }
 
 /** Like a scratch server, the copy gets neither a TCP port nor background workers. */
-function startCommand({ site, call }: PlaceJob, { repository }: Source, data: string): string {
+function startCommand({ site, call }: PlaceJob, { repository }: Source, data: string, origins: number): string {
   const sockets = Buffer.byteLength(data) > SOCKET_DIRECTORY_BYTES_MAX ? '/tmp' : data;
   const options = ['-k', sockets, '-p', '5432', '--listen_addresses=', '--archive_mode=off', '--max_worker_processes=0'];
+  if (origins > 0) options.push(`--${originLimitOf(data)}=${origins}`);
   const program = join(site.tools(call, repository.major).directory, 'pg_ctl');
   const asUser = site.layout.ids === undefined ? [] : ['runuser', '-u', site.instance.launch().env.USER ?? 'postgres', '--'];
   return [...asUser, program, 'start', '-D', data, '-l', join(data, 'server.log'), '-o', options.map(shellWord).join(' ')]

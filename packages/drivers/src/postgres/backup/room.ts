@@ -2,14 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BackupError } from '@reknit/backup/files';
 import type { Millis } from '@reknit/base';
-import { MB, sizeText, spaceAt } from '../layout.js';
+import { reserveOf } from '../../kinds/scratch-disk.js';
+import { sizeText, spaceAt } from '../layout.js';
 import type { Need } from '../replace-data.js';
 import { cancellable, type Job, runProgram } from './run-program.js';
 
 const LOOK_EVERY_MS: Millis = 250;
-
-/** A fast disk writes 512 MB between two looks. */
-export const reserveOf = (totalBytes: number): number => Math.min(512 * MB, totalBytes / 8);
 
 export function requireRoom(path: string, { bytes, purpose }: Need): void {
   const { freeBytes } = spaceAt(path);

@@ -30,7 +30,7 @@ export interface ProgramOptions {
   /** A server needs QUIT, to stop its children and release its shared memory. */
   readonly stopSignal?: 'KILL' | 'QUIT';
   /** With it, only the end of the output is returned. */
-  readonly onOutput?: (text: string) => void;
+  readonly onOutput?: (text: string, stream: 'output' | 'errors') => void;
 }
 
 export interface Exit {
@@ -70,7 +70,7 @@ export function runProgram({ site, call }: Job, words: readonly string[], option
       heardAt = performance.now();
       said[name] += text;
       if (onOutput !== undefined) said[name] = said[name].slice(-TAIL_CHARACTERS);
-      onOutput?.(text);
+      onOutput?.(text, name);
     };
     child.stdout.setEncoding('utf8').on('data', collect('output'));
     child.stderr.setEncoding('utf8').on('data', collect('errors'));
@@ -81,6 +81,17 @@ export function runProgram({ site, call }: Job, words: readonly string[], option
       else reject(stop.error);
     });
   });
+}
+
+/** Returns an `onOutput` that passes each complete piece of the standard output on, so that none has to be kept. */
+export function splitOutput(separator: RegExp, onPiece: (piece: string) => void): NonNullable<ProgramOptions['onOutput']> {
+  let rest = '';
+  return (text, stream) => {
+    if (stream === 'errors') return;
+    const pieces = (rest + text).split(separator);
+    rest = pieces.pop()!.slice(0, TAIL_CHARACTERS);
+    for (const piece of pieces) onPiece(piece);
+  };
 }
 
 /** Returns a job that is cancelled with this one, or on its own. */

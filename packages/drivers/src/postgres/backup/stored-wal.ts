@@ -24,9 +24,15 @@ const SEARCHED_MAX = 64;
 
 const CHECKSUM_AND_LAST_COMMIT = `sha1sum <"$1" && "$0" --rmgr=Transaction "$1" 2>/dev/null | grep -a 'desc: COMMIT' | tail -n 1 | cut -c -300`;
 
+/** A client waits for each of these records as for a commit. */
+const COMMIT_LINE =
+  /lsn: (\w+\/\w+), prev \S+ desc: (?:COMMIT|\w+_PREPARED \d+:|PREPARE gid .*:) (\d{4}-\d\d-\d\d) ([\d:]{8})\.(\d{6}) UTC/;
+
 export interface Commit {
   /** All commits that were acknowledged before this time lie before it in the WAL. */
   readonly time: number;
+  /** The same time in microseconds. */
+  readonly micros: number;
   readonly offset: number;
 }
 
@@ -40,7 +46,7 @@ export interface Examined extends Repository {
 
 interface Reading {
   readonly isDamaged: boolean;
-  readonly lastCommit?: Commit;
+  readonly lastCommit?: Commit | undefined;
 }
 
 export class StoredWal {
@@ -108,25 +114,40 @@ async function readLocalCopy(job: PlaceJob, repository: Repository, name: string
   return reading.isDamaged ? undefined : reading;
 }
 
-async function download(job: PlaceJob, repository: Repository, name: string): Promise<Reading> {
-  const { layout } = job.site;
-  const directory = layout.inOwn(`${DOWNLOAD_PREFIX}${process.pid}-${randomUUID()}`);
-  requireRoom(layout.own, { bytes: 2 * repository.segmentBytes, purpose: 'reading the stored WAL' });
+export function download(job: PlaceJob, repository: Repository, name: string): Promise<Reading> {
+  return withDownloads(job, repository, job.site.layout.own, async (directory) =>
+    (await fetchSegment(job, repository, { directory, name, file: name }))
+      ? await readSegment(job, repository, { directory, name })
+      : { isDamaged: true },
+  );
+}
+
+/** Lends a new directory below `parent` to `fetchSegment`. */
+export async function withDownloads<Result>(
+  { site: { layout } }: PlaceJob,
+  repository: Repository,
+  parent: string,
+  use: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = join(parent, `${DOWNLOAD_PREFIX}${process.pid}-${randomUUID()}`);
+  requireRoom(parent, { bytes: 2 * repository.segmentBytes, purpose: 'reading the stored WAL' });
   for (const each of [directory, join(directory, 'global')]) layout.makeDirectory(each);
   try {
     layout.write(join(directory, 'global/pg_control'), repository.control);
-    const words = [
-      'archive-get',
-      `--stanza=${stanzaOf(repository.origin)}`,
-      `--pg1-path=${directory}`,
-      name,
-      join(directory, name),
-    ];
-    const isFetched = await pgBackRest(job, words).then(() => true, unlessDamaged);
-    return isFetched ? await readSegment(job, repository, { directory, name }) : { isDamaged: true };
+    return await use(directory);
   } finally {
     await removeTree(directory);
   }
+}
+
+/** Returns false if the segment is damaged or missing. */
+export async function fetchSegment(
+  job: PlaceJob,
+  { origin }: Repository,
+  { directory, name, file }: Record<'directory' | 'name' | 'file', string>,
+): Promise<boolean> {
+  const words = ['archive-get', `--stanza=${stanzaOf(origin)}`, `--pg1-path=${directory}`, name, join(directory, file)];
+  return (await pgBackRest(job, words).catch(unlessDamaged)) !== undefined;
 }
 
 async function readSegment(
@@ -139,6 +160,13 @@ async function readSegment(
     env: { TZ: 'UTC' },
   });
   if (output === '' || !segmentFiles.get(name)!.path.includes(output.slice(0, 40))) return { isDamaged: true };
-  const [, lsn, day, time] = /lsn: (\w+\/\w+),.*? (\d{4}-\d\d-\d\d) ([\d:]{8}\.\d{3})/.exec(output) ?? [];
-  return { isDamaged: false, ...(lsn && { lastCommit: { offset: parseLsn(lsn), time: Date.parse(`${day}T${time}Z`) } }) };
+  return { isDamaged: false, lastCommit: parseCommit(output) };
+}
+
+/** @param line a line of pg_waldump, in UTC */
+export function parseCommit(line: string): Commit | undefined {
+  const [, lsn, day, clock, fraction] = COMMIT_LINE.exec(line) ?? [];
+  if (lsn === undefined) return undefined;
+  const micros = Date.parse(`${day}T${clock}Z`) * 1000 + Number(fraction);
+  return { offset: parseLsn(lsn), micros, time: Math.floor(micros / 1000) };
 }

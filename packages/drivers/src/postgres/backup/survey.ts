@@ -3,7 +3,7 @@ import { BackupError } from '@reknit/backup/files';
 import type { BackupFailure, Survey, TimeRange } from '@reknit/recovery';
 import { historyFile, tipOf } from '../timelines.js';
 import { type Archiver, isUnderWay, stallOf, whyNotArchiving } from './archiver.js';
-import { type Contents, chainsOn, leadsTo, rivalOf, segmentAt } from './chains.js';
+import { type Contents, chainsOn, leadsTo, rivalOf, roomFor, segmentAt } from './chains.js';
 import type { PlaceJob } from './pgbackrest.js';
 import type { DatedChain, Examined } from './stored-wal.js';
 
@@ -12,10 +12,12 @@ type Assessment = Pick<Survey, 'storedUntil' | 'failures' | 'needsBackup'>;
 export const rangeOf = ({ from, lastCommit }: DatedChain): TimeRange | undefined =>
   lastCommit !== undefined && lastCommit.time >= from ? { from, to: lastCommit.time } : undefined;
 
-export const restorable = ({ backups, chains }: Examined): Pick<Survey, 'backups' | 'ranges'> => ({
-  backups: backups
-    .filter((backup) => chains.some((chain) => chain.backups.includes(backup)))
-    .map(({ id, kind, time, bytes, stamp }) => ({ id, kind, time, bytes, stamp })),
+export const restorable = ({ backups, chains, segmentBytes }: Examined): Pick<Survey, 'backups' | 'ranges'> => ({
+  backups: backups.flatMap((backup) => {
+    const { id, kind, time, bytes, stamp, damage } = backup;
+    const chain = chains.findLast((each) => each.backups.includes(backup));
+    return chain === undefined ? [] : { id, kind, time, bytes, stamp, damage, roomBytes: roomFor(chain, backup, segmentBytes) };
+  }),
   ranges: chains.flatMap((chain) => rangeOf(chain) ?? []),
 });
 

@@ -125,7 +125,12 @@ export async function expireBackups(
   const proven = chains.flatMap(({ backups }) => backups).find(({ id }) => id === verified);
   if (proven === undefined) return;
   const current = chains.filter((_, at) => (chains[at + 1]?.from ?? Number.POSITIVE_INFINITY) > before);
-  const count = fullsToKeep(repository, [proven, ...current.map((chain) => backupFor(chain, Math.max(before, chain.from)))]);
+  const clean = chains.flatMap(({ backups }) => backups).findLast(({ damage }) => damage === undefined) ?? proven;
+  const count = fullsToKeep(repository, [
+    proven,
+    clean,
+    ...current.map((chain) => backupFor(chain, Math.max(before, chain.from))),
+  ]);
   if (count >= repository.backups.filter(({ kind }) => kind === 'full').length) return;
   const words = [
     'expire',

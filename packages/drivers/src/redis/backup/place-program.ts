@@ -5,7 +5,6 @@ import {
   type Chunks,
   claimForDumps,
   type DumpListing,
-  demandRoom,
   expiredDumps,
   explainLocal,
   keyInUse,
@@ -16,15 +15,15 @@ import {
   readKeyFiles,
   writeDump,
 } from '@reknit/backup/files';
+import { sizeText, spaceAt } from '../../files/disk.js';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
+import { reserveOf, shortage } from '../../kinds/scratch-disk.js';
 import type { PlaceJob, PlaceMessage, PlaceTask } from './place-job.js';
 import { openSnapshot } from './snapshot-stream.js';
 
 const PROGRESS_EVERY_MS = 500;
 /** A file that is still being written changes more often. */
 const PART_ABANDONED_AFTER_MS = 600_000;
-/** The server on the same disk keeps this much room. */
-const RESERVE_BYTES = 64 * 2 ** 20;
 const EXIT_WITHIN_MS = 3000;
 const STANDARD_OUTPUT = 1;
 
@@ -46,16 +45,26 @@ async function* withProgress(chunks: Chunks, verb: string): Chunks {
 }
 
 async function fetchDump(repository: Repository, { dump, directory }: Extract<PlaceTask, { kind: 'fetch' }>): Promise<void> {
-  const room = { scratchDirectory: directory, reserveBytes: RESERVE_BYTES };
-  await demandRoom(room, dump.bytes);
+  let [bytes, written, isFull] = [0, 0, false];
   for await (const chunk of withProgress(readDump(repository, dump, signal), 'fetched')) {
-    await demandRoom(room, chunk.length);
+    bytes += chunk.length;
+    // The rest is only counted, so that the error can name the size.
+    isFull ||= shortage(directory, chunk.length) !== undefined;
+    if (isFull) continue;
+    written = bytes;
     try {
       fs.writeFileSync(STANDARD_OUTPUT, chunk);
     } catch (error) {
       throw explainLocal(directory, error);
     }
   }
+  if (!isFull) return;
+  const { freeBytes, totalBytes } = spaceAt(directory);
+  const [needed, free] = [bytes + reserveOf(totalBytes), freeBytes + written].map(sizeText);
+  throw new BackupError(
+    'scratch-full',
+    `The snapshot needs ${needed}, and the disk of ${directory} has ${free} free. Make room there.`,
+  );
 }
 
 /** The engine has looked at the place too, but that may have changed since. */

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BackupError, type Dump, type DumpLabel, type DumpListing, explainLocal, isFileFault } from '@reknit/backup/files';
-import { attempt, isoTime, shellWord } from '@reknit/base';
+import { isoTime, shellWord } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
 import {
   type BackupDriver,
@@ -20,20 +20,13 @@ import {
 } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, makeDirectory } from '../../files/guarded-fs.js';
 import { historiesIn, laterHistoriesAmong, placeOfHistory } from '../../kinds/backup-histories.js';
-import type { ReplicatedInstance } from '../../kinds/replicated-kind.js';
+import { createScratch, USE_SCRATCH } from '../../kinds/scratch-disk.js';
 import type { Login } from '../connection.js';
-import { type DataDirectory, SNAPSHOT } from '../data-directory.js';
-import { serversIn } from '../other-server.js';
-import { persistenceOf, type RedisSettings } from '../settings.js';
+import { SNAPSHOT } from '../data-directory.js';
+import { discard, disksOf, finishStaging, removeScratch, type Site, scratchFor } from './directories.js';
 import { keyOf, makeKnownWrite, NO_TOKEN } from './known-write.js';
 import { type PlaceTask, runOnPlace } from './place-job.js';
 import { loadAndFind, type Scratch, serverCommand, whyNoMemory } from './scratch-server.js';
-
-export interface Site {
-  readonly instance: ReplicatedInstance<RedisSettings>;
-  directory(): DataDirectory;
-  logins(): AsyncIterable<Login>;
-}
 
 export class RedisBackup implements BackupDriver, BackupReader {
   readonly settings: DatabaseBackupSettings;
@@ -115,7 +108,7 @@ export class RedisBackup implements BackupDriver, BackupReader {
     const dump = (await this.#run({ kind: 'list' }, call)).dumps.find((each) => each.token === token);
     if (dump === undefined)
       throw new BackupError('missing', `the newest snapshot is not in ${this.settings.to}: check that all hosts share it`);
-    const directory = this.#site.directory().scratchFor('trial');
+    const directory = scratchFor(disksOf(this.#site), 'trial');
     try {
       await this.#fetchToScratch(dump, directory, call);
       const shortage = await whyNoMemory(directory);
@@ -167,11 +160,11 @@ export class RedisBackup implements BackupDriver, BackupReader {
 
   /** If the memory allows it, a snapshot that this server cannot load is found out while the database still serves. */
   async #stage(dump: Dump, dataset: string, call: Call): Promise<Restored> {
-    const directory = this.#site.directory().scratchFor(dataset);
+    const directory = scratchFor(disksOf(this.#site), dataset);
     try {
       await this.#fetchToScratch(dump, directory, call);
       if ((await whyNoMemory(directory)) === undefined) await loadAndFind(this.#scratch(directory), keyOf(dump.token), call);
-      return { time: dump.time, dataset };
+      return { time: dump.time, dataset, roomBytes: await finishStaging(this.#site, dataset, call) };
     } catch (error) {
       await removeScratch(directory);
       throw error;
@@ -180,8 +173,12 @@ export class RedisBackup implements BackupDriver, BackupReader {
 
   async #fetchToScratch(dump: Dump, directory: string, call: Call): Promise<void> {
     makeDirectory(this.#site.directory().path, this.#site.instance.launch().ids);
+    createScratch(disksOf(this.#site));
     await removeScratch(directory);
-    await this.#fetch(dump, directory, call);
+    await this.#fetch(dump, directory, call).catch((error: unknown) => {
+      const isFull = error instanceof BackupError && error.fault === 'scratch-full';
+      throw isFull ? new BackupError('scratch-full', `${error.message.replace(/\.$/, '')}, or ${USE_SCRATCH}`) : error;
+    });
   }
 
   /** The snapshot gets its name only once it is whole. */
@@ -226,17 +223,4 @@ export class RedisBackup implements BackupDriver, BackupReader {
     const to = placeOfHistory(this.settings.to, task.history ?? (await this.#history()));
     return await runOnPlace({ task, settings: { ...this.settings, to } }, call);
   }
-}
-
-export async function discard(site: Site, what: 'scratch' | 'replaced'): Promise<void> {
-  const directory = site.directory();
-  if (what === 'replaced') return await directory.discardReplaced(persistenceOf(site.instance.settings));
-  for (const path of await directory.scratches()) await removeScratch(path);
-}
-
-/** An agent that was killed leaves its scratch server behind. A link could lead to the directory of a real one. */
-async function removeScratch(directory: string): Promise<void> {
-  const isDirectory = (await fs.promises.lstat(directory).catch(() => undefined))?.isDirectory() === true;
-  for (const pid of isDirectory ? await serversIn(directory) : []) attempt(() => process.kill(pid, 'SIGKILL'));
-  await fs.promises.rm(directory, { recursive: true, force: true });
 }

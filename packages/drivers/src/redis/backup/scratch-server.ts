@@ -86,13 +86,17 @@ export async function loadAndFind(scratch: Scratch, key: string, call: Call): Pr
 
 function explainExit(output: string, exit: string): Error {
   const lines = output.trim().split('\n');
-  const ofData = lines.find((line) => / # .*(RDB|loading (the )?DB)/.test(line))?.replace(/^.*? # /, '');
+  const find = (pattern: RegExp): string | undefined => lines.find((line) => pattern.test(line))?.replace(/^.*? # /, '');
+  const ofHost = find(/ # .*(RDB format version|Wrong signature|module|configured to handle more)/i);
+  if (ofHost !== undefined)
+    return new BackupError(
+      'bad-setting',
+      `the server cannot load the snapshot (${ofHost}): use the version, the modules and the settings that wrote it`,
+    );
+  const ofData = /out of memory|failed allocating/i.test(output) ? undefined : find(/ # .*(RDB|loading (the )?DB)/);
   return ofData === undefined
     ? new Error(`the scratch server has exited with ${exit} (${lines.at(-1)}): check the memory and the settings`)
-    : new BackupError(
-        'damaged',
-        `the server cannot load the snapshot (${ofData}): use the version and the modules that wrote it`,
-      );
+    : new BackupError('damaged', `the server cannot load the snapshot (${ofData}): take a new one`);
 }
 
 /** Returns the beginning of the answer, or nothing if the server is not there yet. */

@@ -40,6 +40,7 @@ const RESTORE = command({
     from: v.optional(SOURCE),
     history: v.optional(text()),
     isApproved: v.optional(flag()),
+    allowUnusable: v.optional(flag()),
     force: v.optional(flag()),
   }),
   result: OPERATION,

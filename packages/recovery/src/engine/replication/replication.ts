@@ -209,7 +209,10 @@ export class Replication implements RoleControl {
   /** Of several instances on this host it is always the same one, so that two restores meet. */
   backupOf(component: string): InstanceBackup | undefined {
     const all = this.#of(component);
-    return (all.find(({ settings, self }) => mayBePrimary(settings, self.name)) ?? all[0])?.backup;
+    const able = all.filter(({ settings, self }) => mayBePrimary(settings, self.name));
+    // A restore keeps the configuration of its instance, so that is the primary if this host has it.
+    const chosen = all.find(({ backup }) => backup.isRestoring) ?? able.find((each) => each.report().term !== undefined);
+    return (chosen ?? able[0] ?? all[0])?.backup;
   }
 
   switchover(order: SwitchoverOrder): Promise<SwitchoverOutcome> {
