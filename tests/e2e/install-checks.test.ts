@@ -74,4 +74,22 @@ describe.skipIf(!canHaveMachines())('reknit install', () => {
     const edited = readdirSync(etc).filter((name) => readFileSync(`${etc}/${name}`).includes('# theirs'));
     expect(edited).toEqual([expect.stringMatching(/^b\.env\.edited-/)]);
   });
+
+  test('lets a user read the files that its component names, and nobody any other, whatever the umask was', async () => {
+    const readableBy = (user: string) =>
+      site.type(
+        `ssh a 'cd /etc/reknit; for f in $(find * .installed -type f ! -name "*.service" | sort); do runuser -u ${user} -- test ! -r $PWD/$f || echo $f; done'`,
+      );
+    const web = 'components: { web: { driver: process, user: www-data, command: web/run.sh, envFile: web.env } }';
+    await site.type(`(cd fleet/machines/a; umask 0; echo > web.env; echo > token; umask 077; mkdir web; echo true > web/run.sh; chmod u+x web/run.sh)
+      ssh a 'echo > /etc/reknit/by-hand'; cp fleet/reknit.yaml plain.yaml; echo '${web}' >> fleet/reknit.yaml
+      ${INSTALL}; ssh a runuser -u www-data -- /etc/reknit/web/run.sh`);
+    expect([await readableBy('www-data'), await readableBy('guest')]).toEqual(['web/run.sh\n', '']);
+    await site.type(
+      `echo >> fleet/machines/a/web/run.sh; echo > fleet/machines/a/later; cp plain.yaml fleet/reknit.yaml; ${INSTALL}`,
+    );
+    expect(await readableBy('www-data')).toBe('web/run.sh\n');
+    await site.type(INSTALL);
+    expect(await readableBy('www-data')).toBe('');
+  });
 });

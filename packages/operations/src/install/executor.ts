@@ -76,6 +76,7 @@ export class Executor {
     for (const path of plan.edited)
       this.#onStep('note', `${host.name}: the edited ${path} is kept as ${await host.keepCopy(path)}`);
     for (const file of [...plan.files, ...plan.unrecorded]) await host.write(file);
+    await host.grantAccess('revoke');
     const swap = plan.restarts ? undefined : swapOf(each);
     if (!plan.isRunning && (swap ?? plan.yaml) !== undefined) await host.replace({ swap, yaml: plan.yaml });
     // A host that reboots before it is a member, or before its data are restored, must not start.

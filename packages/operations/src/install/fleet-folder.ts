@@ -105,7 +105,7 @@ export function readMachine(dir: string, machine: Machine): FleetMachine {
       const stats = statSync(join(folder, path));
       if (!stats.isFile() || path === YAML) return [];
       // Git and some file systems do not keep a file private.
-      const mode = /^secret$|key\.pem$/.test(path) ? 0o600 : stats.mode & 0o755;
+      const mode = /^secret$|key\.pem$|\.(env|key)$/.test(path) ? 0o600 : path.endsWith('.service') ? 0o644 : stats.mode & 0o755;
       return [{ path: path.replaceAll(sep, '/'), content: readFileSync(join(folder, path)), mode }];
     }),
   );

@@ -119,6 +119,7 @@ async function applyThrough(
     const staging = hosts.map((host) => host.stage(staged, yamls.get(host)!));
     await Promise.allSettled(staging.map((each, at) => (hosts[at] === runner ? each : each.catch(tolerate))));
     await staging[hosts.indexOf(runner)];
+    if (use === 'deploy') await Promise.all(hosts.map((host) => host.grantAccess('keep').catch(tolerate)));
     const code = await runConfirmed(runner, {
       words: [...words, '-f', path],
       confirm,

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, shellWord, utf8Encode } from '@reknit/base';
 import type { HealthCondition } from '@reknit/recovery';
+import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
 import { type FleetFolder, type FleetMachine, type MachineFile, YAML } from './fleet-folder.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
 import { type InspectedMachine, inspect } from './inspect.js';
@@ -116,7 +117,19 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
   async write(file: MachineFile): Promise<void> {
     const staged = `${file.path}.partial`;
     const commit = `${COMMIT}\ncommit ${shellWord(staged)} ${shellWord(file.path)}`;
-    await this.#run(`write ${file.path}`, `${receive({ ...file, path: staged })}\n${commit}`, file.content);
+    await this.#run(`write ${file.path}`, `${receive({ ...file, path: staged })}\n${keepReaders(file)}\n${commit}`, file.content);
+  }
+
+  /** Lets the components of the host's file and of the folder's read what they name. A deploy keeps the rest, for its way back. */
+  async grantAccess(others: 'keep' | 'revoke'): Promise<void> {
+    const { machines, configDir, text } = this.#folder;
+    const machine = machines.find(({ name }) => name === this.name) ?? this.machine;
+    const readers = readersOf(machine, configDir, [...new Set([this.machine.facts.yaml ?? text, text])]);
+    if (readers === undefined) return;
+    const unneeded = others === 'keep' ? [] : machine.files.map(({ path }) => path).filter((path) => !readers.has(path));
+    const script = accessScript(readers, unneeded);
+    // It grows with the number of files, so it would not fit into a command line.
+    if (script !== '') await this.#run('set the permissions of its files', 'eval "$(cat)"', utf8Encode(script));
   }
 
   /** @returns the path of the copy */
@@ -129,7 +142,7 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
   async stage(path: string, yaml: string): Promise<void> {
     const content = utf8Encode(yaml);
     const prune = `find "$etc" -maxdepth 1 -name '.staged-*.yaml' -mtime +0 -delete || true`;
-    await this.#run(`write ${YAML}`, `${receive({ path, content, mode: 0o644 })}\n${prune}`, content);
+    await this.#run(`write ${YAML}`, `${receive({ path, content })}\n${prune}`, content);
   }
 
   /** @param as `edited` if it contains an edit that was made on the host, which must stay recognisable */
@@ -197,7 +210,12 @@ export const stagedName = (): string => `.staged-${randomBytes(4).toString('hex'
 
 const commitYaml = (staged: string): string => `${COMMIT}\ncommit ${staged} ${YAML}`;
 
+/** Follows `receive`. A renewed file stays readable for its group without a gap, and a new one is private from the start. */
+const keepReaders = ({ path, mode }: MachineFile): string => `old="$etc"/${shellWord(path)}
+if ${path.endsWith('.service') ? 'false' : IS_PRIVATE}; then chmod ${(mode & 0o700).toString(8)} "$file"; else chmod ${mode.toString(8)} "$file"; fi
+if [ -n "$(find "$old" ! -gid 0 -perm -g=r 2>/dev/null)" ]; then chgrp "$(stat -c %g "$old")" "$file"; chmod g=rX "$file"; fi`;
+
 /** A lost connection looks like the end of the input, so the size is checked. */
-const receive = ({ path, content, mode }: MachineFile): string => `file="$etc"/${shellWord(path)}
+const receive = ({ path, content }: Omit<MachineFile, 'mode'>): string => `file="$etc"/${shellWord(path)}
 mkdir -p "$(dirname "$file")"; rm -f "$file"; cat > "$file"
-[ "$(wc -c < "$file")" -eq ${content.length} ]; chmod ${mode.toString(8)} "$file"; sync "$file"`;
+[ "$(wc -c < "$file")" -eq ${content.length} ]; sync "$file"`;
