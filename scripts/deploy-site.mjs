@@ -1,5 +1,5 @@
 // What the benchmark and the tests of deploys share: a web server with broken versions, Debian's nginx, and 50 requests a second.
-import { get } from 'node:http';
+import { Agent, get } from 'node:http';
 
 export const BROKEN = ['crashes', 'hangs', 'answers-503', 'lacks-env-file', 'fails-migration'];
 const REQUEST_EVERY_MS = 20;
@@ -39,33 +39,55 @@ export const componentsOf = (version, web) => ({
 /** It reads nginx.conf of its working directory. */
 export const NGINX = ['/usr/sbin/nginx', '-e', 'stderr', '-p', '.', '-c', 'nginx.conf'];
 
+/** It keeps its connections to the instances open for the requests below /kept. */
 export const nginxConfig = (listen, upstreamFile, settings = '') => `
 daemon off; pid nginx.pid; error_log stderr; events {}
 http {
   access_log off; ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`).join(' ')}
   upstream web { include ${upstreamFile}; }
-  server { listen ${listen}; location / { proxy_pass http://web; ${settings} } }
+  upstream kept { include ${upstreamFile}; keepalive 8; }
+  server {
+    listen ${listen}; ${settings}
+    location / { proxy_pass http://web; }
+    location /kept { proxy_pass http://kept; proxy_http_version 1.1; proxy_set_header Connection ""; }
+  }
 }`;
 
-/** Resolves with the `version` that answered, or with the `failure` if no 200 came in time. */
-export const request = (url) =>
+/**
+ * Resolves with the `version` that answered, or with the `failure` if no 200 came in time. A server may close an idle connection
+ * just as a request is sent on it. That request alone is sent again, as a browser does, and is marked `isRepeated`.
+ */
+export const request = (url, agent = false) =>
   new Promise((resolve) => {
     const fail = (cause) => resolve({ failure: `${new Date().toISOString()} ${url}: ${cause}` });
-    get(url, { agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }, (response) => {
+    const sent = get(url, { agent, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }, (response) => {
       const { statusCode } = response;
-      response.toArray().then((chunks) => (statusCode === 200 ? resolve({ version: chunks.join('') }) : fail(statusCode)), fail);
-    }).on('error', fail);
+      response
+        .toArray()
+        .then(
+          (chunks) =>
+            statusCode === 200 ? resolve({ version: chunks.join(''), isReused: sent.reusedSocket }) : fail(statusCode),
+          fail,
+        );
+    }).on('error', async (error) => {
+      if (!sent.reusedSocket || sent.res || !['ECONNRESET', 'EPIPE'].includes(error.code)) return fail(error);
+      resolve({ ...(await request(url)), isRepeated: true });
+    });
   });
 
-/** The URLs take turns. The rate is fixed, so that requests that hang do not slow it down. */
+/** The URLs take turns, and those that end in /kept use keep-alive. The rate is fixed, so that requests that hang do not slow it down. */
 export function startLoad(urls) {
   const requests = [];
-  const timer = setInterval(() => requests.push(request(urls[requests.length % urls.length])), REQUEST_EVERY_MS).unref();
+  const agent = new Agent({ keepAlive: true });
+  const send = (url) => request(url, url.endsWith('/kept') && agent);
+  const timer = setInterval(() => requests.push(send(urls[requests.length % urls.length])), REQUEST_EVERY_MS).unref();
   const stop = async () => {
     clearInterval(timer);
     const answers = await Promise.all(requests);
     const serves = [...new Set(answers.slice(-10).map(({ version = 'nothing' }) => version))];
-    return { sent: answers.length, failures: answers.flatMap(({ failure }) => failure ?? []), serves };
+    const [reused, repeated] = ['isReused', 'isRepeated'].map((mark) => answers.filter((each) => each[mark]).length);
+    agent.destroy();
+    return { sent: answers.length, reused, repeated, failures: answers.flatMap(({ failure }) => failure ?? []), serves };
   };
   return { stop };
 }

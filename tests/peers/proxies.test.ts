@@ -32,7 +32,7 @@ function componentsOf(site: Site, version: string): object {
   };
 }
 
-test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no request even without retries', async ({
+test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no request without retries by the proxy, also with keep-alive', async ({
   site,
 }) => {
   const [nginx, haproxy, prometheus] = [site.port + 2, site.port + 3, site.port + 4];
@@ -58,10 +58,11 @@ test('nginx, HAProxy and Prometheus follow the instances, and a deploy fails no 
   const pidsBehind = async (port: number) => new Set([(await request(port)).pid, (await request(port)).pid]).size;
   for (const port of [nginx, haproxy]) await expect.poll(() => pidsBehind(port)).toBe(2);
 
-  const load = startLoad([nginx, haproxy].map((port) => `http://127.0.0.1:${port}/`));
+  const load = startLoad([nginx, haproxy].flatMap((port) => ['', 'kept'].map((path) => `http://127.0.0.1:${port}/${path}`)));
   expect(await site.apply(componentsOf(site, 'v2'))).toMatchObject({ code: 0 });
   expect(await site.apply(componentsOf(site, 'broken'))).toMatchObject({ code: 1 });
-  expect(await load.stop()).toMatchObject({ failures: [] });
+  const { failures, reused } = await load.stop();
+  expect([failures, reused > 0]).toEqual([[], true]);
   for (const port of [nginx, haproxy]) expect([await pidsBehind(port), (await request(port)).version]).toEqual([2, 'v2']);
 
   const targets = async () => {

@@ -1,5 +1,6 @@
 // A fleet that `reknit install` has set up serves 50 requests a second through everything that an operator does to it. Each machine
-// has an nginx with default settings. The requests go to all of them in turn, except to one that is about to be turned off.
+// has an nginx. Half of the requests use keep-alive, before and behind it.
+// They go to all of them in turn, except to one that is about to be turned off.
 // Each writes to a PostgreSQL through its proxy, and each deploy migrates that.
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -102,9 +103,12 @@ async function deploy(version: string, whenCutOff = 'run'): Promise<void> {
 }
 
 const writeFronts = (hosts: readonly MachineName[]): void =>
-  writeFileSync(site.atDesk('fronts'), JSON.stringify(hosts.map((host) => `http://${ADDRESSES[host]}/`)));
+  writeFileSync(
+    site.atDesk('fronts'),
+    JSON.stringify(hosts.flatMap((host) => ['', 'kept'].map((path) => `http://${ADDRESSES[host]}/${path}`))),
+  );
 
-async function takeOutcome(): Promise<{ sent: number; failures: string[]; serves: string[] }> {
+async function takeOutcome(): Promise<{ sent: number; repeated: number; failures: string[]; serves: string[] }> {
   const from = load.output.length;
   load.signal('SIGUSR2');
   return JSON.parse(await load.said(/(\{.*\})\n/, from));
@@ -122,8 +126,10 @@ async function phase(title: string, version: string, work: () => Promise<unknown
   await work();
   const seconds = (performance.now() - begun) / 1000;
   await sleep(AFTERMATH_MS);
-  const { sent, failures, serves } = await takeOutcome();
-  console.log(`${title}: ${seconds.toFixed(1)} s, ${failures.length} of ${sent} requests failed`);
+  const { sent, repeated, failures, serves } = await takeOutcome();
+  console.log(
+    `${title}: ${seconds.toFixed(1)} s, ${failures.length} of ${sent} requests failed, ${repeated} met a closed connection`,
+  );
   expect.soft({ failures: failures.slice(0, 5), serves }, title).toEqual({ failures: [], serves: [version] });
   if (!SWITCHES_OVER.test(title)) expect.soft(readFileSync(errors, 'utf8').slice(0, 500), title).toBe('');
 }
