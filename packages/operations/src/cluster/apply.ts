@@ -1,6 +1,7 @@
 // `apply`, `scale` and `restart`, for one host or for all. Each computes what its hosts are to run, and change.ts carries that out.
 import { isDeepStrictEqual } from 'node:util';
 import type { ProcessComponent } from '@reknit/drivers';
+import { isFront } from '@reknit/drivers';
 import type { Declaration } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { plural } from '../common/format.js';
@@ -188,7 +189,13 @@ export async function restartComponent(directory: string, name: string, options:
   return { ...result, behind: [...behind.values()] };
 }
 
-export function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {
+export function requireScalable(component: ProcessComponent, instances: number): void {
+  const { name, ports, observe, policy, replication } = component;
+  if (instances > 1 && isFront(component)) throw invalidError(`${name} has one instance on each host`, 'more need more hosts');
+  if (instances > 1 && replication !== undefined && policy.hosts !== undefined)
+    throw invalidError(`${name} has one instance on each of its hosts`, 'change its  hosts:  and use  reknit apply --fleet');
+  if (instances > 1 && policy.oncePerFleet)
+    throw invalidError(`${name} runs once for the fleet`, `to run it again, use  reknit restart ${name}`);
   if (observe !== undefined) throw new OperationError(`${name} is only observed`, 'scale it where it is started', 'invalid');
   if (ports.length === 0 || ports.length >= instances) return;
   throw new OperationError(
