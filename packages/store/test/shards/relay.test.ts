@@ -81,6 +81,31 @@ describe('a member without a replica', () => {
     cluster.until(() => watch.failure?.code === Status.unavailable, 'the stream ends', 500);
   });
 
+  it.each([0, 30_000])('turns away from a replica that is cut off from the others after %i ms of rest', (restMs) => {
+    const { cluster, at, client, server } = relaying();
+    const others = cluster.holders().slice(1);
+    const stuck = new WatchClient(at, { metadata }).create(keys('a'));
+    cluster.run(100 + restMs);
+    for (const { name } of others) cluster.world.cut(server.name, name, { direction: 'both' });
+    cluster.until(() => stuck.failure !== undefined, 'the watch ends', 8000);
+    expect(stuck.failure).toEqual({ code: Status.unavailable, message: 'etcdserver: request timed out' });
+    const resumed = new WatchClient(at, { metadata }).create(keys('a'));
+    for (let version = 1; version <= 4; version++) {
+      cluster.run(700);
+      expect(client.put(keys('a')).failure).toBeUndefined();
+      expect(client.range(keys('a')).value?.kvs[0]?.version).toBe(version);
+    }
+    cluster.until(() => resumed.answers.flatMap(({ events }) => events).length === 4, 'the new watch has all events');
+  });
+
+  it('relays a serializable read to the last replica of a shard', () => {
+    const { cluster, client } = relaying();
+    client.put(keys('a'));
+    for (const { machine } of cluster.holders().slice(1)) machine.kill();
+    cluster.run(5000);
+    expect(client.range({ key: bytes('a'), serializable: true }).value?.count).toBe(1);
+  });
+
   it('gives up when no replica is reachable, and describes that', () => {
     const cluster = new ShardedCluster(3).create(1, 1);
     const [holder, at] = [cluster.holders()[0]!, cluster.outsider()];

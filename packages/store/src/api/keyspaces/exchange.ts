@@ -35,6 +35,8 @@ export interface ShardRequest {
   readonly request: Uint8Array;
   /** This member's replica is asked before any other. */
   readonly first?: NodeId | undefined;
+  /** A replica without a leader declines the relayed call, because it may be cut off from others that serve. */
+  readonly mayDecline?: boolean | undefined;
 }
 
 export function unarySink(reply: UnaryReply): Sink {

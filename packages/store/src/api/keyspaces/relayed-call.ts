@@ -1,6 +1,7 @@
 // The two ends of a call that a member relays to another, which holds its shard. A call takes at most this one hop.
 //
-// open: `u32 shard | string path | bool requires leader | string peer`, followed by the request unless the call is bidirectional
+// open: `u32 shard | string path | bool requires leader | string peer | bool may decline`, followed by the request unless the call is
+//       bidirectional. Versions up to 0.3.0 neither write nor read the last field.
 // end:  `u8 status | string message`
 import { ByteReader, ByteWriter, copyOf, EMPTY_BYTES, equalBytes, sharedCopyOf, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
@@ -17,6 +18,9 @@ const QUEUED_REQUEST_BYTES_MAX = 8 * 1024 * 1024;
 /** While more than this waits for the links, a large answer is refused. A stream needs no limit, because it waits for its queue. */
 const QUEUED_ANSWER_BYTES_MAX = 128 * 1024 * 1024;
 const SMALL_ANSWER_BYTES_MAX = 64 * 1024;
+
+/** These calls wait for events without a time limit, so they would never leave a replica that is cut off. */
+const WAITS_FOR_EVENTS = /\/(?:Watch|LeaseKeepAlive|Lock|Campaign|Observe)$/;
 
 /** The status of a call that has succeeded. */
 const END_OK = new ByteWriter().u8(Status.ok).string('').copy();
@@ -64,7 +68,8 @@ export class OutgoingCall implements ChannelHandlers, Source {
     // A write or a snapshot would be given up for a mere suspicion. Reads, watches and keep-alives lose nothing by starting again.
     this.#channel = relay.open(peer, this, this.#repeatable && method.kind !== 'server-stream' ? 'breaks' : 'waits');
     const head = sent.head.reset().u32(call.shard).bytes(sent.path.encode(call.path)).bool(call.requiresLeader);
-    this.#channel.send(Signal.open, sharedCopyOf(head.bytes(sent.peer.encode(call.peer)).view()));
+    head.bytes(sent.peer.encode(call.peer)).bool(call.mayDecline === true);
+    this.#channel.send(Signal.open, sharedCopyOf(head.view()));
     if (!isBidirectional) this.#channel.sendMessage([call.request]);
   }
 
@@ -123,6 +128,7 @@ export class IncomingCall implements ChannelHandlers, Sink {
   /** A call that waits for its request. */
   #opened: Opened | undefined;
   #local: LocalCall | undefined;
+  #unmonitor: (() => void) | undefined;
 
   constructor(replicaFor: ReplicaFor, relay: Pick<Relay, 'queuedBytes'>, methods: Services, channel: () => Channel) {
     this.#replicaFor = replicaFor;
@@ -143,6 +149,7 @@ export class IncomingCall implements ChannelHandlers, Sink {
   }
 
   onBroken(): void {
+    this.#unmonitor?.();
     this.#local?.cancel();
   }
 
@@ -172,14 +179,21 @@ export class IncomingCall implements ChannelHandlers, Sink {
       path: received.path.decode(reader.bytesView()),
       requiresLeader: reader.bool(),
       peer: `${this.#channel().peer} ${received.peer.decode(reader.bytesView())}`,
+      mayDecline: reader.remaining > 0 && reader.bool(),
     };
     if (this.#methods.get(this.#opened.path)?.kind === 'bidirectional') this.#begin(this.#opened, EMPTY_BYTES);
   }
 
-  #begin({ shard, path, requiresLeader, peer }: Opened, request: Uint8Array): void {
+  #begin({ shard, path, requiresLeader, peer, mayDecline }: Opened, request: Uint8Array): void {
     const replica = this.#replicaFor(shard, path);
     const method = this.#methods.get(path);
     if (replica === undefined || method === undefined) return this.#finish(Signal.refused, EMPTY_BYTES);
+    if (mayDecline && replica.group.lacksLeader) return this.#finish(Signal.refused, EMPTY_BYTES);
+    if (WAITS_FOR_EVENTS.test(path)) {
+      // A client that has not asked for `noLeader` would give up after it, but resumes after a time-out.
+      const failure = requiresLeader ? EtcdErrors.noLeader : EtcdErrors.timeout;
+      this.#unmonitor = replica.group.leaderMonitor.add(() => this.#local?.abort(failure));
+    }
     if (method.kind === 'bidirectional') this.#channel().send(Signal.accepted);
     this.#local = new LocalCall(replica, { shard, path, requiresLeader, peer, request }, this);
     this.#local.begin(method);
@@ -187,6 +201,7 @@ export class IncomingCall implements ChannelHandlers, Sink {
 
   #finish(signal: number, payload: Uint8Array): void {
     const channel = this.#channel();
+    this.#unmonitor?.();
     channel.send(signal, payload);
     channel.finish();
   }

@@ -16,6 +16,11 @@ import { OutgoingCall } from './relayed-call.js';
 /** After all replicas were asked in vain, the call waits this long for a newer table or link. */
 const RETRY_AFTER: Millis = 25;
 
+/** A replica that did not take a call is asked last for this long. */
+const AVOID_FOR: Millis = 1000;
+/** The time until which a member avoids each such replica. Every member has its own copy of a shard's record. */
+const avoided = new WeakMap<ShardRecord, Map<NodeId, Millis>>();
+
 /** These ask about the replica of the member that is called, so even one that is about to go answers them. */
 const ABOUT_THE_REPLICA = /^\/etcdserverpb\.Maintenance\/(?:Status|Hash|HashKV)$/;
 
@@ -36,9 +41,9 @@ export function servingReplica({ shards }: ApiMember, shard: number): Replica | 
   return replica !== undefined && isListed && isServing(replica) ? replica : undefined;
 }
 
-/** The preferred leader comes first, which saves a hop. A replica that is leaving or damaged comes last. */
+/** The preferred leader comes first, which saves a hop. A replica that is leaving, damaged or avoided comes last. */
 export function relayTarget(
-  { shards, self }: ApiMember,
+  { shards, self, runtime }: ApiMember,
   shard: ShardRecord,
   asked: readonly NodeId[] = [],
   first?: NodeId,
@@ -47,7 +52,10 @@ export function relayTarget(
     ({ member }) => member !== self.nodeId && !asked.includes(member) && shards.answers(member),
   );
   const named = peers.find(({ member }) => member === first);
-  return (named ?? peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
+  const until = avoided.get(shard);
+  const isAvoided = (member: NodeId): boolean => until?.has(member) === true && until.get(member)! > runtime.clock.now();
+  const fit = peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true && !isAvoided(member));
+  return (named ?? fit ?? peers[0])?.member;
 }
 
 export class ShardCall implements Source, Sink {
@@ -92,7 +100,7 @@ export class ShardCall implements Source, Sink {
     const passesOn = shard.move?.from === self.nodeId && !ABOUT_THE_REPLICA.test(path);
     const prefersLocal = local !== undefined && (first === undefined ? !passesOn : first === self.nodeId);
     const peer = prefersLocal ? undefined : relayTarget(this.#member, shard, this.#asked, first);
-    if (peer !== undefined) return this.#relayTo(peer);
+    if (peer !== undefined) return this.#relayTo(peer, shard);
     if (local === undefined) return this.#wait();
     const call = new LocalCall(local, this.#call, this);
     this.#source = call;
@@ -150,12 +158,15 @@ export class ShardCall implements Source, Sink {
     this.#sink.end(isDeleted ? DELETED : failure);
   }
 
-  #relayTo(peer: NodeId): void {
+  #relayTo(peer: NodeId, shard: ShardRecord): void {
     this.#asked.push(peer);
     this.#keepRequest();
     const call: Source = new OutgoingCall(this.#member.shards.relay, peer, this.#method, this.#call, this, {
       accepted: () => this.#held?.release(() => call),
-      retry: this.begin,
+      retry: () => {
+        avoided.set(shard, (avoided.get(shard) ?? new Map()).set(peer, this.#member.runtime.clock.now() + AVOID_FOR));
+        this.begin();
+      },
     });
     this.#source = call;
   }
@@ -168,6 +179,8 @@ export class ShardCall implements Source, Sink {
     this.#asked = [];
     this.#source = undefined;
     this.#keepRequest();
+    // No replica has a leader. Each can still serve a serializable read, or wait for the election.
+    this.#call = { ...this.#call, mayDecline: false };
     runtime.clock.after(RETRY_AFTER, this.begin);
   }
 
@@ -178,6 +191,7 @@ export class ShardCall implements Source, Sink {
     const { shard, path, requiresLeader, peer, request, first } = this.#call;
     // A lock or a stream may wait for hours, and would keep a whole slab alive.
     const isBrief = this.#method.kind === 'unary' && path.startsWith('/etcdserverpb.KV/');
-    this.#call = { shard, path, requiresLeader, peer, request: isBrief ? sharedCopyOf(request) : copyOf(request), first };
+    const kept = isBrief ? sharedCopyOf(request) : copyOf(request);
+    this.#call = { shard, path, requiresLeader, peer, request: kept, first, mayDecline: first === undefined };
   }
 }
