@@ -5,11 +5,12 @@
 // abstract socket namespace excludes versions up to 0.3.0, and outlasts the removal of the file, but only within one network namespace.
 // macOS and the BSDs have only the flock, and Windows has a named pipe. The content of the file only tells people who holds it.
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
 import { basename, dirname } from 'node:path';
 import { attempt, messageOf } from '@reknit/base';
+import { DiskError } from '../disk.js';
 import { mapErrors } from './disk-error.js';
 import { writeOwnFile } from './trusted-files.js';
 
@@ -90,24 +91,30 @@ function lockFile(path: string): Lock | undefined {
 
 function bindAndLock(name: string, path: string): Lock | undefined {
   const socket = bind(name);
-  if (socket === undefined || process.platform === 'win32') return socket;
+  if (process.platform === 'win32' || (socket === undefined && canBind())) return socket;
   const { O_CREAT, O_NOFOLLOW, O_RDWR } = fs.constants;
   let file: number;
   try {
     // Node.js adds O_CLOEXEC, so no child keeps the lock after its holder has exited.
     file = fs.openSync(path, O_RDWR | O_CREAT | O_NOFOLLOW, 0o600);
   } catch (error) {
-    socket.close();
+    socket?.close();
     throw error;
   }
   const close = (): void => {
-    socket.close();
+    socket?.close();
     fs.closeSync(file);
   };
   try {
     if (flock(file)) return { close };
   } catch (error) {
-    return { close, weakness: messageOf(error) };
+    if (socket !== undefined) return { close, weakness: messageOf(error) };
+    close();
+    throw new DiskError(
+      'io',
+      path,
+      `it cannot be locked, because this runtime binds no abstract socket, and ${messageOf(error)}`,
+    );
   }
   close();
   return undefined;
@@ -127,6 +134,13 @@ function flock(file: number): boolean {
   // BusyBox exits with 1 after any failure, but is silent only about a lock that is taken.
   if (status === 0 || (status === 1 && !stderr.includes('flock:'))) return status === 0;
   throw new Error(stderr.trim() || `flock has exited with ${signal ?? status}`);
+}
+
+/** A failed bind tells its cause only later, so an unused name shows whether any would fail. Bun refuses all names of this length. */
+function canBind(): boolean {
+  const probe = bind(`\0reknit-probe-${randomUUID()}`.padEnd(NAME_BYTES, '\0'));
+  probe?.close();
+  return probe !== undefined;
 }
 
 function bind(name: string): Lock | undefined {

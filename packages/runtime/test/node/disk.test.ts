@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import { Server } from 'node:net';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -111,6 +112,21 @@ test.runIf(spawnSync('unshare', [...CONTAINER, 'true']).status === 0)('a lock ex
   expect([tryInContainer(), lockWarning(lock)]).toEqual([expect.stringContaining('false'), undefined]);
   release();
   expect(tryInContainer()).toContain('true');
+});
+
+test('a runtime that binds no abstract socket, such as Bun, locks the file alone or says why it cannot', async () => {
+  const lock = `${directory}/lock`;
+  const listen = vi.spyOn(Server.prototype, 'listen').mockReturnThis();
+  onTestFinished(() => listen.mockRestore());
+  const release = borrowLock(lock) as () => void;
+  expect(await runScript(LOCKER, lock).line()).toBe('false');
+  release();
+  expect(await runScript(LOCKER, lock).line()).toBe('true');
+  expect(borrowLock(lock)).toBe('held-elsewhere');
+  fs.writeFileSync(`${directory}/flock`, '#!/bin/sh\necho "flock: No locks available" >&2; exit 1', { mode: 0o755 });
+  vi.stubEnv('PATH', directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(() => borrowLock(lock)).toThrow(/binds no abstract socket, and flock: No locks/);
 });
 
 test('a child that outlives the holder does not keep the lock', async () => {
