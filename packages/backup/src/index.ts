@@ -12,6 +12,7 @@ export { type BackupKey, fingerprintOf, readKeyFile, readKeyFiles } from './form
 export type { Keys, Repository } from './format/framing.js';
 export { type KeyOfFile, keyInUse, readKeyOfFile } from './format/key-of-file.js';
 export { isSameHistory, newestRestorable, rivalsOf } from './history.js';
+export { derivedMemory } from './keyspaces/derived-memory.js';
 export { pruneWithKeyspaces } from './keyspaces/expired.js';
 export {
   findKeyspaces,

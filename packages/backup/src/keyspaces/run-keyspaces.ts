@@ -51,7 +51,7 @@ export async function runClusterBackup(options: ClusterBackupOptions): Promise<v
 export async function backupShardsNow(options: BackupNowOptions & ShardAccess): Promise<number> {
   const { client, memory, connectShard, clock = systemClock, signal = new AbortController().signal } = options;
   const [keyspaces, known] = await Promise.all([listKeyspaces(client, signal), memory.recall(signal)]);
-  if (keyspaces.length === 0 || known === undefined) return 0;
+  if (known === undefined) return 0;
   const guarded = new GuardedStorage(options.storage, known.place);
   await keepManifest(guarded, await guarded.list(signal), { history: known.history, keyspaces, now: clock.wall() }, signal);
   // A shard that is lost must not keep the others from being stored.

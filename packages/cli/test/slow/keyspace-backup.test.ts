@@ -462,3 +462,26 @@ test('a shard that was recovered empty is backed up again, and its older backup 
   expect(await restoreInto(member, 'orders', '--as', 'new')).toMatchObject({ code: 0 });
   for (const name of ['old', 'new']) expect(await valuesIn(member, name)).toEqual([name]);
 });
+
+test('a backup by hand holds the keyspaces of each night, also in a folder that was emptied', async () => {
+  const { client, endpoint } = await memberWithOrders();
+  const byHand = async (command: string): Promise<void> =>
+    expect(await onPlace(command, '--endpoints', endpoint)).toEqual({ code: 0, text: expect.any(String) });
+  await byHand('now');
+  rmSync(place, { recursive: true });
+  await byHand('now');
+  await client.keyspace('orders').put(KEYS[0], 'second');
+  for (const command of ['now', 'list', 'verify']) await byHand(command);
+  expect(await valuesIn(await restored(), 'orders')).toEqual(KEYS.map((_, at) => (at === 0 ? 'second' : 'first')));
+  await client.keyspaces.delete('orders');
+  await byHand('now');
+  expect(await (await restored()).client.keyspaces.list()).toEqual([]);
+});
+
+test('a backup by hand joins the history of a continuous one that it does not know of', async () => {
+  const { member, backup } = await backedUpOrders();
+  expect(await onPlace('now', '--endpoints', member.endpoint)).toMatchObject({ code: 0 });
+  for (const key of KEYS) await member.client.keyspace('orders').put(key, 'second');
+  await backup.caughtUp();
+  expect(await valuesIn(await restored(), 'orders')).toEqual(KEYS.map(() => 'second'));
+});

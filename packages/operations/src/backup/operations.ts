@@ -6,6 +6,7 @@ import {
   BackupError,
   backupNow,
   backupShardsNow,
+  derivedMemory,
   type Materialized,
   materialize,
   type PlaceMemory,
@@ -14,7 +15,8 @@ import {
   readKeyFiles,
   removeBranch,
 } from '@reknit/backup';
-import { type Client, EtcdError } from '@reknit/client';
+import { type Client, Code, EtcdError } from '@reknit/client';
+import { isInS3 } from '@reknit/config';
 import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { connectTo } from '../cluster/connections.js';
@@ -88,17 +90,24 @@ export async function storeBackup(
   const repository = await openRepository(declared, options);
   const scratchDirectory = scratchOf(options, cluster);
   let shards = 0;
-  const store = async (memory?: PlaceMemory): ReturnType<typeof backupNow> => {
-    const work = { ...repository, client, scratchDirectory, newBranch, newPlace, onProgress };
+  const work = { ...repository, client, scratchDirectory, newBranch, newPlace, onProgress };
+  const store = async (memory: PlaceMemory | undefined): ReturnType<typeof backupNow> => {
     const stored = await backupNow({ ...work, memory });
-    if (memory === undefined) await warnOfLeftOut(client, 'a backup in a place that is not declared');
-    else shards = await backupShardsNow({ ...work, memory, connectShard: (keyspace) => connectTo(cluster, { keyspace }) });
+    if (memory !== undefined)
+      shards = await backupShardsNow({ ...work, memory, connectShard: (keyspace) => connectTo(cluster, { keyspace }) });
     return stored;
   };
-  if (newPlace === true && cluster.dataDir === undefined)
-    throw invalidError('--new-place needs the directory of the cluster', 'run it on one of its hosts, with REKNIT_DATA set');
-  const remembers = newPlace === true || declaresPlace(cluster, declared);
-  const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
+  // etcd would put the record among the keys of its clients.
+  if (newPlace === true && cluster.dataDir === undefined) await client.configuration.show().catch(refuseEtcd);
+  const endpoint = declaresPlace(cluster, declared) ? declared.endpoint : (declared.endpoint ?? options.s3Endpoint);
+  const remembered = {
+    to: isInS3(declared.to) ? declared.to : resolve(declared.to),
+    ...(endpoint === undefined ? {} : { endpoint }),
+  };
+  const { name, branch, revision, bytes, time } =
+    newPlace === true || declaresPlace(cluster, declared)
+      ? await withPlaceMemory(cluster, remembered, store)
+      : await store(await derivedMemory(work));
   return {
     place: repository.storage.place,
     file: name,
@@ -109,6 +118,11 @@ export async function storeBackup(
     shards,
     encrypted: repository.key !== undefined,
   };
+}
+
+function refuseEtcd(error: unknown): never {
+  if (!(error instanceof EtcdError && error.code === Code.unimplemented)) throw error;
+  throw invalidError('--new-place is for the continuous backup of Reknit, and this is an etcd', 'leave it out');
 }
 
 /** Writes one plain snapshot, as etcdctl does. */
