@@ -65,7 +65,7 @@ ${table(ofAgent)}
 
 ## Member
 
-A member serves these on its client port, with the usual \`process_*\` and \`nodejs_*\` metrics. The label \`keyspace\` of a shard is its address, such as \`orders/7\`.
+A member serves these on its client port, with the usual \`process_*\` and \`nodejs_*\` metrics unless it is embedded. One with a backup of its own adds the \`reknit_backup_*\` above. The label \`keyspace\` of a shard is its address, such as \`orders/7\`.
 
 ${table(named('reknit_'))}
 

@@ -6,9 +6,12 @@ import { rethrow } from './cli-error.js';
 export * from '@reknit/client';
 export type { Soak, SoakFault, SoakOptions, SoakReport, StallSoak, StallSoakOptions } from '@reknit/drill/soak';
 export {
+  type BackupOptions,
+  type BackupState,
   directoryStorage,
   type EmbeddedMember,
   type EmbeddedMemberOptions,
+  type MemberEnd,
   type MemberStorage,
   memoryStorage,
   StartError,

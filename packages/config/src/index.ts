@@ -1,6 +1,7 @@
 // What a program needs to use a configuration. It loads neither valibot nor yaml: `@reknit/config/read` reads the file.
 export { closestWord } from './closest-word.js';
 export { type Front, frontsOf } from './fronts.js';
+export { storageFlagsOf } from './member-flags.js';
 export {
   BACKUP_DEFAULTS,
   HEARTBEAT_EVERY_MS,

@@ -1,4 +1,6 @@
 // Reads reknit.yaml. The file is used only if all of it is right. Otherwise every mistake is reported with its position.
+import { type BackupSettings, backup } from './schema/backup.js';
+import { type ClusterSettings, clusterSettings } from './schema/cluster.js';
 import type { ComponentFields } from './schema/component.js';
 import { type FileOf, fileSchema } from './schema/file.js';
 import { componentOf, type Kinds } from './schema/kinds.js';
@@ -29,6 +31,24 @@ export function parseFile<File>(schema: Schema<File>, text: string, directory: s
   const { problems, warnings } = reader;
   if (file === undefined || problems.length > 0) return { ok: false, problems };
   return { ok: true, file, ...(warnings.length === 0 ? {} : { warnings }) };
+}
+
+interface Sections {
+  readonly backup: BackupSettings;
+  readonly cluster: ClusterSettings;
+}
+
+const SECTIONS: { readonly [Name in keyof Sections]: Schema<Sections[Name]> } = { backup, cluster: clusterSettings };
+
+/** Reads one section on its own, for a member that gets it as a flag or an option. */
+export function parseSection<Name extends keyof Sections>(
+  name: Name,
+  text: string,
+  directory: string,
+): { readonly ok: true; readonly value: Sections[Name] } | { readonly ok: false; readonly problem: string } {
+  const parsed = parseFile<Sections[Name]>(SECTIONS[name], text, directory);
+  if (parsed.ok) return { ok: true, value: parsed.file };
+  return { ok: false, problem: parsed.problems.map((each) => `${each.path || 'it'} ${each.text}`).join('; ') };
 }
 
 /** Characters without width, and spaces other than the plain one. A byte order mark may begin the file. */

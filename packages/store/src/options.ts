@@ -75,6 +75,8 @@ export interface MemberOptions {
   readonly token: string;
   /** `existing`: a member with an empty directory joins a cluster that has announced it (`joinCluster`). Default `new`. */
   readonly initialClusterState?: 'new' | 'existing';
+  /** With `existing`, the member needs no announcement, and replaces an unreachable member of its name. */
+  readonly joinsByName?: boolean;
   /** All members and agents of the cluster share this secret. */
   readonly secret: ClusterSecret;
   /** The addresses to listen on for peers, each as `host:port`. */

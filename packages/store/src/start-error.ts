@@ -41,7 +41,7 @@ export class StartError extends Error {
 
 /** This is the cure if other members are known to run. */
 export const JOIN_AS_NEW_MEMBER =
-  'keep this directory and let the member join as a new one: on a member that runs, use  reknit member remove NAME  and  reknit member add NAME --peer-urls URL , then start it with --initial-cluster-state existing and another, empty --data-dir';
+  'keep this directory and let the member join as a new one: start it with --join and another, empty --data-dir';
 
 /** This is the cure if this may be the only member. */
 export const REPLACE_OR_RESTORE: string = `${JOIN_AS_NEW_MEMBER}; if it is the only member, restore the whole directory from a backup instead, into another place: this one may hold later writes`;

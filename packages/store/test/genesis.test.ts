@@ -51,7 +51,7 @@ describe('a cluster begins once', () => {
     cluster.run(3000);
     expect(third!.failures.join()).toMatch(/already initialised/);
     // Advice to begin a new cluster here would destroy the data of the members that run.
-    expect(third!.failures.join()).toMatch(/keep this directory .+ reknit member remove NAME .+ reknit member add NAME/);
+    expect(third!.failures.join()).toMatch(/keep this directory .+ start it with --join/);
     expect(third!.failures.join()).not.toMatch(/new cluster/);
     expect([first!.failures, second!.failures]).toEqual([[], []]);
     expect(callsOf(cluster, cluster.leader()).range({ key: ALL, rangeEnd: ALL }).value?.count).toBe(0);

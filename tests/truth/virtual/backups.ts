@@ -76,7 +76,7 @@ export class Backups {
     return (task, settings, events) => {
       const stopping = new AbortController();
       const scratchDirectory = this.#newPath();
-      const job: Job = { task, settings, endpoints: site.endpoints, tls: undefined, secretFile: '', scratchDirectory };
+      const job: Job = { task, settings, endpoints: site.endpoints, tls: undefined, secret: { file: '' }, scratchDirectory };
       const running = this.#run(job, site, events, stopping).finally(() => this.#jobs.delete(running));
       this.#jobs.add(running);
       return {

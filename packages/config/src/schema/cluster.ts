@@ -51,7 +51,7 @@ const BASIC_FIELDS = {
 };
 const BASIC_KEYS = Object.keys(BASIC_FIELDS);
 
-const settings = convert(
+export const clusterSettings = convert(
   map(
     'a map such as { nodes: 3, protocol: raft }',
     {
@@ -112,12 +112,12 @@ const settings = convert(
 );
 
 /** Holds only the settings that the file states. */
-export type ClusterSettings = Output<typeof settings>;
+export type ClusterSettings = Output<typeof clusterSettings>;
 
 const atTop = group(BASIC_FIELDS);
 const below = group({
   cluster: field(
-    { ...settings, shape: v.nullable(settings.shape) },
+    { ...clusterSettings, shape: v.nullable(clusterSettings.shape) },
     "The store's own nodes. If the file has `components`, the default is none.",
   ),
 });

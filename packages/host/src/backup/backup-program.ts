@@ -14,8 +14,13 @@ const END_WITHIN_MS = 7000;
 /** The members come first, but a busy host must not starve the verification. */
 const VERIFYING_NICENESS = 5;
 
-const connect = ({ endpoints, tls, secretFile }: Job, keyspace: string): Client =>
-  createClient({ endpoints, tls, keyspace, secret: followSecretFile(secretFile, readSecret(secretFile)) });
+const connect = ({ endpoints, tls, secret }: Job, keyspace: string): Client =>
+  createClient({
+    endpoints,
+    tls,
+    keyspace,
+    secret: 'file' in secret ? followSecretFile(secret.file, readSecret(secret.file)) : Buffer.from(secret.hex, 'hex'),
+  });
 
 const PLATFORM: JobPlatform = {
   clock: systemClock,

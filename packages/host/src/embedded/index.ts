@@ -1,3 +1,4 @@
 export { PROTOCOL_NAMES, type ProtocolName, StartError, type StartErrorCode } from '@reknit/store';
-export { type EmbeddedMember, type EmbeddedMemberOptions, startEmbeddedMember } from './start-member.js';
+export type { BackupOptions, EmbeddedMemberOptions } from './options.js';
+export { type BackupState, type EmbeddedMember, type MemberEnd, startEmbeddedMember } from './start-member.js';
 export { directoryStorage, type MemberStorage, memoryStorage } from './storage.js';

@@ -44,15 +44,13 @@ export function memoryStorage(): MemberStorage {
 
 const disksInUse = new WeakSet<Disk>();
 
-/** Gives the storage to one member, until that calls `release`, which it does once. Throws StartError. */
-export function claimStorage(
-  storage: MemberStorage,
-  runtime: Runtime,
-  warn: (text: string) => void,
-): { readonly disk: Disk; readonly release: () => void } {
-  const disk = storage.disk(runtime);
-  if (disk === runtime.disk) return { disk, release: claimDirectory(storage.directory, warn) };
+/**
+ * Gives the storage to one member, until that calls the returned function, which it does once. Throws StartError.
+ * @param directory undefined for storage outside the file system
+ */
+export function claimStorage(directory: string | undefined, disk: Disk, warn: (text: string) => void): () => void {
+  if (directory !== undefined) return claimDirectory(directory, warn);
   if (disksInUse.has(disk)) throw inUseHere('this storage');
   disksInUse.add(disk);
-  return { disk, release: () => void disksInUse.delete(disk) };
+  return () => void disksInUse.delete(disk);
 }

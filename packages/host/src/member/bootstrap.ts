@@ -1,7 +1,6 @@
 // Decides with which members and which token the store is opened. The `--initial-*` flags count until the cluster has begun. From then
 // on the data directory remembers them, so that a member can restart without them or at another address.
-import type { Logger } from '@reknit/runtime';
-import { createNodeDisk } from '@reknit/runtime/node';
+import type { Runtime } from '@reknit/runtime';
 import { type Bootstrap, MEMBER_DEFAULTS, recordedBootstrap } from '@reknit/store';
 import { asBegun } from '../tls/move-to-tls.js';
 import { FlagError } from './flags/flag-values.js';
@@ -14,14 +13,21 @@ export interface ChosenBootstrap extends Bootstrap {
   readonly recorded: boolean;
 }
 
+interface BootstrapSource extends Pick<Runtime, 'disk' | 'log'> {
+  /** Agents and applications pass the token at every start, so another one means a foreign directory. The store then refuses it. */
+  readonly insistsOnToken: boolean;
+}
+
 /** Reads the data directory but writes nothing. Throws FlagError or StartError. */
-export function chooseBootstrap(settings: MemberSettings, log: Logger, warnings: FlagWarning[]): ChosenBootstrap {
-  const recorded = recordedBootstrap({ disk: createNodeDisk(), log }, settings.dataDirectory, settings.name);
+export function chooseBootstrap(
+  settings: MemberSettings,
+  { disk, log, insistsOnToken }: BootstrapSource,
+  warnings: FlagWarning[],
+): ChosenBootstrap {
+  const recorded = recordedBootstrap({ disk, log }, settings.dataDirectory, settings.name);
   const { token } = settings.membership.initial;
   const tokenDiffers = token !== undefined && token !== recorded?.token;
-  // An agent always passes its cluster's token, so a different one means a foreign directory. The store then refuses it.
-  if (recorded === undefined || (tokenDiffers && process.env.REKNIT_LAUNCH !== undefined))
-    return { ...fromFlags(settings, warnings), recorded: false };
+  if (recorded === undefined || (tokenDiffers && insistsOnToken)) return { ...fromFlags(settings, warnings), recorded: false };
   log.log('info', 'this member has run before, so the --initial-* flags are ignored');
   if (tokenDiffers)
     warnings.push(ignoredSetting('--initial-cluster-token', 'the cluster was created with another token and keeps it'));

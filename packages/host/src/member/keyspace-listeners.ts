@@ -5,10 +5,8 @@ import { keyspaceServices, StartError } from '@reknit/store';
 import { type ClientServerOptions, createClientServer } from './client-listeners.js';
 import type { KeyspaceUrls } from './flags/settings.js';
 
-type Server = Omit<BoundGrpcServer, 'boundAddresses'>;
-
 /** Returns a server that listens, counts and closes for `main` and for each keyspace. */
-export function withKeyspaceListeners(main: Server, options: ClientServerOptions, urls: KeyspaceUrls): Server {
+export function withKeyspaceListeners(main: BoundGrpcServer, options: ClientServerOptions, urls: KeyspaceUrls): BoundGrpcServer {
   const servers = Object.entries(urls).map(([keyspace, clientUrls]) => ({
     keyspace,
     server: createClientServer({
@@ -22,6 +20,9 @@ export function withKeyspaceListeners(main: Server, options: ClientServerOptions
   const all = [main, ...servers.map(({ server }) => server)];
   const sum = (field: keyof ServerStatistics): number => all.reduce((total, server) => total + server.statistics()[field], 0);
   return {
+    get boundAddresses() {
+      return main.boundAddresses;
+    },
     async listen() {
       await main.listen();
       for (const { keyspace, server } of servers) {

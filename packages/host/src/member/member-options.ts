@@ -1,4 +1,4 @@
-// Maps the settings of `reknit node` to the options of the store.
+// Maps the settings of a member to the options of the store.
 import { derivedSecret } from '@reknit/base';
 import { createSha256 } from '@reknit/etcd-snapshot/node';
 import { addressOfUrl } from '@reknit/runtime';
@@ -15,6 +15,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     ...settings.limits,
     initialCluster,
     initialClusterState: membership.initial.state,
+    joinsByName: membership.initial.joinsByName,
     token,
     secret: membership.secret ?? derivedSecret(token),
     listenPeers: membership.listenPeerUrls.map(addressOfUrl),
@@ -31,7 +32,6 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     autoCompaction: settings.compaction,
     corruptionChecks: settings.corruptionChecks,
     notServingWhileDefragmenting: settings.defragmentation.stopsServing,
-    supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
     createSha256,
     pagesHome: memberPagesHome,

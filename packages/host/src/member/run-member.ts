@@ -6,7 +6,7 @@ import { chooseBootstrap } from './bootstrap.js';
 import { FlagError } from './flags/flag-values.js';
 import { readMemberCommand } from './flags/read-settings.js';
 import { memberUsage } from './flags/usage.js';
-import { serveMember } from './serve-member.js';
+import { isLaunchedByAgent, serveMember } from './serve-member.js';
 
 /**
  * Runs a member until a signal stops it or it cannot go on, and resolves to the exit code.
@@ -38,8 +38,9 @@ export async function whyStartIsRefused(words: readonly string[]): Promise<strin
     const command = await readMemberCommand(words, {});
     if (command.kind !== 'run') return undefined;
     const { name, dataDirectory } = command.settings;
-    const bootstrap = chooseBootstrap(command.settings, { log: () => undefined }, []);
-    return changedFounders(createNodeDisk(), { ...bootstrap, name, dataDirectory })?.message;
+    const source = { disk: createNodeDisk(), log: { log: () => undefined }, insistsOnToken: isLaunchedByAgent() };
+    const bootstrap = chooseBootstrap(command.settings, source, []);
+    return changedFounders(source.disk, { ...bootstrap, name, dataDirectory })?.message;
   } catch (error) {
     if (error instanceof FlagError || error instanceof StartError) return error.message;
     throw error;

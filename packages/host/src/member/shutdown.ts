@@ -34,7 +34,7 @@ export async function stopMember(member: StoreMember, server: GrpcServer): Promi
   await Promise.all(groups.map((group) => handOver(member, group)));
   const closed = server.close(GRACE_MS);
   await waitUntil(() => groups.every((group) => group.waitingWrites === 0 || !group.hasLeader), DRAIN_MS);
-  member.close();
+  if (!member.closed) member.close();
   await closed;
 }
 

@@ -1,5 +1,6 @@
 // The parts of reknit.yaml that a running agent cannot take up: `cluster`, `fleet` and `tls`.
 import { isDeepStrictEqual } from 'node:util';
+import { storageFlagsOf } from '@reknit/config';
 import { type AgentConfig, addressIn, removalOf, rosterIn } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../common/operation-error.js';
@@ -8,7 +9,7 @@ import { type FleetHost, hostIn, withRecordedHomes } from './fleet-host.js';
 import { changesKeyspacePorts, keyspacePortsOf } from './keyspace-ports.js';
 import { isPerHost, type Layout, withStore } from './layout.js';
 import { changesPlacementFlags, placementFlagsOf } from './placement-flags.js';
-import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
+import { changesStorageFlags } from './storage-flags.js';
 
 const refusal = (what: string, cure: string): OperationError => invalidError(`${what}, which cannot be applied in place`, cure);
 

@@ -1,3 +1,4 @@
+export { storageFlagsOf } from '@reknit/config';
 export { configuredSecret, readAgentConfig } from './agent-config.js';
 export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent-launcher.js';
 export { askAgent, changeRestraints, instancesNamed, UnknownComponent } from './agent-request.js';
@@ -50,7 +51,6 @@ export { namedStartDeclaration, startDeclaration } from './start-declaration.js'
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { announceStopping } from './stop-time.js';
-export { storageFlagsOf } from './storage-flags.js';
 export { type ClusterCallbacks, isAnythingRunning, livesOn, type OpenSettings, SupervisedCluster } from './supervised-cluster.js';
 export { switchOver, unreplicatedBy } from './switchover.js';
 export { type TaskLine, task } from './task.js';

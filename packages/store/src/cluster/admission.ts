@@ -2,19 +2,21 @@
 // incarnation, and only then does it get the data that makes it a member. No other directory can ever act as that member.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Failure } from '@reknit/grpc';
-import { pinned } from '../configuration/changes.js';
+import { type Change, pinned } from '../configuration/changes.js';
 import { type Configuration, configurationOf, type MemberRecord, storedConfiguration } from '../configuration/record.js';
 import type { Group } from '../group/group.js';
 import type { RefusalReason } from '../peers/handshake.js';
 import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
 import type { Genesis, Joined } from '../storage/data-directory.js';
+import { type JoinView, nextJoinStep } from './join-by-name.js';
 
-export interface AdmissionContext {
+export interface AdmissionContext extends JoinView {
   system(): Group | undefined;
   /** Only a voter admits new members. */
   votes(): boolean;
   applied(): Configuration | undefined;
   propose(change: (now: Configuration) => Configuration | undefined, done: (failure: Failure | undefined) => void): void;
+  request(change: Change, done: (failure: Failure | undefined) => void): void;
   cluster(): { readonly clusterId: string; readonly genesis: Genesis | undefined };
 }
 
@@ -41,7 +43,15 @@ export function admit(applicant: Applicant, context: AdmissionContext, answer: (
       (failure) => (failure === undefined ? judge(true) : notReady(failure.message)),
     );
   };
-  system.read({ ready: () => judge(false), failed: ({ message }) => notReady(message) });
+  const announce = (): void => {
+    const now = context.applied();
+    const step = applicant.byName && now !== undefined ? nextJoinStep(now, applicant, context) : undefined;
+    if (step === undefined) return judge(false);
+    if ('why' in step) return answer(refusal(step.kind === 'wait' ? 'not-ready' : 'incarnation', step.why));
+    const progress = step.kind === 'add' ? 'it is being added' : 'its predecessor is being removed';
+    context.request(step, (failure) => notReady(failure?.message ?? progress));
+  };
+  system.read({ ready: announce, failed: ({ message }) => notReady(message) });
 }
 
 /** Throws MalformedBytesError. */

@@ -1,6 +1,6 @@
 // The member's part in its cluster, apart from replication: the genesis, admitting new members, following configuration changes,
 // quarantining peers that lost writes, and leaving after a removal. None of it is on the path of a request.
-import type { ByteReader, Millis } from '@reknit/base';
+import { type ByteReader, type Millis, toHex } from '@reknit/base';
 import type { NodeId, ReconfigurableStatus } from '@reknit/consensus';
 import { addressOfUrl, type Runtime } from '@reknit/runtime';
 import { metMembers } from '../configuration/epoch-at-start.js';
@@ -17,9 +17,12 @@ import type { StartError } from '../start-error.js';
 import { type DataDirectory, removedError, type Tombstone } from '../storage/data-directory.js';
 import { type AdmissionContext, admit } from './admission.js';
 import { GenesisRound } from './genesis.js';
-import type { ClusterMember } from './identity.js';
+import { type ClusterMember, nodeIdOf } from './identity.js';
 import type { Membership } from './membership.js';
 import { Quarantine } from './quarantine.js';
+
+/** An applicant must get its answer before its session times out. The change itself continues. */
+const JOIN_STEP_WITHIN: Millis = 3000;
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
@@ -104,8 +107,15 @@ export class ClusterCoordinator {
   }
 
   onApplicant(applicant: Applicant, answer: (answer: AdmissionAnswer) => void): void {
-    const { groups, membership, directory } = this.#host;
+    const { groups, membership, directory, runtime, links, self } = this.#host;
+    const randomId = (): string => toHex(runtime.random.bytes(8));
     const context: AdmissionContext = {
+      reaches: (node) => node === self.nodeId || links.isUp(node),
+      newNodeId: () => nodeIdOf(BigInt(`0x${randomId()}`)),
+      request: (change, done) => {
+        const waiter = { done: () => done(undefined), failed: done };
+        this.reconfiguration.request({ id: randomId(), epoch: undefined, change }, JOIN_STEP_WITHIN, waiter);
+      },
       system: () => groups.named('_system'),
       votes: () => membership.votes,
       applied: () => this.reconfiguration.applied,

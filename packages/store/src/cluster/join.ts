@@ -5,6 +5,7 @@ import { addressOfUrl, DiskError, MAX_FRAME_BYTES, type Runtime, type Session } 
 import type { MemberOptions } from '../options.js';
 import { PEER_PROTOCOL_VERSION } from '../peers/frames.js';
 import {
+  BY_NAME,
   decodeHandshake,
   encodeHandshake,
   type HandshakeFrame,
@@ -14,15 +15,18 @@ import {
   NONCE_BYTES,
   prove,
 } from '../peers/handshake.js';
+import type { Applicant } from '../peers/incoming-link.js';
 import { isRestored } from '../restore/restored-record.js';
 import { StartError } from '../start-error.js';
-import { hasBeenUsed, incarnationToJoin, unusable, writeJoined } from '../storage/data-directory.js';
+import { hasBeenUsed, hasNeverBegun, incarnationToJoin, unusable, writeJoined } from '../storage/data-directory.js';
 import { decodeAdmission } from './admission.js';
 
 /** A member that answers nothing for so long is passed over; it may have to wait for its leader. */
 const ANSWER_WITHIN: Millis = 8000;
 /** The pause between two rounds through all addresses. */
 const RETRY_AFTER: Millis = 500;
+/** A join by name fails after this time, because an application awaits it and may log nothing. */
+const BY_NAME_WITHIN: Millis = 60_000;
 
 /** This does not end the start, because any program could listen at that address. */
 const UNPROVEN = 'it does not prove that it knows the cluster secret';
@@ -32,7 +36,8 @@ const OTHER_SECRET =
 /** A member must join first if its cluster state is `existing` and its directory is neither used nor restored. */
 export const mustJoin = (runtime: Runtime, options: MemberOptions): boolean =>
   options.initialClusterState === 'existing' &&
-  !hasBeenUsed(runtime.disk, options.dataDirectory) &&
+  (!hasBeenUsed(runtime.disk, options.dataDirectory) ||
+    (options.joinsByName === true && hasNeverBegun(runtime.disk, options.dataDirectory))) &&
   !isRestored(runtime.disk, options.dataDirectory);
 
 /**
@@ -49,6 +54,8 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     done(nobodyToAsk(options.name));
     return () => undefined;
   }
+  const byName = options.joinsByName === true;
+  const giveUpAt = byName ? runtime.clock.now() + BY_NAME_WITHIN : Number.POSITIVE_INFINITY;
   let open = true;
   let asking: Session | undefined;
   const finish = (error: StartError | undefined): void => {
@@ -71,14 +78,15 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     const wait = at % addresses.length === addresses.length - 1 ? RETRY_AFTER : 0;
     const next = (why: string): void => {
       tell(address, why);
+      if (runtime.clock.now() >= giveUpAt) return finish(notAdmittedInTime(lastCauses));
       runtime.clock.after(wait, () => ask(at + 1, incarnation));
     };
-    const applicant = { name: options.name, peerUrls: [...own.peerUrls].sort(), incarnation };
+    const applicant = { name: options.name, peerUrls: [...own.peerUrls].sort(), incarnation, byName };
     asking = askToJoin(runtime, options.secret, address, applicant, (answer) => {
       if (!open) return;
       if ('why' in answer) next(answer.why);
       else if (answer.kind === 'refused' && answer.reason === 'not-ready') next(answer.detail);
-      else if (answer.kind === 'refused') finish(refused(answer.detail));
+      else if (answer.kind === 'refused') finish(refused(answer.detail, byName ? CURE_BY_NAME : undefined));
       else finish(write(runtime, options.dataDirectory, answer.admission));
     });
   };
@@ -104,12 +112,19 @@ function askToJoin(
   runtime: Runtime,
   secret: ClusterSecret,
   address: string,
-  applicant: { readonly name: string; readonly peerUrls: readonly string[]; readonly incarnation: string },
+  applicant: Applicant,
   answered: (answer: Answer) => void,
 ): Session {
   const { name, peerUrls, incarnation } = applicant;
   const nonce = runtime.random.bytes(NONCE_BYTES);
-  const hello: Introduction = { clusterId: NO_CLUSTER, from: name, to: peerUrls.join(), incarnation, bootId: '', nonce };
+  const hello: Introduction = {
+    clusterId: NO_CLUSTER,
+    from: name,
+    to: peerUrls.join(),
+    incarnation,
+    bootId: applicant.byName ? BY_NAME : '',
+    nonce,
+  };
   let open = true;
   let proved = false;
   const timer = runtime.clock.after(ANSWER_WITHIN, () => finish({ kind: 'lost', why: 'it does not answer' }));
@@ -161,11 +176,18 @@ function write(runtime: Runtime, path: string, admission: Uint8Array): StartErro
   }
 }
 
-const refused = (detail: string): StartError =>
+const CURE = 'announce it with  reknit member add --peer-urls URL  and start it with an empty --data-dir and the same peer URLs';
+const CURE_BY_NAME =
+  'give it a name and an address of its own, or remove the other member; members of version 0.3.0 need  reknit member add  first';
+
+const refused = (detail: string, cure: string = CURE): StartError =>
+  new StartError('not-admitted', `the cluster does not let this member in: ${detail}`, cure);
+
+const notAdmittedInTime = (causes: ReadonlyMap<string, string>): StartError =>
   new StartError(
     'not-admitted',
-    `the cluster does not let this member in: ${detail}`,
-    'announce it with  reknit member add --peer-urls URL  and start it with an empty --data-dir and the same peer URLs',
+    `no member has let this one in within ${BY_NAME_WITHIN / 1000} s (${[...causes].map((cause) => cause.join(': ')).join('; ')})`,
+    'start it again when a majority runs; the members of a new cluster start without --join',
   );
 
 const nobodyToAsk = (name: string): StartError =>

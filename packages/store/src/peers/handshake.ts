@@ -29,6 +29,8 @@ import { PEER_PROTOCOL_VERSION } from './frames.js';
 const MAGIC = 0x52454b4e;
 /** An applicant sends this instead of a cluster id. */
 export const NO_CLUSTER = 0n;
+/** An applicant that joins by name sends this instead of a boot id. Versions up to 0.3.0 ignore it. */
+export const BY_NAME = 'by-name';
 export const NONCE_BYTES = 16;
 
 export interface Introduction {

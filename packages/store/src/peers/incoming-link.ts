@@ -5,6 +5,7 @@ import type { NodeId } from '@reknit/consensus';
 import { type CloseReason, MAX_FRAME_BYTES, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
 import { PEER_PROTOCOL_VERSION } from './frames.js';
 import {
+  BY_NAME,
   decodeHandshake,
   encodeHandshake,
   type HandshakeFrame,
@@ -23,6 +24,8 @@ export interface Applicant {
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly incarnation: string;
+  /** It asks to be added, in the place of any member of its name. */
+  readonly byName: boolean;
 }
 
 export type AdmissionAnswer = Extract<HandshakeFrame, { readonly kind: 'admitted' | 'refused' }>;
@@ -177,8 +180,10 @@ export class IncomingLink implements SessionHandlers {
     this.#handlers.onOpen(this, peer);
   }
 
-  #onApplicant({ from: name, to, incarnation }: Introduction): void {
-    this.#handlers.onApplicant({ name, peerUrls: to.split(','), incarnation }, (answer) => this.#send(answer));
+  #onApplicant({ from: name, to, incarnation, bootId }: Introduction): void {
+    this.#handlers.onApplicant({ name, peerUrls: to.split(','), incarnation, byName: bootId === BY_NAME }, (answer) =>
+      this.#send(answer),
+    );
   }
 
   #refuse(reason: RefusalReason, detail: string): void {

@@ -238,7 +238,7 @@ export const removedError = (path: string, reason: string): StartError =>
   new StartError(
     'member-removed',
     `the member of the data directory ${path} was removed from its cluster (${reason})`,
-    'to take part again it joins as a new member: add it with  reknit member add , and start it with another, empty --data-dir',
+    'to take part again it joins as a new member: start it with --join and another, empty --data-dir',
   );
 
 /** Tells whether the disk refused to open the log or the state. */
@@ -309,6 +309,11 @@ function createIdentity(runtime: Runtime, path: string, cluster: Cluster, self: 
 export const hasBeenUsed = (disk: Disk, path: string): boolean =>
   disk.exists(`${path}/identity.json`) || disk.exists(`${path}/${TOMBSTONE}`);
 
+/** Tells whether a member has only tried to found a cluster here, as after a start on a new disk. It has then stored no vote or entry. */
+export const hasNeverBegun = (disk: Disk, path: string): boolean =>
+  disk.exists(`${path}/identity.json`) &&
+  ['genesis.json', 'configuration.json', 'keyspaces', TOMBSTONE, QUARANTINED].every((name) => !disk.exists(`${path}/${name}`));
+
 /**
  * Returns the incarnation of a joining directory. It is drawn once and stored before any peer hears it, so a crash cannot lose
  * it.
@@ -316,6 +321,8 @@ export const hasBeenUsed = (disk: Disk, path: string): boolean =>
 export function incarnationToJoin(runtime: Runtime, path: string): string {
   const { disk } = runtime;
   disk.makeDirectory(path);
+  // Its empty log belongs to that incarnation.
+  if (hasNeverBegun(disk, path)) return readOwn(disk, path, 'identity.json', (value) => (value as Identity).incarnation)!;
   refuseForeign(disk, path);
   const known = readOwn(disk, path, JOINING, (value) => (value as Pick<Identity, 'incarnation'>).incarnation);
   if (known !== undefined) return known;

@@ -206,6 +206,11 @@ describe('an embedded member', () => {
 
   test.each([
     [{ protocol: 'Raft' }, 'protocol must be one of'],
+    [{ quota: 5 }, 'quota is 5: expected a size of at least 1MB'],
+    [{ autoCompaction: 'daily' }, 'autoCompaction is "daily": expected the history to keep'],
+    [{ backup: { to: 'vault', kep: '1d' } }, 'invalid value for backup: kep is not known here'],
+    [{ flags: ['--data-dir=data'] }, 'flags has --data-dir; use the option storage'],
+    [{ flags: ['--weight=0'] }, 'invalid value "0" for flag -weight'],
     [{ secret: undefined }, 'secret is missing'],
     [{ tls: { cert: 'cert.pem', key: 'key.pem' } }, 'tls: ca is missing'],
     [{ storage: './data' }, 'storage must be directoryStorage(path) or memoryStorage()'],

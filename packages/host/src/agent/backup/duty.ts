@@ -162,7 +162,7 @@ export class BackupDuty {
     if (hasOtherAgents && this.#fallback === undefined && (this.#term?.failingForMs ?? 0) > HAND_OVER_AFTER_MS) lease.resign();
     const isRunner = lease.heldForMs() > 0;
     if (isRunner !== (this.#term !== undefined))
-      log.log('info', `this agent ${isRunner ? 'runs' : 'no longer runs'} the backup to ${declared.settings.to}`);
+      log.log('info', `${this.#options.agentId} ${isRunner ? 'runs' : 'no longer runs'} the backup to ${declared.settings.to}`);
     if (isRunner) this.#term ??= new Term({ ...declared, clock, launch });
     else this.#endTerm();
     this.#problems = this.#term?.step() ?? NO_PROBLEMS;

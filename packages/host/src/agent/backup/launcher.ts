@@ -21,12 +21,16 @@ const OUTPUT_MAX = 4000;
 export function backupLauncher(config: AgentConfig, clock: Clock): Launch {
   const tls = config.tls && clientFiles(config.tls);
   const scratch = join(agentDirectory(config.dataDir), 'backup-scratch');
+  return jobLauncher(() => ({ endpoints: config.clientEndpoints, tls, secret: { file: config.secretFile } }), scratch, clock);
+}
+
+/** @param scratch is emptied first */
+export function jobLauncher(access: () => Pick<Job, 'endpoints' | 'tls' | 'secret'>, scratch: string, clock: Clock): Launch {
   const cleared = remove(scratch);
   let launches = 0;
   return (task, settings, events) => {
-    const { clientEndpoints: endpoints, secretFile } = config;
     const scratchDirectory = join(scratch, `${task.kind}-${process.pid}-${++launches}`);
-    return startWorker({ task, settings, endpoints, tls, secretFile, scratchDirectory }, events, { clock, cleared });
+    return startWorker({ task, settings, scratchDirectory, ...access() }, events, { clock, cleared });
   };
 }
 

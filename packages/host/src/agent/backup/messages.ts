@@ -1,4 +1,5 @@
 // What the agent and its backup processes tell each other. The agent sends one job, and the process answers until it ends.
+import type { ClientOptions } from '@reknit/client';
 import type { BackupSettings } from '@reknit/config';
 
 /** A revision in the backup, and a wall-clock time. */
@@ -23,8 +24,9 @@ export interface Job {
   readonly task: Task;
   readonly settings: BackupSettings;
   readonly endpoints: readonly string[];
-  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
-  readonly secretFile: string;
+  readonly tls: ClientOptions['tls'];
+  /** A file is followed through a rotation. */
+  readonly secret: { readonly file: string } | { readonly hex: string };
   /** It belongs to this job alone, and is removed afterwards. */
   readonly scratchDirectory: string;
 }

@@ -29,7 +29,7 @@ export const ignoredSetting = (setting: string, reason: string): FlagWarning => 
 });
 
 /** Images and scripts use these variables for their own purposes, as in `ETCD_VERSION=3.6.4` or `ETCD_PROTOCOL=https`. */
-const AMBIGUOUS_VARIABLES: ReadonlySet<string> = new Set(['version', 'help', 'json', 'protocol']);
+const AMBIGUOUS_VARIABLES: ReadonlySet<string> = new Set(['version', 'help', 'json', 'protocol', 'join']);
 
 /** Reads words as Go does: `-name` or `--name`, the value after `=` or in the next word, and booleans without a value. */
 export function flagsFromWords(words: readonly string[]): GivenFlag[] {

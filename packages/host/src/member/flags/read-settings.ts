@@ -58,11 +58,11 @@ export async function readMemberCommand(words: readonly string[], environment: E
       warnings.push(ignoredSetting(origin, `--config-file replaces etcd's flags and variables; set it in ${configFile}`));
     sources = [flagsFromConfigFile(configFile, warnings), ...sources.map((source) => source.filter(countsBesideConfigFile))];
   }
-  return { kind: 'run', settings: readSettings(new Flags(sources, warnings), warnings), warnings };
+  return { kind: 'run', settings: await readSettings(new Flags(sources, warnings), warnings), warnings };
 }
 
-/** Throws FlagError. */
-export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSettings {
+/** Rejects with FlagError. */
+export async function readSettings(flags: Flags, warnings: FlagWarning[]): Promise<MemberSettings> {
   const name = flags.text('name');
   const gates = readGates(flags, warnings);
   const limits = readLimits(flags, warnings);
@@ -91,7 +91,17 @@ export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSetti
     moveToTls: readMoveToTls(flags),
     faultSwitches: flags.boolean('fault-switches'),
     variables: flags.variables,
+    backup: await readBackup(flags),
   };
+}
+
+async function readBackup(flags: Flags): Promise<MemberSettings['backup']> {
+  const text = flags.text('continuous-backup').trim();
+  if (text === '') return undefined;
+  const { parseSection } = await import('@reknit/config/read');
+  const parsed = parseSection('backup', text.startsWith('{') ? text : JSON.stringify(text), process.cwd());
+  if (parsed.ok) return parsed.value;
+  throw new FlagError(`invalid value for ${flags.origin('continuous-backup')}: ${parsed.problem}`);
 }
 
 function readLimits(flags: Flags, warnings: FlagWarning[]): MemberSettings['limits'] {

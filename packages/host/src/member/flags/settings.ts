@@ -1,6 +1,7 @@
-// The settings of `reknit node` after parsing, in one group for each part of the member. Durations are in milliseconds, and
+// The settings of a member, however it is started, in one group for each part of the member. Durations are in milliseconds, and
 // undefined means that the flag was not given.
-import type { Millis, RotatingSecret } from '@reknit/base';
+import type { ClusterSecret, Millis } from '@reknit/base';
+import type { BackupSettings } from '@reknit/config';
 import type { InitialMember, MemberOptions, ProtocolName } from '@reknit/store';
 import type { MemberTlsSettings } from '../../tls/member-tls.js';
 
@@ -34,6 +35,7 @@ export interface MemberSettings {
   readonly corruptionChecks: CorruptionCheckSettings;
   /** `stopsServing` makes gRPC health checks fail during a defragmentation. */
   readonly defragmentation: { readonly stopsServing: boolean };
+  readonly backup?: BackupSettings | undefined;
   readonly log: LogSettings;
   readonly moveToTls: boolean;
   readonly faultSwitches: boolean;
@@ -64,11 +66,13 @@ export interface MembershipSettings {
     readonly cluster: readonly InitialMember[] | undefined;
     readonly advertisePeerUrls: readonly string[] | undefined;
     readonly state: 'new' | 'existing';
+    readonly joinsByName: boolean;
     readonly token: string | undefined;
   };
   readonly protocol: ProtocolName | undefined;
   /** The content of --secret-file. Without it the secret is derived from the cluster token. */
-  readonly secret: RotatingSecret | undefined;
+  readonly secret: ClusterSecret | undefined;
+  readonly secretFile: string | undefined;
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number | undefined;
   readonly forceNewCluster: boolean;

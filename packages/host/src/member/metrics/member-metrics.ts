@@ -1,4 +1,4 @@
-// All Prometheus metrics of a member process. The meters exist before the member, which reports to them; everything else is read
+// All Prometheus metrics of a member. The meters exist before the member, which reports to them; everything else is read
 // from the member and its server at each scrape.
 import type { Millis } from '@reknit/base';
 import type { GrpcServer, MethodCounters } from '@reknit/grpc';
@@ -8,30 +8,28 @@ import { collectorsOf } from './collectors.js';
 import { collectEtcdMetrics } from './etcd-metrics.js';
 import { collectClientTotals, grpcServerText } from './grpc-metrics.js';
 import { createHealthMeter, createMeters, type HealthMeter } from './meters.js';
-import { collectProcessMetrics } from './process-metrics.js';
 import { collectReknitMetrics } from './reknit-metrics.js';
 
 export class MemberMetrics {
-  readonly #registry = new Registry();
-  readonly meters: MemberMeters = createMeters(this.#registry, (late) => this.#missesHeartbeat(late));
-  readonly onHealthCheck: HealthMeter = createHealthMeter(this.#registry);
+  readonly registry: Registry = new Registry();
+  readonly meters: MemberMeters = createMeters(this.registry, (late) => this.#missesHeartbeat(late));
+  readonly onHealthCheck: HealthMeter = createHealthMeter(this.registry);
   #member: StoreMember | undefined;
   #methods: readonly MethodCounters[] = [];
 
   /** Call this once, before the server listens. */
   collectFrom(member: StoreMember, server: GrpcServer & { methodCounters(): readonly MethodCounters[] }): void {
-    const collectors = collectorsOf(this.#registry);
+    const collectors = collectorsOf(this.registry);
     this.#member = member;
     this.#methods = server.methodCounters();
-    collectProcessMetrics(this.#registry);
     collectEtcdMetrics(collectors, member);
     collectClientTotals(collectors, this.#methods);
     collectReknitMetrics(collectors, member, server);
   }
 
   readonly scrape = async (): Promise<{ contentType: string; text: string }> => ({
-    contentType: this.#registry.contentType,
-    text: (await this.#registry.metrics()) + grpcServerText(this.#methods),
+    contentType: this.registry.contentType,
+    text: (await this.registry.metrics()) + grpcServerText(this.#methods),
   });
 
   readonly requests = (): number => this.#methods.reduce((sum, { started }) => sum + started, 0);

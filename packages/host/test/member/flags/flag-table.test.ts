@@ -12,10 +12,10 @@ it('the table has every flag that the help of etcd 3.6 lists', () => {
   expect(names.filter((name) => !FLAGS.has(SPELLINGS.get(name) ?? ''))).toEqual([]);
 });
 
-it('every working flag is read into the settings', () => {
+it('every working flag is read into the settings', async () => {
   const flags = new Flags([], []);
   const readers = (['text', 'number', 'boolean', 'list'] as const).map((method) => vi.spyOn(flags, method));
-  readSettings(flags, []);
+  await readSettings(flags, []);
   const used = new Set(readers.flatMap((reader) => reader.mock.calls.map(([name]) => name)));
   const unread = [...FLAGS].filter(([name, { support }]) => support === 'works' && !used.has(name)).map(([name]) => name);
   // These are looked at before there are settings.
