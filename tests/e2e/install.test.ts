@@ -8,9 +8,7 @@ import {
   compile,
   FIRST_ANSWER,
   IMPORT,
-  install,
-  QUIET,
-  ROOT,
+  packAndInstall,
   run,
   scratch,
   testInstalledPackage,
@@ -27,15 +25,7 @@ const project = join(scratch, 'from a tarball');
 
 const reknit = (project: string, ...args: string[]) => run(project, join(project, 'node_modules/.bin/reknit'), ...args);
 
-async function packAndInstall(): Promise<void> {
-  await run(scratch, 'git', 'clone', '--quiet', ROOT, clone);
-  await run(clone, 'git', 'remote', 'set-url', 'origin', 'https://user:token@git.example/team/reknit.git');
-  await run(clone, 'npm', 'ci', '--ignore-scripts', ...QUIET);
-  const tarball = (await run(clone, 'npm', 'pack', '--silent')).trim();
-  await install(project, '--ignore-scripts', join(clone, tarball));
-}
-
-testInstalledPackage('a tarball', project, packAndInstall);
+testInstalledPackage('a tarball', project, () => packAndInstall(clone, project));
 
 test('the entry points of a built checkout resolve through a link', async () => {
   const project = join(scratch, 'linked');

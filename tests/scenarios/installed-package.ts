@@ -37,6 +37,14 @@ export async function install(project: string, ...args: string[]): Promise<void>
   await run(project, 'npm', 'install', ...QUIET, ...args);
 }
 
+export async function packAndInstall(clone: string, project: string): Promise<void> {
+  await run(scratch, 'git', 'clone', '--quiet', ROOT, clone);
+  await run(clone, 'git', 'remote', 'set-url', 'origin', 'https://user:token@git.example/team/reknit.git');
+  await run(clone, 'npm', 'ci', '--ignore-scripts', ...QUIET);
+  const tarball = (await run(clone, 'npm', 'pack', '--silent')).trim();
+  await install(project, '--ignore-scripts', join(clone, tarball));
+}
+
 /** These tools have 300 packages, which not every `npm ci` should have to install. */
 async function installTools(): Promise<void> {
   cpSync(join(ROOT, 'tests/e2e/tools'), join(scratch, 'tools'), { recursive: true });
