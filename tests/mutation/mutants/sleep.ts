@@ -72,7 +72,7 @@ export const SLEEP_MUTANTS: readonly Mutant[] = [
     'lease-clock-sleeps',
     'a lease in a sleeping shard expires on time',
     'The leases of a shard take its sleep for a stall of the process, and last ten times as long.',
-    { file: GROUP, find: 'clock: host.leaseClock,', replace: '' },
+    { file: 'packages/store/src/group/wiring.ts', find: 'clock: host.leaseClock,', replace: '' },
   ),
   mutant('no-upkeep-asleep', 'a sleeping shard flushes its state', 'A replica that sleeps never flushes its last writes.', {
     file: SLEEP,

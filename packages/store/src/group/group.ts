@@ -35,7 +35,7 @@ import type { BegunTurn, GroupHost, GroupOptions, Storing } from './group-host.j
 import { GroupSender, takeRequest } from './group-messages.js';
 import { LeaderMonitor } from './leader-monitor.js';
 import { logLeadership, transferTarget } from './leadership.js';
-import { GroupLeases } from './leases/leases.js';
+import type { GroupLeases } from './leases/leases.js';
 import { LogWriter } from './log-writer.js';
 import { type Quota, quotaOf } from './quota.js';
 import { Reads, type ReadWaiter } from './reads.js';
@@ -43,8 +43,8 @@ import { isTransfer, type Snapshots } from './snapshots.js';
 import type { DamageReports } from './state-damage.js';
 import { StateMachine } from './state-machine.js';
 import type { CompactionWaiter, StateSize } from './storage-maintenance.js';
-import { narrower } from './write-admission.js';
-import { Writes, type WriteWaiter } from './writes.js';
+import { createLeases, createWrites } from './wiring.js';
+import type { Writes, WriteWaiter } from './writes.js';
 
 export class Group implements Timed {
   /** The group's number in this member's log. */
@@ -112,41 +112,13 @@ export class Group implements Timed {
     const replica = createReplica(host, options);
     this.#replica = replica;
     this.#status = replica.status();
-    this.#writes = new Writes(host.self, host.origin, {
-      epoch: () => replica.epoch,
-      admits: (wanted) =>
-        narrower(this.alarms.admits, replica.status().role === 'leader' ? host.diskSpace.admits(wanted) : 'all'),
-      withinQuota: () => (quota !== undefined && replica.status().role === 'leader' ? quota.admission() : undefined),
-      propose: (payloads) => {
-        const proposed = replica.propose(payloads);
-        if (proposed.accepted) quota?.onProposed(payloads, proposed.last);
-        return proposed;
-      },
-      forward: (leader, payloads) => sender.forward(leader, payloads),
-      refuse: (origin, sequences) => sender.refuse(origin, sequences),
-      shared: host.budget?.writes,
-      graceUntil: options.shard && (() => host.ownTime() + electionTimeout / 2),
-    });
+    const wiring = { host, shard: options.shard, replica, sender };
+    this.#writes = createWrites(wiring, this.alarms, quota);
     this.#reads = new Reads(
       (token) => replica.step({ kind: 'read', token }),
       () => host.runtime.clock.now(),
     );
-    this.leases = new GroupLeases(space, {
-      self: host.self,
-      origin: host.origin,
-      requestTimeout: this.requestTimeout,
-      opensAt: options.shard?.opensAt,
-      clock: host.leaseClock,
-      electionTimeout,
-      usesWitnesses: (member) => speaks(member === host.self ? this.#level() : (host.levelUsedBy?.(member) ?? 0), 'lease-ages'),
-      now: () => host.runtime.clock.now(),
-      ownTime: host.ownTime,
-      wake: host.wake,
-      status: () => this.#status,
-      read: (waiter) => this.read(waiter),
-      propose: (payloads) => replica.propose(payloads),
-      send: (to, kind, write) => sender.send(to, kind, write),
-    });
+    this.leases = createLeases(wiring, this);
     const { leases, alarms, auth, watches } = this;
     const parts = { replica, sender, leases, alarms, auth, watches, logWriter: this.#logWriter, writes: this.#writes };
     this.#machine = new StateMachine(host, options, parts);
