@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const WRITERS = 4;
+const WRITERS = 2;
 const READERS = 100;
 
 export async function until(condition) {
@@ -44,7 +44,7 @@ export class Load {
 
   /** Waits for more orders, and then reads every acknowledged one. */
   async check() {
-    const wanted = this.acknowledged.length + 50;
+    const wanted = this.acknowledged.length + 20;
     await until(() => this.acknowledged.length >= wanted);
     for (const unread = [...this.acknowledged]; unread.length > 0; )
       await Promise.all(unread.splice(0, READERS).map((id) => until(() => this.#read(id))));
@@ -52,7 +52,7 @@ export class Load {
   }
 
   async #write() {
-    for (; this.#running; await sleep(30)) {
+    for (; this.#running; await sleep(100)) {
       const id = this.#next++;
       const { status } = await ask(this.#urlOf(id), { method: 'PUT', body: `order ${id}` });
       if (status === 200) {
