@@ -21,7 +21,7 @@ import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
 import { portsFor } from './more-ports.js';
-import { sendDeclaration } from './rollout-client.js';
+import { requestRollout } from './rollout-client.js';
 import { readSettingsFile } from './settings.js';
 import { refuseUndoneJob } from './undone-job.js';
 
@@ -88,7 +88,11 @@ export async function checkBackupAndPages(
   const { backup } = declaration;
   if (backup !== undefined && !isDeepStrictEqual(backup, config.backup)) {
     await checkBackupFiles(backup);
-    await requireBackup(dataDir, { components: config.components ?? [], pages: [], backup }, options.by);
+    // An older agent would accept the declaration and leave the backup out.
+    const trial = { declaration: { components: config.components ?? [], pages: [], backup }, by: options.by, dryRun: true };
+    const { changes } = await requestRollout(dataDir, (agent) => agent.apply({ ...trial, scope: 'instances' }));
+    if (!changes.some(({ component, causes }) => component === undefined && causes.includes('backup')))
+      throw invalidError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says');
     const { tryBackupPlace } = await import('../backup/try-backup-place.js');
     await tryBackupPlace(dataDir, { next: backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }
@@ -107,13 +111,6 @@ export async function applyKeyspaces(
   const cluster = clusterIn(dataDir);
   if (dryRun) return (await missingKeyspaces(cluster, declared)).map(({ name }) => name);
   return await createDeclaredKeyspaces(cluster, declared);
-}
-
-/** An older agent would accept the declaration and leave the backup out. @throws OperationError */
-async function requireBackup(dataDir: string, declaration: Declaration, by: string): Promise<void> {
-  const { changes } = await sendDeclaration(dataDir, { declaration, scope: 'everything', by, dryRun: true });
-  if (changes.some(({ component, causes }) => component === undefined && causes.includes('backup'))) return;
-  throw new OperationError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says', 'invalid');
 }
 
 export async function scaleComponent(name: string, instances: number, options: ChangeOptions): Promise<ChangeResult> {

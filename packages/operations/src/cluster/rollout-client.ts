@@ -1,14 +1,6 @@
 // Hands a declaration to the agent and follows its rollout to the end, also across the death of that agent.
 import { shellWord } from '@reknit/base';
-import {
-  type AgentConnection,
-  AgentError,
-  type ApplyAnswer,
-  type ApplyRequest,
-  isUnderWay,
-  type Rollout,
-  type RolloutReport,
-} from '@reknit/host/agent';
+import { type AgentConnection, AgentError, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
@@ -19,9 +11,6 @@ export interface RolloutCallbacks {
   readonly onProgress: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
   readonly onAgentLost: () => void;
 }
-
-export const sendDeclaration = (dataDir: string, request: ApplyRequest): Promise<ApplyAnswer> =>
-  requestRollout(dataDir, (agent) => agent.apply(request));
 
 /** @throws OperationError if no agent runs, or if it refuses */
 export async function requestRollout<Answer>(dataDir: string, ask: (agent: AgentConnection) => Promise<Answer>): Promise<Answer> {
