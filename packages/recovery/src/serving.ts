@@ -1,13 +1,9 @@
 // What it means that an instance serves, and the guard that rollouts and moves ask before they stop one that does.
-import type { SubjectStatus } from './engine/status.js';
 import { type HostEvidence, isFresh, isReporting, type SubjectReport } from './health/evidence.js';
 
 /** This is the word of its host. An instance that has just begun to hang still counts, so the guard also probes it. */
 export const isServing = (report: SubjectReport | undefined): boolean =>
   report?.activity === 'serving' || report?.activity === 'impaired';
-
-/** It runs, and needs no repair. This orders steps and times them, but never permits a stop. */
-export const isWell = ({ state, incident }: SubjectStatus): boolean => state === 'living' && incident === undefined;
 
 /** Nothing waits for an instance that is not meant to run. */
 export const isKeptDown = (report: SubjectReport | undefined): boolean =>

@@ -62,6 +62,9 @@ export interface SubjectStatus {
   readonly until?: number;
 }
 
+/** It runs, and needs no repair. Rollouts order their steps by this, but only serving.ts permits a stop. */
+export const isWell = ({ state, incident }: SubjectStatus): boolean => state === 'living' && incident === undefined;
+
 export interface EngineStatus {
   readonly observer: string;
   readonly since: number;

@@ -1,10 +1,9 @@
 // One agent's attempt at one step. It gathers the facts for `reconcile`, and turns each decision and each answer into the next
 // command, until the step has an outcome. Nothing here is durable: the next agent makes a new attempt.
 import { type Millis, unreachable } from '@reknit/base';
-import type { SubjectStatus } from '../engine/status.js';
+import { isWell, type SubjectStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
 import type { Policy } from '../recover/actions.js';
-import { isWell } from '../serving.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
 import { standInsFor } from './last-serving.js';
