@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { commandLineOf, findProcesses } from '@reknit/drill/rig';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { datasetOf } from '../../packages/drivers/src/postgres/data-directory.js';
 import { testAuthority } from '../support/certificates.js';
 import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-backup.js';
 import { call, eventually } from '../support/postgres-servers.js';
@@ -142,6 +143,43 @@ test('a restore without room is refused, and a cancelled one leaves nothing', as
   expect(seen.join()).toContain('archive-get');
   expect(seen.join()).not.toContain(KEY);
   expect([running(), filesIn(disk, /^copy|restored$/)]).toEqual([[], []]);
+});
+
+test('an exchange through another disk can be interrupted in each copy, and keeps the old data and the volume of the WAL', async () => {
+  const [scratch, volume, wal] = [join(db.directory, 'scratch'), join(disk, 'volume'), join(primary.data, 'pg_wal')];
+  await primary.stopObserved();
+  fs.renameSync(wal, volume);
+  fs.symlinkSync(volume, wal);
+  db.declare({ scratch });
+  await db.restart();
+  await db.backUp();
+  const [{ at, rows }, before] = [await db.write(), await primary.dataset()];
+  await db.write();
+  await db.expectStored();
+  const free = fill(disk, 68 * MB);
+  const { dataset } = await db.backup.restore({ to: at, target: { generation: Date.now() } }, call);
+  await primary.stopObserved();
+  for (const [target, left] of [
+    [scratch, before],
+    [disk, ''],
+  ]) {
+    const aborter = new AbortController();
+    const onProgress = (text: string): void => (text.includes(` to ${target}`) ? aborter.abort() : undefined);
+    await expect(primary.driver.installRestored!(dataset, { signal: aborter.signal, onProgress })).rejects.toThrow('cancelled');
+    expect(await primary.dataset()).toBe(left);
+  }
+  await primary.reopen().installRestored!(dataset, call);
+  await db.restart();
+  expect([(await primary.sql('select id from t order by 1')).join('\n'), fs.realpathSync(wal)]).toEqual([rows, volume]);
+  const [old] = filesIn(scratch, /^[^/]+\/[^/]+replaced-\w+$/) as [string];
+  expect([datasetOf(old), fs.realpathSync(join(old, 'pg_wal'))]).toEqual([
+    before,
+    expect.stringContaining('volume/reknit-replaced'),
+  ]);
+  await db.backup.discard('replaced', call);
+  expect(filesIn(scratch)).toHaveLength(1);
+  free();
+  await db.backUp();
 });
 
 test('near a full disk the backlog of a hanging archive is dropped, and the gap is reported until the next backup', async () => {

@@ -35,7 +35,7 @@ export interface State {
   readonly loss?: { readonly in: readonly Operation[]; readonly named: RegExp };
 }
 
-export const OPERATIONS = ['adoption', 'restart', 'apply', 'switchover', 'crash', 'leave'] as const;
+export const OPERATIONS = ['adoption', 'restart', 'apply', 'switchover', 'crash', 'restore', 'leave'] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 /** The applied change needs a restart, so it changes the primary too. */
@@ -45,6 +45,8 @@ export interface Database<Name extends string = string> {
   readonly states: Readonly<Record<Name, State>>;
   /** Ordinary data, which every run has and changes before each operation. */
   readonly data: State;
+  /** Makes a mistake in those data, which a restore has to undo. */
+  spoil(server: Server): Promise<unknown>;
   create(server: Server, settings: Readonly<Record<string, string>>): Promise<void>;
   /** Starts it without Reknit. @returns what stops it in order */
   start(server: Server): Promise<Release>;

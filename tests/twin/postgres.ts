@@ -99,7 +99,7 @@ const slot = (name: string, creation: string): State => ({
     sql(server, `select ${creation} where not exists (select from pg_replication_slots where slot_name = '${name}')`),
   read: (server) =>
     sql(server, `select plugin, restart_lsn is null as lost from pg_replication_slots where slot_name = '${name}'`),
-  loss: { in: CHANGES_OF_PRIMARY, named: new RegExp(`would lose .*${name}`) },
+  loss: { in: [...CHANGES_OF_PRIMARY, 'restore'], named: new RegExp(`would lose .*${name}`) },
 });
 
 /** It has room for two instances and a clone. */
@@ -110,7 +110,7 @@ const states = {
     prepare: (server) => sql(server, 'create unlogged table carts (id int primary key)'),
     renew: (server) => sql(server, 'insert into carts select generate_series(1, 100) on conflict do nothing'),
     read: (server) => sql(server, 'select count(*) from carts'),
-    loss: { in: CHANGES_OF_PRIMARY, named: /would lose .*unlogged.*carts/ },
+    loss: { in: [...CHANGES_OF_PRIMARY, 'restore'], named: /would lose .*unlogged.*carts/ },
   },
   'a physical slot': slot('wal_copy', "pg_create_physical_replication_slot('wal_copy', true)"),
   'a logical slot': {
@@ -197,6 +197,7 @@ const states = {
 export const postgres: Database<keyof typeof states> = {
   states,
   data,
+  spoil: (server) => sql(server, 'delete from orders where id > 1'),
   async create({ data }, settings) {
     await run('initdb', '-D', data, '--username=postgres', '--auth=trust', '--wal-segsize=1', '--no-sync');
     const lines = Object.entries(settings).map(([name, value]) => `${name} = '${value}'\n`);

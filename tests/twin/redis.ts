@@ -130,6 +130,7 @@ const states = {
 export const redis: Database<keyof typeof states> = {
   states,
   data,
+  spoil: (server) => ask(server, 'flushall'),
   async create({ home, data, port }, settings) {
     const all = { bind: '127.0.0.1', port, dir: data, requirepass: PASSWORD, ...settings };
     await run('mkdir', data);

@@ -59,6 +59,7 @@ class Twins {
   readonly #unmounts: Release[] = [];
   #primary: Server;
   #up: Running | undefined;
+  #beforeMistake = '';
 
   constructor(database: Database, states: ReadonlyMap<string, State>, firstPort: number) {
     const serverIn = (home: string, number: number): Server => ({
@@ -94,11 +95,12 @@ class Twins {
   }
 
   async undergo(operation: Operation): Promise<void> {
-    for (const { renew } of this.#states.values()) if (renew !== undefined) await this.#onBoth(renew);
+    await this.#leadUpTo(operation);
     const excused = [...this.#states.values()].filter(({ loss }) => loss?.in.includes(operation));
     if (operation !== 'adoption')
       for (const words of [...excused.map(({ loss }) => loss!.named), ...this.#refusals])
         await expect.poll(async () => (await this.#condition())?.reason, PATIENCE).toMatch(words);
+    if (operation === 'restore') await this.#makeMistake();
     const before = this.#primary;
     const pid = await this.#database.pidOf(before);
     const ports = this.#instances.map(({ port }) => port);
@@ -132,6 +134,22 @@ class Twins {
     fs.rmSync(this.#top, { recursive: true, force: true });
   }
 
+  async #leadUpTo(operation: Operation): Promise<void> {
+    if (operation === 'restore') {
+      const { name, value } = this.#database.change;
+      this.#declare({ [name]: value }, { to: join(this.#top, 'backups'), scratch: join(this.#top, 'scratch') });
+      await this.#succeed('apply', '-f', 'reknit.yaml');
+      this.#primary = await this.#settle();
+    }
+    for (const { renew } of this.#states.values()) if (renew !== undefined) await this.#onBoth(renew);
+  }
+
+  async #makeMistake(): Promise<void> {
+    await this.#succeed('backup', 'now', '--component', 'db');
+    this.#beforeMistake = new Date().toISOString();
+    await this.#database.spoil(this.#primary);
+  }
+
   async #perform(operation: Operation, pid: number): Promise<unknown> {
     const { change } = this.#database;
     switch (operation) {
@@ -148,7 +166,9 @@ class Twins {
         this.#declare({ [change.name]: change.value });
         return this.#succeed('apply', '-f', 'reknit.yaml');
       case 'switchover':
-        return this.#switchOver();
+        return this.#endWithWrite('switchover', 'db');
+      case 'restore':
+        return this.#endWithWrite('restore', '--component', 'db', '--to', this.#beforeMistake, '--confirm', 'db');
       case 'leave':
         return this.#leave();
       case 'crash':
@@ -172,7 +192,7 @@ class Twins {
       await remove();
     }
     if ((await failure) === undefined) return;
-    expect([operation, await failure]).toEqual([expect.stringMatching(/apply|switchover/), expect.stringMatching(named)]);
+    expect([operation, await failure]).toEqual([expect.stringMatching(/apply|switchover|restore/), expect.stringMatching(named)]);
     await this.#settle();
     await this.#perform(operation, pid);
   }
@@ -185,8 +205,9 @@ class Twins {
     this.#stops.set(primary, await this.#database.leave(primary));
   }
 
-  async #switchOver(): Promise<void> {
-    const { code, output, errors } = await this.#command('switchover', 'db');
+  /** Runs a command that ends by verifying a write. */
+  async #endWithWrite(...words: readonly string[]): Promise<void> {
+    const { code, output, errors } = await this.#command(...words);
     expect(code, output + errors).toBe(this.#refusals.length === 0 ? 0 : 1);
     for (const refusal of this.#refusals) expect(errors).toMatch(refusal);
   }
@@ -206,7 +227,7 @@ class Twins {
     }, PATIENCE);
   }
 
-  #declare(changed: object): void {
+  #declare(changed: object, backup?: object): void {
     const first = this.#instances[0]!;
     const { driver, settings } = this.#database.declare(this.#settingsOf(first));
     const db = {
@@ -218,6 +239,7 @@ class Twins {
       ...(isRoot && { user: 'postgres' }),
       settings: { ...settings, ...changed },
       replication: { adopt: 'db-1' },
+      backup,
       rollout: { pause: '1s' },
     };
     const file = { cluster: { nodes: 1, clientPort: this.#storePort }, components: { db } };

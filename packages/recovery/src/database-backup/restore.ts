@@ -16,6 +16,7 @@ const LOOK_EVERY_MS: Millis = 100;
 /** A primary that is part of the emergency must not hold the restore up. */
 const FLUSH_SILENT_MS_MAX: Millis = 20_000;
 const RECORDED_WITHIN_MS: Millis = 30_000;
+const WRITES_WITHIN_MS: Millis = 30_000;
 /** The role machine gives a restore up sooner, if it can. */
 const STUCK_AFTER_MS: Millis = 600_000;
 
@@ -293,17 +294,31 @@ async function awaitInstalled(dataset: string, { ports, call }: Context): Promis
       return;
     if (record?.superseded?.includes(dataset))
       throw new Error(`the restore was abandoned, and the old data stay in use (${told})`);
-    const isFounding = record !== undefined && record.dataset === undefined;
-    const isRecorded = [record?.dataset, record?.restoring?.dataset].includes(dataset);
-    const stage = record?.dataset === dataset ? 'verifying a write' : 'stopping the primary';
-    const text = isRecorded
-      ? `${own.subject}: ${own.activity ?? own.problem ?? own.whyNotPromoted ?? stage}`
-      : 'recording the restore in the store';
+    const { text, limitMs } = stageOf(ports, dataset);
     if (text !== told) {
       [told, toldAt] = [text, clock.now()];
       call.onProgress(text);
     }
-    if (clock.now() - toldAt > (isRecorded || isFounding ? STUCK_AFTER_MS : RECORDED_WITHIN_MS)) break;
+    if (clock.now() - toldAt > WRITES_WITHIN_MS && refusesWrites(ports, dataset))
+      throw new Error(`the restored data are in use, but take no write (${told})`);
+    if (clock.now() - toldAt > limitMs) break;
   }
   throw new Error(`the restore is not complete, and may still go on (${told})`);
+}
+
+function stageOf({ role }: BackupPorts, dataset: string): { readonly text: string; readonly limitMs: Millis } {
+  const [{ subject, activity, problem, whyNotPromoted }, { record }] = [role.report(), role];
+  const stage = record?.dataset === dataset ? 'verifying a write' : 'stopping the primary';
+  if ([record?.dataset, record?.restoring?.dataset].includes(dataset))
+    return { text: `${subject}: ${activity ?? problem ?? whyNotPromoted ?? stage}`, limitMs: STUCK_AFTER_MS };
+  const isFounding = record !== undefined && record.dataset === undefined;
+  return { text: 'recording the restore in the store', limitMs: isFounding ? STUCK_AFTER_MS : RECORDED_WITHIN_MS };
+}
+
+/** For example at `maxmemory`. A strict primary only waits for the copy of its first replica. */
+function refusesWrites(ports: BackupPorts, dataset: string): boolean {
+  const { term, observation, problem } = ports.role.report();
+  return (
+    term?.serves === true && observation?.dataset === dataset && problem !== undefined && ports.replication().mode !== 'strict'
+  );
 }
