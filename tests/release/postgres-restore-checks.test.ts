@@ -156,7 +156,7 @@ describe.each([13, 15, 18])('PostgreSQL %i', async (major) => {
   });
 
   test.runIf(major === 15).each([
-    ['select true, false', 'false'],
+    ['select true, false', 'false in column 2'],
     ['select n > 1 from generate_series(1, 50000) n', 'false'],
     ['select true, null > 1', 'null'],
     ['select 1 where false', 'nothing'],

@@ -66,13 +66,17 @@ async function runChecker(scratch: Scratch): Promise<void> {
 /** A new backup would not help, so this does not count as damage. */
 export async function checkQuery(scratch: Scratch, query: string): Promise<void> {
   const refusal = (why: string): BackupError =>
-    new BackupError('bad-setting', `the restored data do not pass  verifyQuery:  (${why}): check the query and the data`);
+    new BackupError(
+      'bad-setting',
+      `the restored data do not pass  verifyQuery:  (${why}): check the data, and select only values that must be neither false nor null`,
+    );
   let hasValue = false;
   let wrong: string | undefined;
-  const onOutput = splitOutput(/[\0\n]/, (value) => {
-    hasValue ||= value.trim() !== '';
-    if (FALSE.test(value)) wrong ??= 'false';
-    if (value === NULL_MARK) wrong ??= 'null';
+  const onOutput = splitOutput(/\n/, (row) => {
+    for (const [at, value] of row.split('\0').entries()) {
+      hasValue ||= value.trim() !== '';
+      if (value === NULL_MARK || FALSE.test(value)) wrong ??= `${value === NULL_MARK ? 'null' : 'false'} in column ${at + 1}`;
+    }
   });
   await runPsql(scratch, query, { words: ['--field-separator-zero', `--pset=null=${NULL_MARK}`], onOutput }).catch(
     (error: unknown) => {

@@ -164,6 +164,8 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
 /** A server that fails for an unknown reason says nothing about the backup. */
 function failureOf({ errors, code }: Exit): Error {
   const { message } = new ToolFailure('the recovery', errors, `exit code ${code}`);
-  const [, fault, cure = 'try it again, or on another host'] = FAILURES.find(([pattern]) => pattern.test(errors)) ?? [];
+  // Ordinary entries have hints too, such as that to raise max_worker_processes.
+  const causes = errors.replace(/^(LOG|WARNING): (?!.* by signal).*(\n(DETAIL|HINT|CONTEXT): .*)*/gm, '');
+  const [, fault, cure = 'try it again, or on another host'] = FAILURES.find(([pattern]) => pattern.test(causes)) ?? [];
   return fault === undefined ? new Error(`${message}: ${cure}`) : new BackupError(fault, `${message}: ${cure}`);
 }
