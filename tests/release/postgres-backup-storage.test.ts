@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { readControl } from '../../packages/drivers/src/postgres/data-directory.js';
 import { testAuthority } from '../support/certificates.js';
+import { freePorts } from '../support/ports.js';
 import { BackedUp, failure, filesIn } from '../support/postgres-backup.js';
 import { call } from '../support/postgres-servers.js';
 import { S3_ENV_FILE, startS3 } from '../support/s3-server.js';
@@ -29,6 +30,7 @@ test('further options reach backups and the archive', async () => {
 });
 
 test('a new primary further west, whose key file has other line ends, goes on at once', async () => {
+  db.other.reopen({ settings: { ...db.other.settings.settings, shared_buffers: '64MB', bgwriter_lru_maxpages: 0 } });
   await db.other.resync(db.primary, 'clone');
   // The checkpoint after its promotion is spread over these pages.
   await db.primary.sql("create table dirty as select repeat('x', 1000) from generate_series(1, 7000)");
@@ -105,4 +107,9 @@ test('a bucket in the host name is used through credentials that expire during a
 
   token++;
   await expect(db.survey()).rejects.toMatchObject(failure('storage-denied', 'their expiry'));
+  vi.stubEnv('HTTPS_PROXY', `http://localhost:${port}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  fs.writeFileSync(envFile, S3_ENV_FILE);
+  db.declare({ endpoint: `https://localhost:${await freePorts(1)}`, pgbackrest: { 'io-timeout': '1' } });
+  await expect(db.survey()).rejects.toMatchObject(failure('storage-away', 'ignores HTTPS_PROXY'));
 });

@@ -211,6 +211,10 @@ export const postgres: Database<keyof typeof states> = {
     return start(server, fs.existsSync(outside) ? `-c config_file=${outside}` : '');
   },
   async leave(server) {
+    // Somebody who skips the procedure keeps Reknit's slots.
+    expect(await run('postgres', '-D', server.data, '-C', 'max_slot_wal_keep_size')).toMatchObject({
+      stdout: expect.stringMatching(/^\d/),
+    });
     const { script } = stepsOf('Leaving Reknit').find(({ isAsPostgres }) => isAsPostgres)!;
     // The default directory of the socket belongs to the system.
     await run('sh', '-ec', script.replaceAll(DATA, server.data).replace('pg_ctl start', `$& -o "-k ''"`));

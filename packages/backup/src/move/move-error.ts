@@ -67,7 +67,7 @@ export function blame(side: Side, cause: unknown): unknown {
       const cure = cause.message.includes('space exceeded')
         ? 'raise its --quota-backend-bytes or free disk space'
         : /auth|permission|user name/.test(cause.message)
-          ? `give the present password of a user of the ${side} who has the role root (${USER_FLAG[side]})`
+          ? `give the present password, without trailing white space, of a user of the ${side} who has the role root (${USER_FLAG[side]})`
           : 'look at its log and its alarms';
       return fail('refused', `the ${side} refuses (${cause.message})`, `${cure}, and run this again`);
     }

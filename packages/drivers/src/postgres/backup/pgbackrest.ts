@@ -118,6 +118,7 @@ export function explainFailure({ to, options }: Place, errors: string): Error {
     .replace(/\p{Cc}/gu, '')
     .slice(0, CAUSE_CHARACTERS_MAX);
   const [, fault, cure = "look at the server's log"] = FAILURES.find(([pattern]) => pattern.test(text)) ?? [];
-  const message = `pgBackRest fails at ${to} (${cause}): ${cure}`;
+  const needsRoute = fault === 'storage-away' && isInS3(to) && Boolean(process.env.HTTPS_PROXY || process.env.https_proxy);
+  const message = `pgBackRest fails at ${to} (${cause}): ${cure}${needsRoute ? '; pgBackRest ignores HTTPS_PROXY, and needs a direct route' : ''}`;
   return fault === undefined ? new Error(message) : new BackupError(fault, message);
 }
