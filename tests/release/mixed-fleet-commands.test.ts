@@ -56,8 +56,9 @@ describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', { timeout: 400_
     await fleet.startStore(port);
     await fleet.startHosts(HOSTS.slice(0, 2), OLD);
     await fleet.startHosts(HOSTS.slice(2));
-    for (const host of ['olda', 'newa']) await healthy(host);
   }, 400_000);
+
+  test.each(['olda', 'newa'])('%s finds it healthy', (host) => healthy(host));
 
   test.each(ROUTES)('%s reads %s', async (from, to) => {
     const json = async (line: string) => JSON.parse(await type(from, `${line} --host ${to} --json`));
@@ -78,7 +79,7 @@ describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', { timeout: 400_
     expect(incident).toMatchObject({ phase: { kind: 'resolved' }, request: { by } });
     expect(await type(from, `incident ${incident.id} ${there}`)).toContain(`${name}-1`);
     expect(await type(from, `incidents ${there}`)).toContain(incident.id);
-    expectFailure(await fleet.on(from, 'reject', incident.id, '--reason', 'no', '--json'), 1, incident.id);
+    expectFailure(await fleet.on(from, 'reject', incident.id, '--reason', 'no', '--json'), 1, `${name}-1 has no plan`);
     expect(await type(from, `reload ${name}`)).toContain('is reloaded');
     expect(await json(`stop ${name}`)).toMatchObject({ instances: [{ outcome: 'stopped' }] });
     expect(await json(`start ${name}`)).toMatchObject({ instances: [{ outcome: 'started' }] });
