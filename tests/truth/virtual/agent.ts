@@ -2,12 +2,12 @@
 // its data directory are real. The journal, the sockets and the processes are simulated.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { ReplicationDrivers } from '@reknit/drivers';
-import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, type RemoteCommand } from '@reknit/host/agent';
+import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, unmarkStopping } from '@reknit/host/agent';
 import { askAgent, namedStartDeclaration, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
-import type { Route } from '@reknit/operations/fleet';
+import { routeOf } from '@reknit/operations/fleet';
 import { runOn } from '@reknit/operations/platform';
-import { dependenciesIn, stopComponents, stopFleet } from '@reknit/operations/stop-fleet';
+import { stopFleet } from '@reknit/operations/stop-fleet';
 import type { PageChannel } from '@reknit/recovery';
 import type { Logger, Runtime } from '@reknit/runtime';
 // The operations import this when they first read a file, which would take virtual time.
@@ -60,6 +60,7 @@ export class Installation {
     writeAgentConfig(dataDir, plan.layout, { ...read, ...plan, ...declaration });
     // A single host has its secret in its data directory.
     writeFileSync(secretPath(dataDir), SECRET, { mode: 0o600 });
+    unmarkStopping(dataDir);
     await this.startAgent();
   }
 
@@ -95,30 +96,14 @@ export class Installation {
     await this.#exited;
   }
 
-  /** As `reknit down --fleet`. The other hosts get their requests directly, because a virtual agent starts no `reknit`. */
+  /** As `reknit down --fleet`. It waits for all agents to exit. */
   async downFleet(all: Readonly<Record<string, Installation>>, by: string): Promise<void> {
-    const { host, dataDir } = this.#options;
-    const route: Route = {
-      own: host.name,
-      hosts: Object.keys(all),
-      run: (name, command) => all[name]!.#answerDown(command, by).then(() => 0),
-      ask: () => Promise.reject(new Error('down --fleet sends only arguments')),
-    };
-    const stops = await this.run(() => stopFleet({ dataDir, route, by, dryRun: false, tell: () => undefined }));
-    if (stops.some(({ outcome }) => outcome !== 'stopped')) throw new Error(`down --fleet has failed: ${JSON.stringify(stops)}`);
-  }
-
-  async #answerDown({ words, onOutput }: RemoteCommand, by: string): Promise<void> {
     const { dataDir } = this.#options;
-    const only = words
-      .find((word) => word.startsWith('--only='))
-      ?.split(/[=,]/)
-      .slice(1);
-    if (words.includes('--dry-run')) return onOutput('stdout', JSON.stringify({ components: dependenciesIn(dataDir) }));
-    if (only !== undefined) return await this.run(() => stopComponents(dataDir, only, by));
-    const handsOver = !words.includes('--no-handover');
-    await this.run(() => askAgent(undefined, undefined, (agent) => agent.call('stop-all', { by, handsOver })));
-    await this.#exited;
+    const stops = await this.run(async () =>
+      stopFleet({ dataDir, route: (await routeOf(dataDir, { fleet: true }))!, by, dryRun: false, tell: () => undefined }),
+    );
+    if (stops.some(({ outcome }) => outcome !== 'stopped')) throw new Error(`down --fleet has failed: ${JSON.stringify(stops)}`);
+    await Promise.all(Object.values(all).map((each) => each.#exited));
   }
 
   /** Runs any operation in a process of its own on this host. Rejects with OperationError if the host is lost meanwhile. */

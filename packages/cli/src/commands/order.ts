@@ -1,6 +1,6 @@
 // `reknit restart`, `reload`, `repair` and `recreate`: they print the incident of an order, and what came of it.
 
-import { databaseWarnings, declaredAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
+import { databaseWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
@@ -20,8 +20,7 @@ const DONE = { repair: 'has been rebuilt from its peers', replace: 'is replaced'
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
   if (flags.forAllFrom !== undefined) return await restart(target, flags);
   const site = siteOf(flags.remote ?? flags.endpoints);
-  const { nodes = [], components = [] } = declaredAt(site) ?? {};
-  const isComponent = components.some(({ name }) => name === target) && nodes.every(({ name }) => name !== target);
+  const isComponent = isComponentAt(site, target);
   if (isComponent && flags.force === true)
     throw new OperationError('--force works on one instance at a time', `name one, such as ${target}-1`, 'invalid');
   if (isComponent && kind === 'restart')

@@ -113,7 +113,7 @@ test('another secret, an agent that takes no commands, and none at all are told 
 test('an agent that exits between two calls is reported as lost', async () => {
   const { address, sessions } = await listen();
   const { clock, random, network } = runtime;
-  const peer = peerOver({ clock, random, network, secret }, address);
+  const peer = await peerOver({ clock, random, network, secret }, address).connect();
   await expect(peer.call('operation', { id: 'none' })).rejects.toMatchObject({ code: 'refused' });
   sessions.close();
   await expect(peer.call('operation', { id: 'none' })).rejects.toMatchObject({ code: 'lost' });

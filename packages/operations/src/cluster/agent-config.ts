@@ -147,14 +147,6 @@ export const configuredComponents = (dataDir: string): readonly ProcessComponent
 /** Returns the secret with which the nodes authenticate, or undefined if no agent was ever configured. */
 export const configuredSecret = (dataDir: string): string | undefined => readAgentConfig(dataDir)?.secretFile;
 
-/** Returns the names of all that the directory's agent supervises, or undefined if no agent was ever configured. */
-export function configuredSubjects(dataDir: string): readonly string[] | undefined {
-  const config = readAgentConfig(dataDir);
-  return config === undefined
-    ? undefined
-    : [...config.nodes.map(({ name }) => name), ...(config.components ?? []).flatMap(subjectsOf)];
-}
-
 /** The file is written atomically, by `writeAgentConfig` or by the agent. */
 export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
   orElse(() => JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig, undefined);

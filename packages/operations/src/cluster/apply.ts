@@ -6,7 +6,6 @@ import type { Declaration } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
-import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { type ChangeOptions, type ChangePlan, type ChangeResult, change, follow } from './change.js';
 import { componentsIn, type Hosts, hostsFor, NoCommonRollout, type Share, withUnknownHosts } from './changed-hosts.js';
 import { checkBackupFiles } from './check-backup.js';
@@ -23,6 +22,7 @@ import { requireStayingPrimaries } from './leaving-instances.js';
 import { portsFor } from './more-ports.js';
 import { requestRollout } from './rollout-client.js';
 import { readSettingsFile } from './settings.js';
+import { isComponentAt } from './site.js';
 import { refuseUndoneJob } from './undone-job.js';
 
 export { type ChangeOptions, type ChangePlan, type ChangeResult, refuseHalted } from './change.js';
@@ -158,8 +158,7 @@ export async function cancelRollout(file: string | undefined, options: ChangeOpt
 /** Returns the data directory if the name is that of a component there, and not that of an instance or a member. */
 export function directoryOfComponent(name: string, endpoints: ClusterChoice): string | undefined {
   const { dataDir } = findCluster(endpoints);
-  if (dataDir === undefined || configuredSubjects(dataDir)?.includes(name) === true) return undefined;
-  return readAgentConfig(dataDir)?.components?.some((each) => each.name === name) === true ? dataDir : undefined;
+  return isComponentAt(dataDir, name) ? dataDir : undefined;
 }
 
 /** Restarts the instances of a component one by one. */

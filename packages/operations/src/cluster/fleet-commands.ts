@@ -1,4 +1,5 @@
 // Decides on which hosts of a fleet a command runs, and runs it there.
+
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { subjectsOf } from '@reknit/drivers';
@@ -17,6 +18,7 @@ import {
 } from '@reknit/host/agent';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { givenPlatform } from '../common/platform.js';
 import { readAgentConfig } from './agent-config.js';
 import type { UnknownComponent } from './agent-request.js';
 import { NoDeployment } from './nearby-fleet.js';
@@ -115,7 +117,7 @@ async function askPeer<Answer>(
   request: (peer: Peer) => Promise<Answer>,
 ): Promise<Answer> {
   try {
-    return await request(peerAt(config, address));
+    return await request(peerAt(config, address, givenPlatform()));
   } catch (error) {
     // A refusal names its own cure.
     if (!(error instanceof AgentError) || (error.code === 'refused' && error.message !== STILL_STARTING)) throw error;

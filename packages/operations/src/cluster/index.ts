@@ -46,7 +46,7 @@ export { followRollout, isApplied, isCancelled, notRestarted } from './rollout-c
 export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettingsFile } from './settings.js';
-export { declaredAt, type RemoteHost, refreshed, type Site, siteOf } from './site.js';
+export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './site.js';
 export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';

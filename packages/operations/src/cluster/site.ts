@@ -26,6 +26,12 @@ export const siteOf = (choice: ClusterChoice): Site | undefined => remoteOf(choi
 export const declaredAt = (site: Site | undefined): Declared | undefined =>
   typeof site === 'string' ? readAgentConfig(site) : site?.declared;
 
+/** Whether it names a component there, and not an instance or a member. */
+export function isComponentAt(site: Site | undefined, target: string): boolean {
+  const { nodes = [], components = [] } = declaredAt(site) ?? {};
+  return components.some(({ name }) => name === target) && nodes.every(({ name }) => name !== target);
+}
+
 export const agentAt = async (site: AgentAddress | undefined): Promise<AgentConnection | undefined> =>
   await (typeof site === 'string' ? findAgent(site) : site?.connect());
 

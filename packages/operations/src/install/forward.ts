@@ -44,7 +44,7 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
       `add  remoteCommands: true  below  fleet:  in ${folder.file}, and run  reknit install`,
     );
   using ssh = new Ssh(readLogin(dir), command.askPassword);
-  const hosts = use === 'none' ? await firstActive(ssh, folder, dir) : await allInstalled(ssh, folder, dir);
+  const hosts = use === 'none' ? await chooseHost(ssh, folder) : await allInstalled(ssh, folder, dir);
   const runner = hosts.find(isActive);
   if (runner === undefined) throw unreachableError(`no running host of ${dir} can be reached`, 'start them with  reknit install');
   onLine('stderr', `The fleet of ${folder.file}, through host ${runner.name}:`);
@@ -65,12 +65,7 @@ async function runConfirmed(
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;
 
 /** Warns of a host that cannot be reached, or that has no part in the cluster. */
-export async function openHost(
-  ssh: Ssh,
-  folder: FleetFolder,
-  dir: string,
-  machine: FleetMachine,
-): Promise<readonly RemoteHost[]> {
+async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: FleetMachine): Promise<readonly RemoteHost[]> {
   try {
     // Each file that is inspected costs some processes there.
     const files = machine.files.filter(({ path }) => IDENTITY_FILES.includes(path));
@@ -83,12 +78,15 @@ export async function openHost(
   return [];
 }
 
-async function firstActive(ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> {
-  for (const machine of folder.machines) {
-    const hosts = await openHost(ssh, folder, dir, machine);
-    if (hosts.some(isActive)) return hosts;
+/** Returns the named host, or the first that runs. If none runs, a stopped one still has its logs and records. */
+export async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promise<readonly RemoteHost[]> {
+  const stopped: RemoteHost[] = [];
+  for (const machine of folder.machines.filter(({ name }) => name === (wanted ?? name))) {
+    const opened = await openHost(ssh, folder, folder.dir, machine);
+    if (opened[0]?.machine.facts.isActive) return opened;
+    stopped.push(...opened);
   }
-  return [];
+  return stopped.slice(0, 1);
 }
 
 export const allInstalled = async (ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> =>

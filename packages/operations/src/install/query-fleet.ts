@@ -1,7 +1,7 @@
 // Runs a command that any host can answer from the operator's machine, over ssh. It needs no `fleet.remoteCommands`.
 import { invalidError, unreachableError } from '../common/operation-error.js';
-import { type FleetFolder, readFleetFolder, readLogin } from './fleet-folder.js';
-import { allInstalled, type Forwarded, openHost } from './forward.js';
+import { readFleetFolder, readLogin } from './fleet-folder.js';
+import { allInstalled, chooseHost, type Forwarded } from './forward.js';
 import type { RemoteHost } from './remote-host.js';
 import { Ssh } from './ssh.js';
 
@@ -36,15 +36,4 @@ export async function queryFleet(dir: string, query: Query): Promise<number> {
   if (isEndless) codes.push(...(await Promise.all(hosts.map((host) => run(host).catch(lost)))));
   else for (const host of hosts) codes.push(await run(host).catch(lost));
   return Math.max(...codes);
-}
-
-/** Returns the named host, or the first that runs. If none runs, a stopped one still has its logs and records. */
-async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted: string | undefined): Promise<readonly RemoteHost[]> {
-  const stopped: RemoteHost[] = [];
-  for (const machine of folder.machines.filter(({ name }) => name === (wanted ?? name))) {
-    const opened = await openHost(ssh, folder, folder.dir, machine);
-    if (opened[0]?.machine.facts.isActive) return opened;
-    stopped.push(...opened);
-  }
-  return stopped.slice(0, 1);
 }

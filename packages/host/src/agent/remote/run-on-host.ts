@@ -8,7 +8,7 @@ import type { AgentConfig } from '../agent-config.js';
 import { AgentClient, type AgentConnection, connectionOf } from '../agent-connection.js';
 import { AgentError } from '../agent-error.js';
 import { readSecret } from '../agent-files.js';
-import { openAgentTls, openClusterTls, secureNetwork } from '../agent-tls.js';
+import { openClusterTls, secureNetwork } from '../agent-tls.js';
 import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
 import { UNKNOWN_COMMAND } from '../control-protocol.js';
 import type { KnownNames } from '../desired/instance-names.js';
@@ -39,12 +39,8 @@ export interface Peer {
   run(command: RemoteCommand): Promise<number>;
 }
 
-export function peerAt(config: AgentConfig, address: string): Peer {
-  const { clock, random, network, log } = createNodeRuntime({ log: { log: () => undefined } });
-  const tls = openAgentTls(config, log);
-  const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
-  return peerOver({ clock, random, secret, network: tls === undefined ? network : secureNetwork(tls, log) }, address);
-}
+export const peerAt = (config: AgentConfig, address: string, runtime?: FleetAccess['runtime']): Peer =>
+  peerOver(diallerOf({ secretFile: config.secretFile, tls: config.tls, runtime }), address);
 
 interface FleetAccess {
   readonly secretFile: string;
@@ -54,19 +50,17 @@ interface FleetAccess {
 }
 
 /** Asks an agent for the names of the instances. A host that has never run can do that too. @throws AgentError */
-export async function askForNames(
-  { secretFile, tls, runtime }: FleetAccess,
-  address: string,
-  readyWithinMs: Millis,
-): Promise<KnownNames> {
+export async function askForNames(access: FleetAccess, address: string, readyWithinMs: Millis): Promise<KnownNames> {
+  const last = await exchange({ ...diallerOf(access), mark: NAMES_MARK, readyWithinMs }, address, { kind: 'call', command: {} });
+  if (last.kind !== 'result') throw new AgentError('refused', 'its agent does not know the names of its instances');
+  return last.result as KnownNames;
+}
+
+function diallerOf({ secretFile, tls, runtime }: FleetAccess): Dialler {
   const { clock, random, log, network: plain } = { ...createNodeRuntime({ log: { log: () => undefined } }), ...runtime };
   try {
     const network = tls === undefined ? plain : secureNetwork(openClusterTls(tls, log, undefined, tls.crl), log);
-    const secret = followSecretFile(secretFile, readSecret(secretFile));
-    const caller = { clock, random, network, secret, mark: NAMES_MARK, readyWithinMs };
-    const last = await exchange(caller, address, { kind: 'call', command: {} });
-    if (last.kind !== 'result') throw new AgentError('refused', 'its agent does not know the names of its instances');
-    return last.result as KnownNames;
+    return { clock, random, network, secret: followSecretFile(secretFile, readSecret(secretFile)) };
   } catch (error) {
     throw error instanceof TlsError ? new AgentError('bad-config', `tls: ${error.message}`) : error;
   }
@@ -75,16 +69,9 @@ export async function askForNames(
 const lost = (): AgentError => new AgentError('lost', 'the connection ended, and its agent may go on with the command');
 
 export function peerOver(caller: Dialler, address: string): Peer {
-  let hasAnswered = false;
   return {
     async call<Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>, onOutput?: RemoteCommand['onOutput']) {
-      const last = await exchange(caller, address, { kind: 'call', command: { ...input, kind } }, onOutput).catch(
-        (error: unknown) => {
-          // An agent that exits between two calls looks like one that has never taken the command.
-          throw hasAnswered ? lost() : error;
-        },
-      );
-      hasAnswered = true;
+      const last = await exchange(caller, address, { kind: 'call', command: { ...input, kind } }, onOutput);
       if (last.kind === 'error') throw new AgentError('refused', last.text);
       // The agent has proved the secret, so what it sends has the shape that the table gives it.
       return last.kind === 'result' ? (last.result as ResultOf<Kind>) : undefined;
