@@ -30,7 +30,7 @@ import { AlarmRaiser } from './alarm-raiser.js';
 import { Alarms } from './alarms.js';
 import type { CompactionHashes } from './compaction-hashes.js';
 import { createReplica, recordPrepared } from './create-replica.js';
-import { Operation } from './envelope.js';
+import { Operation, operationOf } from './envelope.js';
 import type { BegunTurn, GroupHost, GroupOptions, Storing } from './group-host.js';
 import { GroupSender, takeRequest } from './group-messages.js';
 import { LeaderMonitor } from './leader-monitor.js';
@@ -203,12 +203,14 @@ export class Group implements Timed {
 
   /**
    * Tells whether this leader's turn only decides one entry, while one client of this member waits. An entry that can change the
-   * members does not count, because applying it may end a link before the peer has heard of it.
+   * members does not count, because applying it may end a link before the peer has heard of it. Nor does a revocation, for
+   * which the next holder of a lock may wait at a follower.
    */
   decidesLoneWrite({ storing, effects }: BegunTurn): boolean {
     const isOnlyCommit = storing === undefined && effects.commit.length === 1 && effects.control.length === 0;
     const isPlain = isOnlyCommit && this.name === 'default' && effects.commit[0]!.kind === 'normal';
-    return isPlain && this.#status.role === 'leader' && this.#writes.waiting === 1;
+    if (!isPlain || operationOf(effects.commit[0]!.payload) === Operation.leaseRevoke) return false;
+    return this.#status.role === 'leader' && this.#writes.waiting === 1;
   }
 
   /** The second half of a turn applies the decided entries, which answers their writes, and then releases the reads. */

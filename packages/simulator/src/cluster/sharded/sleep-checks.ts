@@ -103,7 +103,7 @@ export class SleepChecks {
     }
   }
 
-  /** A new leader gives every lease its full time again. */
+  /** A new leader gives a lease at most its full time again. */
   #ageLeases({ status, space, name }: Group, watched: Watched): void {
     const term = `${status.epoch} ${status.round}`;
     const before = term === watched.term ? watched.leaseAges : undefined;

@@ -26,6 +26,8 @@ export class AgeSurvey {
   readonly #host: AgeSurveyHost;
   readonly #leases: Iterator<Lease>;
   #page: Page | undefined;
+  /** A late answer for it still counts. */
+  #previous: Page | undefined;
 
   constructor(leases: Iterable<Lease>, host: AgeSurveyHost) {
     this.#host = host;
@@ -38,8 +40,10 @@ export class AgeSurvey {
   }
 
   onAnswer(from: NodeId, number: number, ages: readonly Millis[]): void {
-    const page = this.#page;
-    if (page?.number === number && ages.length === page.leases.length) page.answers.set(from, ages);
+    const page = [this.#page, this.#previous].find((each) => each?.number === number);
+    if (page?.leases.length !== ages.length) return;
+    page.answers.set(from, ages);
+    if (page === this.#previous) this.#report(page);
   }
 
   tick(now: Millis): void {
@@ -55,13 +59,18 @@ export class AgeSurvey {
     }
   }
 
-  #finish({ number, leases, answers }: Page): void {
+  #finish(page: Page): void {
+    this.#report(page);
+    this.#previous = page;
+    this.#turnTo(page.number + 1);
+  }
+
+  #report({ leases, answers }: Page): void {
     const { voters } = this.#host;
     for (const [at, lease] of leases.entries()) {
       const oldestFirst = voters.map((voter) => answers.get(voter)?.[at] ?? 0).sort((left, right) => right - left);
       this.#host.found(lease, oldestFirst[Math.floor(voters.length / 2)]!);
     }
-    this.#turnTo(number + 1);
   }
 
   #turnTo(number: number): void {
