@@ -3,49 +3,46 @@
 import { type Client, createClient } from '@reknit/client';
 import type { Cluster } from '../cluster/cluster.js';
 import type { LockSample } from '../report/results.js';
-import { type Common, inRounds, withCluster } from './rounds.js';
+import { type Common, withCluster } from './rounds.js';
 
 const WAITERS = [10, 100];
 /** Each row has a new name and the same count, because etcd's read of a queue passes its deleted keys until they are compacted. */
-const HANDOVERS = 1000;
-const WARM_UP_HANDOVERS = 2000;
-/** A slow system ends a row early, which can only flatter it. */
-const ROW_MS_MAX = 4000;
+const ROW = { handovers: 1000, msMax: 3500 };
+/** Four such locks run side by side. */
+const WARM_UP = { waiters: 3, handovers: 2000, msMax: 12_000 };
 const TTL_SECONDS = 30;
 
-export async function measureLocks(common: Common): Promise<readonly LockSample[]> {
-  const turns = await inRounds(common, (system, round) =>
-    withCluster(common, system, async (cluster) => {
-      await warmUp(cluster);
-      const samples: LockSample[] = [];
-      for (const waiters of round % 2 === 1 ? WAITERS : WAITERS.toReversed()) {
-        const sample = await contend(cluster, { name: `lock-${waiters}`, waiters, handovers: HANDOVERS });
-        const figure = sample.fault ?? `${sample.perSecond.toFixed(0)} handovers/s`;
-        common.report(`round ${round}  ${system.name.padEnd(10)} ${waiters} waiters: ${figure}`);
-        samples.push({ system: system.name, round, waiters, ...sample });
+/** The clusters run side by side, so that each is warmed up only once. One is idle while another is measured. */
+export async function measureLocks(common: Common, clusters: readonly Cluster[] = []): Promise<readonly LockSample[]> {
+  const next = common.systems[clusters.length];
+  if (next !== undefined) return withCluster(common, next, (cluster) => measureLocks(common, [...clusters, cluster]));
+  for (const cluster of clusters) await Promise.all([...'abcd'].map((name) => contend(cluster, { name, ...WARM_UP })));
+  const samples: LockSample[] = [];
+  for (let round = 1; round <= common.rounds; round++) {
+    for (const waiters of round % 2 === 1 ? WAITERS : WAITERS.toReversed()) {
+      for (const cluster of clusters) {
+        const sample = await contend(cluster, { name: `lock-${round}-${waiters}`, waiters, ...ROW });
+        const system = cluster.system.name;
+        common.report(`round ${round}  ${system.padEnd(10)} ${waiters} waiters: ${sample.perSecond.toFixed(0)} handovers/s`);
+        samples.push({ system, round, waiters, ...sample });
       }
-      return samples;
-    }),
-  );
-  return turns.flat();
-}
-
-/** Several locks side by side share their syncs, which saves time. */
-async function warmUp(cluster: Cluster): Promise<void> {
-  const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
-  await Promise.all(names.map((name) => contend(cluster, { name, waiters: 3, handovers: WARM_UP_HANDOVERS / names.length })));
+    }
+  }
+  return samples;
 }
 
 interface Contest {
   readonly name: string;
   readonly waiters: number;
   readonly handovers: number;
+  /** A slow system stops after this time. */
+  readonly msMax: number;
 }
 
 /** The clock runs from when everybody has held the lock once, and stops while the queue is still full. */
 async function contend(
   cluster: Cluster,
-  { name, waiters, handovers }: Contest,
+  { name, waiters, handovers, msMax }: Contest,
 ): Promise<Omit<LockSample, 'system' | 'round' | 'waiters'>> {
   const endpoints = cluster.members.map(({ clientPort }) => `127.0.0.1:${clientPort}`);
   const clients = Array.from({ length: waiters }, () => createClient({ endpoints, timeoutMs: 20_000 }));
@@ -58,7 +55,7 @@ async function contend(
       if (lock.token <= lastToken) fault ??= `token ${lock.token} held the lock after ${lastToken}`;
       lastToken = lock.token;
       taken++;
-      const isOver = marks.length === 1 && (taken === waiters + handovers || performance.now() > marks[0]!.ms + ROW_MS_MAX);
+      const isOver = marks.length === 1 && (taken === waiters + handovers || performance.now() > marks[0]!.ms + msMax);
       if (taken === waiters || isOver) {
         const { user, system } = process.cpuUsage();
         marks.push({ taken, ms: performance.now(), members: cluster.resources().cpuSeconds * 1e6, clients: user + system });
