@@ -3,14 +3,14 @@
 import { fork } from 'node:child_process';
 import { connect, createServer, type Socket } from 'node:net';
 import { utf8Decode } from '@reknit/base';
+import type { Members } from '@reknit/drill/kit';
 import { expect, test, vi } from 'vitest';
 import { clientAt } from '../support/clients.js';
 import { listenOnLoopback } from '../support/listen.js';
-import { ETCD, useMembers } from '../support/members.js';
+import { ETCD, planMembers } from '../support/members.js';
 import { atEnd } from '../support/scratch.js';
 
 const PERMITS = { withLock: 1, tryLock: 1, semaphore: 2, lead: 1 };
-const cluster = await useMembers(3, process.env.REKNIT_JUDGE === 'etcd' ? ETCD : {});
 const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 90_000, interval: 50 });
 
 /** A moment at which a token held its name: a time, or a revision. */
@@ -29,7 +29,7 @@ function mostHolders(all: readonly Held[], recipe: string): number {
 }
 
 /** Returns endpoints whose bytes are held back during a cut, and arrive late after it. */
-async function cuttableLinks() {
+async function cuttableLinks(cluster: Members) {
   const sockets = new Set<Socket>();
   let isCut = false;
   const forward = (from: Socket, to: Socket): void => {
@@ -54,8 +54,8 @@ async function cuttableLinks() {
   return { endpoints: (await Promise.all(ports)).map((port) => `127.0.0.1:${port}`), set };
 }
 
-async function startWorker(name: string) {
-  const links = await cuttableLinks();
+async function startWorker(cluster: Members, name: string) {
+  const links = await cuttableLinks(cluster);
   const child = fork(new URL('recipe-worker.mjs', import.meta.url), [name, links.endpoints.join()], { execArgv: [] });
   atEnd(() => void child.kill('SIGKILL'));
   const worker = { name, child, links, held: [] as Held[], sees: [] as string[] };
@@ -80,9 +80,13 @@ async function expectWorking(workers: readonly Worker[]): Promise<void> {
   });
 }
 
-test('the recipes stay exclusive and go on under kills, pauses and cuts', async () => {
+test.each([
+  ['Reknit', {}],
+  ['etcd', ETCD],
+])('on %s, the recipes stay exclusive and go on under kills, pauses and cuts', async (_name, options) => {
+  const cluster = await (await planMembers(3, options)).start();
   const client = clientAt(cluster.endpoints, { timeoutMs: 10_000 });
-  const workers = await Promise.all(['a', 'b', 'c'].map(startWorker));
+  const workers = await Promise.all(['a', 'b', 'c'].map((name) => startWorker(cluster, name)));
   const leadingMember = () =>
     eventually(async () => {
       const statuses = await Promise.all(cluster.endpoints.map((endpoint) => client.maintenance.status(endpoint)));
@@ -108,7 +112,7 @@ test('the recipes stay exclusive and go on under kills, pauses and cuts', async 
   paused.signal('SIGSTOP');
   await expectWorking(workers);
   paused.signal('SIGCONT');
-  // Both that are left have lost the lead before, so one of them must have campaigned again.
+  await eventually(async () => expect(await client.list('lead/'), 'all campaign again').toHaveLength(workers.length));
   await disturbLeader(({ child }) => child.kill('SIGKILL'));
 
   const written: Held[] = [];
