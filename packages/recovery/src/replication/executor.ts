@@ -226,7 +226,9 @@ export class RoleExecutor {
       case 'write':
         return await this.#write(view().component, command);
       case 'renew':
-        return (await store.keepLease('_system', command.lease, command)) === undefined ? 'expired' : 'renewed';
+        return (await store.keepLease('_system', command.lease, { timeoutMs: command.timeoutMs })) === undefined
+          ? 'expired'
+          : 'renewed';
       case 'arm':
         return watchdog.hold([view().self.subject], command.until);
       case 'verify-write':
