@@ -31,6 +31,7 @@ async function start(name, { peers = THREE, joins = true } = {}) {
   };
   const child = spawn(process.execPath, [join(import.meta.dirname, 'app.mjs')], {
     cwd: home,
+    detached: true,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -43,7 +44,9 @@ async function start(name, { peers = THREE, joins = true } = {}) {
 /** Returns the exit code. */
 async function stop(name, signal) {
   const { child, exited } = processes.get(name);
-  child.kill(signal);
+  // A host that fails takes the processes of the backup with it.
+  if (signal === 'SIGKILL') process.kill(-child.pid, signal);
+  else child.kill(signal);
   const [code] = await exited;
   serving.delete(name);
   return code;
@@ -65,6 +68,11 @@ async function backupReaches(time) {
   const states = await Promise.all([...serving.values()].map(async (url) => (await fetch(`${url}/backup`)).json()));
   return states.some(({ lostSeconds }) => lostSeconds !== null && askedAt - 1000 * lostSeconds > time);
 }
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+process.on('exit', () => {
+  for (const { child } of processes.values()) child.kill();
+});
 
 afterEach(() => load.check(), LIMIT);
 
