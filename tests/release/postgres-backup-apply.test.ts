@@ -31,6 +31,8 @@ test('a running database gets a backup, moves it, comes back from it after the l
   await succeed('restore', '--to', new Date().toISOString(), '--into', 'copy', ...ofDatabase);
 
   const started = await sql(ALL, 'select pg_postmaster_start_time()');
+  change('backup: { to: first, pgbackrest: { compress-level: 99 } }');
+  expect(await command(...apply)).toMatchObject({ errors: expect.stringContaining('out of range') });
   site.write('db.key', 'k'.repeat(32));
   change('backup: { to: first, keyFile: db.key }');
   const refused = await command(...apply);

@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
-import { fingerprintOf, type Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/recovery';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { Fleet } from '../support/fleet.js';
@@ -127,9 +127,8 @@ test('an upgrade from 13 to 18 is given up, repeated and undone, and its backup 
       expect(JSON.stringify(pending)).toContain('the data of replication.adopt take their place');
       return pending!;
     }, PATIENCE);
-    await follow('Approve', (script) =>
-      script.replaceAll(' ID', ` ${incident.id}`).replace('FINGERPRINT', fingerprintOf(incident)),
-    );
+    const [, fingerprint] = /--plan (\w+)/.exec((await succeed(`incident ${incident.id}`)).split('reknit approve').at(-1)!)!;
+    await follow('Approve', (script) => script.replaceAll(' ID', ` ${incident.id}`).replace('FINGERPRINT', fingerprint!));
   };
   const expectServing = async (major: number, sum: number): Promise<void> => {
     await untilHealthy();

@@ -41,11 +41,18 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
     const obstacle = whyNotRunnable(component, driver) ?? findTakenPort(component, preview, machine);
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
+  const isNew = (backup: object): boolean => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup));
   const missing = backupsOf(next)
-    .filter((backup) => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup)))
+    .filter(isNew)
     .flatMap(({ keyFile, envFile, oldKeyFiles = [] }) => [keyFile, envFile, ...oldKeyFiles])
     .find((path) => path !== undefined && !existsSync(path));
   if (missing !== undefined) return `the backup needs ${missing}; copy it there`;
+  // A changed backup is only reloaded, and the server would find a wrong option at its next segment.
+  const hasNewBackup = ({ backup }: ProcessComponent): boolean => backup !== undefined && isNew(backup);
+  for (const component of next.components.filter(hasNewBackup)) {
+    const obstacle = backupObstacle(instantiate(component, { instance: 1, port: component.ports[0] }));
+    if (obstacle !== undefined) return `cannot back up ${component.name}: ${obstacle}`;
+  }
   return isDeepStrictEqual(next.pages, present.pages) ? undefined : (await findPageProblems(next.pages, process.env))[0];
 }
 
