@@ -85,6 +85,8 @@ describe.skipIf(!canHaveMachines())('reknit install', () => {
       ssh a 'echo > /etc/reknit/by-hand'; cp fleet/reknit.yaml plain.yaml; echo '${web}' >> fleet/reknit.yaml
       ${INSTALL}; ssh a runuser -u www-data -- /etc/reknit/web/run.sh`);
     expect([await readableBy('www-data'), await readableBy('guest')]).toEqual(['web/run.sh\n', '']);
+    await site.type(`ssh a 'echo > /etc/reknit/stray'`);
+    expect(await readableBy('guest')).toBe('');
     await site.type(
       `echo >> fleet/machines/a/web/run.sh; echo > fleet/machines/a/later; cp plain.yaml fleet/reknit.yaml; ${INSTALL}`,
     );

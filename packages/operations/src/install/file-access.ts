@@ -67,11 +67,23 @@ export function readersOf(
   return readers;
 }
 
-/** With any other mode somebody has opened the directory, and may rely on the modes of its files. */
-export const IS_PRIVATE = 'stat -Lc %a "$etc" | grep -qx -e 700 -e 711';
+/** It exists while the directory is open because of a grant. */
+const OPENED = '"$etc/.opened"';
 
-/** The directory has shielded whatever lies in it, so that is closed first. systemd wants its units readable. */
-const OPEN = `if [ "$(stat -Lc %a "$etc")" = 700 ]; then find "$etc/" -mindepth 1 ! -type l ! -name '*.service' -exec chmod go= {} +; chmod 711 "$etc"; fi`;
+/** Otherwise somebody else has opened the directory, and may rely on the modes of its files. */
+export const IS_PRIVATE = `{ [ -e ${OPENED} ] || [ "$(stat -Lc %a "$etc")" = 700 ]; }`;
+
+/** Closes what was added by hand, and then opens the directory as little as its readers need. systemd wants its units readable. */
+const OPEN = `if ${IS_PRIVATE}; then
+  touch ${OPENED}
+  find "$etc/" -type f ! -name '*.service' -exec chmod o= {} +
+  set -- $(find "$etc/" -mindepth 1 ! -type l ! -gid 0 -perm -g=r -exec stat -c %g {} + | sort -u)
+  case $# in
+    0) chmod 700 "$etc"; rm ${OPENED};;
+    1) chgrp "$1" "$etc"; chmod 710 "$etc";;
+    *) chmod 711 "$etc";;
+  esac
+fi`;
 
 /** A missing user or file is passed over: the start of the component reports it. @param revoked the files that nobody needs */
 export function accessScript(readers: ReadonlyMap<string, Reader>, revoked: readonly string[]): string {
@@ -83,5 +95,5 @@ export function accessScript(readers: ReadonlyMap<string, Reader>, revoked: read
   });
   const revocations = revoked.filter((path) => !path.endsWith('.service')).map(at);
   const revoke = revocations.length === 0 ? [] : [`if ${IS_PRIVATE}; then chmod go= ${revocations.join(' ')}; fi`];
-  return [...revoke, ...(grants.length === 0 ? [] : [OPEN]), ...grants].join('\n');
+  return revoke.length + grants.length === 0 ? '' : [...revoke, ...grants, OPEN].join('\n');
 }
