@@ -159,7 +159,7 @@ describe.each([13, 15, 18])('PostgreSQL %i', async (major) => {
     ['select true, false', 'false in column 2'],
     ['select n > 1 from generate_series(1, 50000) n', 'false'],
     ['select true, null > 1', 'null'],
-    ['select 1 where false', 'nothing'],
+    ['\\timing on\nselect true as f; select 1 where false; select true', 'nothing for a statement'],
   ])('the query "%s" fails a trial', async (verifyQuery, result) => {
     db.declare({ verifyQuery });
     await expect(db.verify()).rejects.toMatchObject(failure('bad-setting', `it returns ${result}`));

@@ -5,8 +5,10 @@ import { createDirectory, guardedFs as fs, makeDirectory } from './guarded-fs.js
 
 export const MB: number = 2 ** 20;
 const CHUNK_BYTES: number = MB;
-/** A long copy is synced in steps, so that its progress is that of the disk. */
-const SYNC_EVERY_BYTES: number = 256 * MB;
+/** A small file mostly waits for its system calls, and a database has thousands. */
+const FILES_AT_ONCE = 8;
+/** A long copy is synced in steps, so that no sync holds one of the agent's threads for long. */
+const SYNC_EVERY_BYTES: number = 32 * MB;
 /** This leaves out the set-user-ID bit. */
 const PERMISSIONS = 0o777;
 
@@ -72,16 +74,29 @@ const ownerToKeep = (stats: Stats): Stats | undefined => (process.geteuid?.() ==
 
 /** Copies a file, a link or a directory with its owners, permissions and times. The caller syncs the directory around it. */
 export async function copyTree(copy: Copy): Promise<void> {
-  const { from, to, onCopied } = copy;
-  const stats = await fs.promises.lstat(from);
-  if (stats.isSymbolicLink()) fs.symlinkSync(await fs.promises.readlink(from), to);
-  if (stats.isFile()) await copyFile(copy);
-  if (!stats.isDirectory()) return;
-  createDirectory(to, (stats.mode & PERMISSIONS) | 0o700);
-  makeDirectory(to, ownerToKeep(stats));
-  for (const name of await fs.promises.readdir(from)) await copyTree({ from: join(from, name), to: join(to, name), onCopied });
-  const directory = await fs.promises.open(to);
-  await directory.sync().finally(() => directory.close());
+  const directories: Copy[] = [];
+  const copyEntry = async (entry: Copy): Promise<void> => {
+    const stats = await fs.promises.lstat(entry.from);
+    if (stats.isSymbolicLink()) fs.symlinkSync(await fs.promises.readlink(entry.from), entry.to);
+    if (stats.isFile()) await copyFile(entry);
+    if (!stats.isDirectory()) return;
+    createDirectory(entry.to, (stats.mode & PERMISSIONS) | 0o700);
+    makeDirectory(entry.to, ownerToKeep(stats));
+    directories.push(entry);
+  };
+  await copyEntry(copy);
+  for (const { from, to } of directories) {
+    const names = await fs.promises.readdir(from);
+    while (names.length > 0) {
+      const copies = names
+        .splice(-FILES_AT_ONCE)
+        .map((name) => copyEntry({ ...copy, from: join(from, name), to: join(to, name) }));
+      // After a failure the caller removes the copy, so none may still write to it.
+      await Promise.all(copies).finally(() => Promise.allSettled(copies));
+    }
+    const directory = await fs.promises.open(to);
+    await directory.sync().finally(() => directory.close());
+  }
 }
 
 async function copyFile({ from, to, onCopied }: Copy): Promise<void> {

@@ -9,6 +9,13 @@ import type { Scratch } from './scratch-server.js';
 
 const REPORT_CHARACTERS_MAX = 300;
 const NULL_MARK = '\x01';
+const ROW_END = '\x02';
+const QUERY_FORMAT = [
+  '--field-separator-zero',
+  `--record-separator=${ROW_END}`,
+  `--pset=null=${NULL_MARK}`,
+  '--pset=tuples_only=off',
+];
 /** It also fits a row or an array of truth values. */
 const FALSE = /^(f|false|[({](t?,)*f[tf,]*[)}])$/;
 
@@ -70,18 +77,25 @@ export async function checkQuery(scratch: Scratch, query: string): Promise<void>
       'bad-setting',
       `the restored data do not pass  verifyQuery:  (${why}): check the data, and select only values that must be neither false nor null`,
     );
-  let hasValue = false;
+  let [hasValue, isFirst] = [false, true];
   let wrong: string | undefined;
-  const onOutput = splitOutput(/\n/, (row) => {
+  const judge = (row: string): void => {
     for (const [at, value] of row.split('\0').entries()) {
       hasValue ||= value.trim() !== '';
       if (value === NULL_MARK || FALSE.test(value)) wrong ??= `${value === NULL_MARK ? 'null' : 'false'} in column ${at + 1}`;
     }
+  };
+  // Between two results stand the number of rows, the lines of psql's own commands, and the next header.
+  const onOutput = splitOutput(new RegExp(ROW_END), (piece) => {
+    const [footer = '', count] = /^\((\d+) rows?\)\n/.exec(piece) ?? [];
+    const rows = isFirst || footer !== '' ? piece.slice(footer.length).split('\n').slice(0, -1) : [piece];
+    isFirst = false;
+    if (count === '0') wrong ??= 'nothing for a statement';
+    for (const row of rows) if (!/^Time: [\d.]+ ms/.test(row)) judge(row);
   });
-  await runPsql(scratch, query, { words: ['--field-separator-zero', `--pset=null=${NULL_MARK}`], onOutput }).catch(
-    (error: unknown) => {
-      throw error instanceof ToolFailure ? refusal(error.message) : error;
-    },
-  );
+  await runPsql(scratch, query, { words: QUERY_FORMAT, onOutput }).catch((error: unknown) => {
+    throw error instanceof ToolFailure ? refusal(error.message) : error;
+  });
+  onOutput(ROW_END, 'output');
   if (wrong !== undefined || !hasValue) throw refusal(`it returns ${wrong ?? 'nothing'}`);
 }

@@ -153,7 +153,7 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
     'give this host the libraries and the memory that the database needs',
   ],
   [/failed with 40[013]|Permission denied/, 'storage-denied', "check the credentials, and the rights of the server's user"],
-  [/HostConnectError|ERROR: \[0(39|4[129])\]|\[10[13]\]/, 'storage-away', 'check that the destination can be reached'],
+  [/(HostConnect|Service)Error|ERROR: \[0[34]9\]|\[10[13]\]/, 'storage-away', 'check that the destination can be reached'],
   [
     /(FATAL|PANIC): .*(recovery ended before|WAL ends before|could not locate|could not restore file|invalid|incorrect|corrupt|wrong size|timeline)|WAL redo at/,
     'damaged',
