@@ -1,6 +1,7 @@
 // Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
 
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { connect } from 'node:net';
 import { gunzipSync } from 'node:zlib';
 import { agentLogPath, connectAgent, readAgentFile } from '@reknit/host/agent';
 import { readAgentConfig } from '@reknit/operations/cluster';
@@ -162,8 +163,13 @@ test("a program's command is forwarded to the host that has its subject or incid
 
 test.each(['web-2', 'web'])('the restart of %s on another host is followed across the death of its agent', async (target) => {
   const [, before] = await pids();
-  site.write('r3/hold-v3-web-2');
+  // Only the new process may fail its probe, so an unfinished request keeps the old one from exiting until the file exists.
+  const unfinished = connect(site.port + 1, '127.0.0.1').on('error', () => undefined);
+  unfinished.write('GET / HTTP/1.1\r\n');
   const restarting = onA('restart', target, '--host', 'b');
+  await expect.poll(async () => (await pids())[1], { timeout: 60_000 }).toBeUndefined();
+  site.write('r3/hold-v3-web-2');
+  unfinished.destroy();
   await expect.poll(async () => (await pids())[1] ?? before, { timeout: 60_000 }).not.toBe(before);
   process.kill(readAgentFile(site.path('b'))!.process.pid, 'SIGKILL');
   rmSync(site.path('r3/hold-v3-web-2'));
