@@ -130,6 +130,16 @@ describe('a job that runs once for the fleet', () => {
       expect(runs).toEqual(['crash', 'v2', 'v1', 'v1']);
     }));
 
+  test('is not run again by a deploy of the release that a rollback has restored', () =>
+    withRuns(ONCE, async (fleet, runs) => {
+      await fleet.apply(release('v2', ONCE));
+      await fleet.run(() => rollOutInFleet({ name: 'rollback', fleet: true }, '')!);
+      expect((await fleet.apply(release('v1', ONCE))).rollout?.phase).toBe('applied');
+      expect((await fleet.apply(release('v1', ONCE))).changes).toEqual([]);
+      await fleet.apply(release('v3', ONCE));
+      expect(runs).toEqual(['v2', 'v3']);
+    }));
+
   test('runs to its end on the next host if its own is lost halfway', () =>
     withRuns(ONCE, async (fleet, runs) => {
       fleet.world.machineOn('b').jobMs = 600_000;

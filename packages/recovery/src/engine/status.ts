@@ -48,6 +48,8 @@ export interface SubjectStatus {
   readonly isPendingJob?: true;
   /** It is a job whose declared version needs no further run. */
   readonly spentJob?: SpentJob;
+  /** Not even a deploy runs it: it runs once for the fleet, and its declared version has finished before a later one. */
+  readonly isPassedJob?: true;
   /** Its database has a primary, from which it does not stream yet. */
   readonly joining?: { readonly text: string; readonly isFailing: boolean };
   /** It lives, but a proxy that should send it requests is not known to do so. `isFailing` blames the proxy. */
@@ -113,6 +115,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...examinationOf(host, subject),
     ...(isPendingJob ? { isPendingJob } : {}),
     ...(spentJob && { spentJob }),
+    ...(spentJob && state.kind === 'finished' && host.jobs.hasPassed(subject) && { isPassedJob: true }),
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
   };

@@ -63,6 +63,12 @@ export class JobRuns {
     return oncePerFleet && hasSucceeded && record.finished === this.#versionOf(subject)?.digest ? 'done' : undefined;
   }
 
+  /** Whether a job that runs once for the fleet is declared in a version that had finished before a later one began. */
+  hasPassed(subject: string): boolean {
+    const passed = this.#host.policy(subject).oncePerFleet && this.#newest(subject)?.passed;
+    return passed?.includes(this.#versionOf(subject)?.digest ?? '') === true;
+  }
+
   /** Returns why the engine leaves this start out. After a reboot a job may have to prepare its host, in any version. */
   skip(subject: string, cause: 'failover' | 'other'): SkippedJob | undefined {
     const isReboot = cause !== 'failover' && !this.#hasRunElsewhere(subject) && !this.#host.recall(subject).hasFinished;

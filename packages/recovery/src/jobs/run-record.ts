@@ -13,6 +13,8 @@ export interface RunRecord {
   readonly superseded: readonly string[];
   /** The version that has last exited with 0. */
   readonly finished?: string | undefined;
+  /** The superseded versions that had finished. An order to run an earlier one empties it, because the data may be older too. */
+  readonly passed?: readonly string[] | undefined;
 }
 
 /** What a start of a job would run on this host now. */
@@ -36,7 +38,10 @@ export function withBegun(record: RunRecord | undefined, { digest, revision, rep
   if (record?.begun === digest) return record;
   const { sequence = 0, begun, superseded = [], finished } = record ?? {};
   const earlier = [...new Set([replaces ?? [], begun ?? [], superseded].flat())].filter((each) => each !== digest);
-  return { sequence: sequence + 1, begun: digest, revision, superseded: earlier.slice(0, SUPERSEDED_MAX), finished };
+  const kept = earlier.slice(0, SUPERSEDED_MAX);
+  const hasPassed = (each: string): boolean => (each === begun && each === finished) || record?.passed?.includes(each) === true;
+  const passed = superseded.includes(digest) ? [] : kept.filter(hasPassed);
+  return { sequence: sequence + 1, begun: digest, revision, superseded: kept, finished, passed };
 }
 
 export const withFinished = (record: RunRecord): RunRecord =>

@@ -401,7 +401,7 @@ export class Attempt {
       startedBy: policy.oneShot && view.status().open.find(({ id }) => id === own.incident)?.request?.by,
       isOncePerFleet: policy.oncePerFleet && this.#context.rollout.onFailure === 'restore',
       isCancelled: this.#context.rollout.cancelledBy !== undefined,
-      spentJob: sparesSpentJob(this.#context.rollout, policy) ? own.spentJob : undefined,
+      spentJob: own.isPassedJob || sparesSpentJob(this.#context.rollout, policy) ? own.spentJob : undefined,
       isOutdated,
       update: this.#needsRestart ? 'restart' : drift?.update,
       isOrdered,

@@ -44,9 +44,16 @@ export function plan(
   // An instance that has moved to another host needs no update, whatever it last ran here.
   const isLeftAlone = ({ subject }: InstanceDrift): boolean =>
     scope === 'instances' || (isUnchanged && subjects.some((each) => each.subject === subject && each.state === 'elsewhere'));
+  // The last run of such a job differs from its declaration until the next release.
+  const isPassed = ({ subject, component }: InstanceDrift): boolean => {
+    if (!subjects.some((each) => each.isPassedJob && each.subject === subject)) return false;
+    const [old, next] = [before, after].map(({ components }) => components.find(({ name }) => name === component));
+    return old !== undefined && next !== undefined && view.rules.changedFields(old, next).every(({ cost }) => cost === 'refresh');
+  };
   const drift = view
     .instances()
     .drift(after.components)
+    .map((each) => (isPassed(each) ? { ...each, outdatedFields: [], outdatedFiles: [], outdatedEnvFiles: [] } : each))
     .map((each) => (isLeftAlone(each) ? { ...each, outdatedFields: [] } : each))
     .map((each) => (isLeftAlone(each) || scope === 'declaration' ? { ...each, outdatedFiles: [], outdatedEnvFiles: [] } : each));
   const changes = difference(view.rules, before, after, drift);
