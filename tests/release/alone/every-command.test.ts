@@ -53,7 +53,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
     ['scale migrate 2 --fleet', /once/],
     ...['reload', 'repair', 'recreate'].map((name): Typed => [`${name} db-proxy-1`, /no \w+ of db-proxy-1/]),
   ],
-  restraining: ['web', 'db-proxy', 'cache-sentinel-2'].flatMap((name) =>
+  restraining: ['web', 'db-proxy', 'cache-sentinel-2 --host b'].flatMap((name) =>
     ['pause --for 1m', 'resume', 'mode passive', 'mode declared', 'stop', 'start'].map((command) => `${command} ${name}`),
   ),
   moving: [
