@@ -17,7 +17,7 @@ const STORES = ['etcd', 'members'];
 const DISK_MEGABYTES = { faults: 4096, pgbench: 8192 };
 
 const USAGE = `npm run soak:failover -- [--database D] [--faults N] [--seed S] [--sites N] [--mode M] [--store S] [--only LIST]
-                         [--without-fencing] [--pgbench MINUTES] [--minutes M] [--json FILE]
+                         [--lease SECONDS] [--without-fencing] [--pgbench MINUTES] [--minutes M] [--json FILE]
 
   --database D       postgres (default) or redis
   --faults N         how many, over all sites (default ${FAULTS.length})
@@ -27,6 +27,7 @@ const USAGE = `npm run soak:failover -- [--database D] [--faults N] [--seed S] [
   --store S          only members (Reknit's own) or etcd
   --only LIST        only these faults: ${FAULTS.slice(0, 6).join(', ')},
                      ${FAULTS.slice(6).join(', ')}
+  --lease SECONDS    the database's lease (default 10)
   --without-fencing  run a copy of Reknit that does not fence; the checker must then object
   --pgbench MINUTES  no faults: saturate the cores with pgbench, and object to any failover
   --minutes M        start no fault after that
@@ -38,7 +39,7 @@ It needs root, and Debian's postgresql, redis-server and etcd-server.
   npm run soak:failover -- --mode async --only cut --faults 1 --without-fencing
   npm run soak:failover -- --pgbench 30`;
 
-const texts = ['database', 'faults', 'seed', 'sites', 'mode', 'store', 'only', 'pgbench', 'minutes', 'json'];
+const texts = ['database', 'faults', 'seed', 'sites', 'mode', 'store', 'only', 'lease', 'pgbench', 'minutes', 'json'];
 const values = readFlags(USAGE, { ...Object.fromEntries(texts.map((name) => [name, undefined])), 'without-fencing': false });
 
 function refuse(message) {
@@ -59,6 +60,7 @@ function chosen(name, known) {
 const [database] = chosen('database', Object.keys(MODES));
 const [modes, stores, faults] = [chosen('mode', MODES[database]), chosen('store', STORES), chosen('only', FAULTS)];
 const [seed, count] = [whole('seed', 1), whole('sites', 1)];
+const leaseMs = 1000 * whole('lease', 10);
 const isPgbench = values.pgbench !== undefined;
 if (isPgbench && !(Number(values.pgbench) > 0 && database === 'postgres')) refuse('--pgbench needs minutes, and PostgreSQL.');
 const faultsIn = (mode) => faults.filter((fault) => !(mode === 'async' ? ONLY_SYNCHRONOUS : ONLY_ASYNCHRONOUS).includes(fault));
@@ -100,7 +102,8 @@ async function open() {
   const sites = await Sites.create();
   const program = await sites.bundleReknit(values['without-fencing'] ? 'without fencing' : 'with fencing');
   const diskMegabytes = DISK_MEGABYTES[isPgbench ? 'pgbench' : 'faults'];
-  const openSite = ({ mode, store }) => sites.open({ database, diskMegabytes, system: { program, mode, store, hasProxy: true } });
+  const openSite = ({ mode, store }) =>
+    sites.open({ database, diskMegabytes, system: { program, mode, store, leaseMs, hasProxy: true } });
   const idle = Array.from({ length: count }, (_, at) => {
     const [mode, store] = [modes[at % modes.length], stores[at % stores.length]];
     return { name: `site ${at + 1} (${mode}, ${store})`, mode, store, turn: 0 };

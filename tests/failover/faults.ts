@@ -7,7 +7,7 @@ import type { Site } from './site.js';
 import { AGENT, type Reknit } from './systems/reknit.js';
 
 /** The default lease is 10 s, so whatever follows from its end has happened by then. */
-const BEYOND_LEASE_MS = 14_000;
+const beyondLease = ({ leaseMs }: Reknit): number => leaseMs + 4000;
 
 /** This is twice the default of `maxLag`. */
 const BEYOND_MAX_LAG_BYTES = 2 * 2 ** 20;
@@ -87,7 +87,7 @@ const onPrimary = (name: StrikeName) => async (scene: Scene) => {
 /** Clients must be served while a replica is away for longer than the lease, and the primary must stay. */
 async function onReplica(scene: Scene): Promise<void> {
   const undo = await strike(scene, pick(scene, Object.keys(STRIKES) as StrikeName[]), pick(scene, scene.replicas));
-  await sleep(BEYOND_LEASE_MS);
+  await sleep(beyondLease(scene.reknit));
   await scene.site.service();
   if (scene.site.primary !== scene.primary) scene.object('the fault of a replica has moved the primary');
   undo();
@@ -96,7 +96,7 @@ async function onReplica(scene: Scene): Promise<void> {
 /** The fault ends at about the time at which the primary is fenced or replaced. */
 async function brief(scene: Scene): Promise<void> {
   const undo = await strike(scene, pick(scene, ['cut', 'cut-incoming', 'freeze-agent', 'kill-agent']), scene.primary);
-  const ms = Math.round(scene.random() * 11_000);
+  const ms = Math.round(scene.random() * 1.1 * scene.reknit.leaseMs);
   scene.say(`for ${ms} ms`);
   await sleep(ms);
   undo();
@@ -106,7 +106,7 @@ async function cutLink(scene: Scene): Promise<void> {
   const other = pick(scene, scene.reknit.options.store === 'etcd' ? othersOf(scene.primary) : scene.replicas);
   scene.say(`cut between ${scene.primary} (primary) and ${other}`);
   const undo = scene.site.machines.isolate(scene.primary, [other]);
-  await sleep(BEYOND_LEASE_MS);
+  await sleep(beyondLease(scene.reknit));
   await scene.site.service();
   undo();
 }
@@ -115,7 +115,7 @@ async function stopStore({ site, reknit, primary, say, object }: Scene): Promise
   say('the store stops');
   const failures = site.checker.failuresOn(primary);
   const undo = reknit.stopStore();
-  await sleep(BEYOND_LEASE_MS);
+  await sleep(beyondLease(reknit));
   await site.service([primary]);
   undo();
   await site.settle();
@@ -138,12 +138,12 @@ async function secondFault(scene: Scene): Promise<void> {
   const first = pick(scene, ['kill-database', 'lose-host', 'cut'] as const);
   const undoFirst = await strike(scene, first, scene.primary);
   // A killed database is replaced at once, and a silent host after its lease.
-  const ms = Math.round(first === 'kill-database' ? scene.random() * 600 : 8000 + scene.random() * 4000);
+  const ms = Math.round(first === 'kill-database' ? scene.random() * 600 : (0.8 + 0.4 * scene.random()) * scene.reknit.leaseMs);
   await sleep(ms);
   scene.say(`after ${ms} ms`);
   const second = pick(scene, ['kill-database', 'kill-agent', 'lose-host', 'cut'] as const);
   const undoSecond = await strike(scene, second, pick(scene, [scene.replicas[0]!, ...scene.replicas]));
-  await sleep(scene.random() * BEYOND_LEASE_MS);
+  await sleep(scene.random() * beyondLease(scene.reknit));
   both(undoFirst, undoSecond)();
 }
 

@@ -150,9 +150,16 @@ test.runIf(RELEASED)(
       await expectService(host);
     }
 
+    const file = JSON.parse(bench.read('reknit.yaml'));
+    file.components.cache.replication.lease = '3s';
+    bench.write('short.yaml', file);
+    const shorten = ['apply', '-f', 'short.yaml', '--dry-run'];
+    expect((await bench.on('a', ...shorten)).errors).toContain('an older agent cannot fence');
+
     // Agents announce their version a moment after their start.
     await vi.waitFor(() => succeed('a', 'upgrade', 'finish'), PATIENCE);
     await expect.poll(() => sql(proxy, "select from pg_roles where rolname = 'reknit_agent'"), PATIENCE).toHaveLength(1);
+    await succeed('a', ...shorten);
     // These servers were still started by the old version.
     await movePrimaries('b');
     expect(copies()).toEqual(created);

@@ -101,6 +101,7 @@ export type Feature =
   | 'postgres-roles'
   | 'shard-hash-checks'
   | 'shard-recovery'
+  | 'short-leases'
   | 'sleeping-shards';
 
 /** Features that older versions would misunderstand although no format changes. */
@@ -135,6 +136,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'lease-ages': 7,
   /** An older version names the instances of a database by the positions of their hosts. */
   'instance-names': 7,
+  /** The fencing watchdog of an older agent would kill a primary too late. */
+  'short-leases': 7,
   /** An older agent would back a restored database up into the history that it was read from. */
   'backup-histories': 7,
   /** An older agent cannot read a report that asks a replica whether it has room for a restore. */

@@ -255,6 +255,7 @@ export {
   originOf,
   withGeneration,
 } from './replication/generation.js';
+export { isShortLease } from './replication/lease.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export {
   lacksMajority,

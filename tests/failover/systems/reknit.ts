@@ -23,6 +23,7 @@ export interface ReknitOptions {
   readonly mode: ReplicationMode;
   readonly store: 'members' | 'etcd';
   readonly hasProxy: boolean;
+  readonly leaseMs?: number;
   /** It goes to the folder `backup` of the site. */
   readonly hasBackup?: boolean;
 }
@@ -35,7 +36,7 @@ interface Status {
 
 export class Reknit implements System {
   readonly isSynchronous: boolean;
-  readonly leaseMs = 10_000;
+  readonly leaseMs: number;
   readonly options: ReknitOptions;
   readonly #machines: Machines;
   #asked = 0;
@@ -43,6 +44,7 @@ export class Reknit implements System {
   constructor(machines: Machines, database: Database, options: ReknitOptions) {
     this.#machines = machines;
     this.options = options;
+    this.leaseMs = options.leaseMs ?? 10_000;
     this.isSynchronous = options.mode !== 'async';
     const passwords = ['POSTGRES', 'REPLICATION', 'REDIS'].map((name) => `${name}_PASSWORD=${PASSWORD}\n`);
     writeFileSync(machines.path('db.env'), passwords.join(''), { mode: 0o600 });
@@ -133,7 +135,7 @@ export class Reknit implements System {
       envFile: 'db.env',
       settings: SETTINGS[name],
       ...(hasBackup && { backup: { to: 'backup', keyFile: 'db.key' } }),
-      replication: { mode, budget: 10_000, ...(hasProxy ? { proxy: PROXY_PORT } : {}) },
+      replication: { mode, lease: `${this.leaseMs}ms`, budget: 10_000, ...(hasProxy ? { proxy: PROXY_PORT } : {}) },
     };
     return store === 'members'
       ? { fleet, cluster: { nodes: 'per-host', clientPort: ETCD_PORT }, components: { db } }

@@ -64,6 +64,13 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     inPromises('const WATCHDOG_KILLS_AT = 0.85;', 'const WATCHDOG_KILLS_AT = 1.5;'),
   ),
   mutant(
+    'watchdog-without-margin',
+    'with a short lease, the watchdog on a slow clock fences the primary of a frozen agent',
+    'The fencing watchdog leaves too little time for its kill and for the drift of its clock.',
+    WATCHDOG,
+    inPromises('const WATCHDOG_KILLS_AT = 0.85;', 'const WATCHDOG_KILLS_AT = 0.88;'),
+  ),
+  mutant(
     'majority-of-promises',
     'the promise of one replica does not keep a primary',
     'One promise counts as a complete round.',
@@ -139,7 +146,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'an old position of the primary does not bound the loss',
     'The lag is measured against a position of any age.',
     MODES,
-    edit('election.ts', 'fencedAt - heard.at > 2 * record.leaseMs', 'fencedAt < heard.at'),
+    edit('election.ts', 'fencedAt - heard.at > positionAgeMsMax(record)', 'fencedAt < heard.at'),
   ),
   mutant(
     'lossy-switchover',

@@ -24,7 +24,11 @@ const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
     },
   ),
   fleet: field(fleet, 'Several machines with the same file. `reknit up --host NAME` says which one this is.', {
-    provides: (value) => ({ fleetHosts: value && Object.keys(value.hosts), fleetAddresses: value?.hosts }),
+    provides: (value) => ({
+      fleetHosts: value && Object.keys(value.hosts),
+      fleetAddresses: value?.hosts,
+      hasExistingEtcd: value?.store !== undefined,
+    }),
   }),
   components: field(components(component), 'The programs to supervise, by their names.', { default: {} }),
   pages: field(pages, 'The channels that page an operator when a fault cannot be repaired automatically.'),

@@ -7,8 +7,10 @@ import { duration, oneOf, port, size, text, whole } from './scalars.js';
 import { defined, field, map, type Output, oneOrMany, type Scope } from './schema.js';
 import { PORT_MAX } from './units.js';
 
-/** A shorter lease leaves the fencing watchdog no time between the agent's deadline and a takeover. */
-const LEASE_MS_MIN: Millis = 10_000;
+/** A shorter lease leaves the fencing watchdog too little time to kill before a takeover. */
+const LEASE_MS_MIN: Millis = 3000;
+/** A lease outlasts an election of 0.4 of its length, and one of etcd takes up to 2 s by default. */
+const LEASE_ON_ETCD_MS_MIN: Millis = 5000;
 
 export const replication = map('a map such as { mode: sync, proxy: 6432 }', {
   mode: field(
@@ -30,7 +32,7 @@ export const replication = map('a map such as { mode: sync, proxy: 6432 }', {
   ),
   lease: field(
     duration({ minMs: LEASE_MS_MIN }),
-    'The primary of a lost host is replaced after this time. A change applies from the next promotion.',
+    'The primary of a lost host is replaced after this time, which is at least 3s. A change applies from the next promotion.',
     {
       as: 'leaseMs',
       default: '10s',
@@ -85,6 +87,10 @@ export function replicationOf(declared: Declared, given: Field, scope: Scope): R
   if (mode === 'strict' && peers.length < 2)
     own.get('mode').fail('is "strict", so no commit would ever end: expected a second instance');
   if (mode !== 'async' && own.has('maxLag')) own.get('maxLag').warn('has no effect outside the mode async');
+  if (scope.hasExistingEtcd && rest.leaseMs < LEASE_ON_ETCD_MS_MIN)
+    own
+      .get('lease')
+      .warn('may end during an election of etcd, which fences a healthy primary: use 5s, or give etcd --election-timeout=500');
   const routePort = routePortOf(declared.replication, peers, own, scope);
   refuseSharedData(declared, given);
   return {

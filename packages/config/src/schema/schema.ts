@@ -17,6 +17,7 @@ export interface Scope {
   readonly directory: string;
   readonly hasTls?: boolean;
   /** The hosts of the fleet. They are absent if this machine is the only one. */
+  readonly hasExistingEtcd?: boolean;
   readonly fleetHosts?: readonly string[] | undefined;
   /** The `host:port` of each host's agent. */
   readonly fleetAddresses?: Readonly<Record<string, string>> | undefined;

@@ -107,7 +107,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       async findObstacle(next: Declaration, preview): Promise<string | undefined> {
         const present = specification.declaration;
         await dashboard?.giveWayTo([...present.components, ...next.components]);
-        return await findObstacle(next, preview, { driver: processDriver(), processes: platform.processes, present });
+        const level = async () => await store.level?.({ timeoutMs: 1000 }).catch(() => undefined);
+        return await findObstacle(next, preview, { driver: processDriver(), processes: platform.processes, present, level });
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {

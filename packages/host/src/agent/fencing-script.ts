@@ -1,7 +1,7 @@
 // The program of the fencing watchdog. It must work when the machine has run out of processes, memory or disk, so it waits, searches
 // and kills with the shell's built-in commands. Only afterwards does it start programs and write its log.
 //
-// $2 is the shell. $1 is a file that holds the deadline and then these lines for each instance:
+// $2 is the shell. $1 is a file that holds the whole seconds of the deadline, `hundredths=NN`, and then these lines for each instance:
 // - the mark in the environment of its processes,
 // - the tag in the name of their cgroup or marker file, for programs that overwrite their environment,
 // - `leader=PID:START`, if it runs.
@@ -16,7 +16,7 @@ export const RUN_SCRIPT: string = `eval "$${SCRIPT_VARIABLE}"`;
 
 /**
  * Bash and BusyBox wait by reading, with a timeout, from a pipe or a terminal to which nobody writes. Dash needs `sleep`, and watches
- * the clock while that cannot be started.
+ * the clock while that cannot be started. Times are in hundredths of a second, and a pause ends at the deadline or after a second.
  */
 const WAIT = `
 exec 3<<END
@@ -27,12 +27,20 @@ if read -r -t 5 -d . _ <&3; then
   if [ -p /proc/self/fd/3 ]; then silent=/proc/self/fd/3; else silent=/dev/ptmx; fi
   command exec 4<> $silent || silent=
 fi
-read_clock() { read -r uptime _ < /proc/uptime && now=\${uptime%.*}; }
+read_clock() { read -r uptime _ < /proc/uptime && now=$((\${uptime%.*} * 100 + 1\${uptime#*.} - 100)); }
+read_deadline() {
+  { read -r seconds && { read -r fraction || true; }; } < "$file" || return
+  case $seconds in '' | 0?* | *[!0-9]*) return 1 ;; esac
+  case $fraction in hundredths=[0-9][0-9]) ;; *) fraction==00 ;; esac
+  until=$((seconds * 100 + 1\${fraction#*=} - 100))
+}
 pause() {
   read_clock
-  began=$now
-  if [ -n "$silent" ]; then read -r -t 1 -d . _ <&4; else command eval 'sleep 1'; fi
-  while read_clock && [ "$now" = "$began" ]; do :; done
+  left=100
+  read_deadline && [ "$until" != "$searched" ] && [ $((until - now)) -lt 100 ] && left=$((until > now ? until - now : 1))
+  ends=$((now + left)) left=$((left / 100)).$((left / 10 % 10))$((left % 10))
+  if [ -n "$silent" ]; then read -r -t "$left" -d . _ <&4; else command eval 'sleep "$left"'; fi
+  while read_clock && [ "$now" -lt "$ends" ]; do :; done
 }`;
 
 const SEARCH = `
@@ -50,12 +58,22 @@ read_instances() {
     while read -r line; do
       case $line in
         leader=*) line=\${line#*=}; read_stat "\${line%:*}" && [ "$started" = "\${line#*:}" ] && leaders="$leaders \${line%:*}" ;;
+        hundredths=*) ;;
         *=*) marks=\${marks:+$marks$newline}$line ;;
         ?*) tags=\${tags:+$tags$newline}$line ;;
       esac
     done
     true
   } < "$file"
+}
+choose_tree() {
+  [ -r "/proc/$1/task/$1/children" ] || return
+  chosen="$chosen $1"
+  for task in "/proc/$1/task/"*; do
+    children=
+    read -r children < "$task/children"
+    for child in $children; do choose_tree "$child"; done
+  done
 }
 is_related() {
   is_chosen "$parent" || is_chosen "$session" && return
@@ -85,7 +103,7 @@ choose_by_marker() {
 
 /** A shell exits when it cannot fork, so it then replaces itself with a new one, which keeps the pid. */
 export const FENCING_SCRIPT: string = `
-file=$1 shell=$2 reads_well= silent= newline='
+file=$1 shell=$2 reads_well= silent= searched=$3 newline='
 '
 exec 2> /dev/null
 trap '' XFSZ
@@ -94,10 +112,11 @@ echo -1000 > /proc/self/oom_score_adj
 [ -n "$3" ] || echo $$ 1<> "$file.holder"
 ${WAIT}
 ${SEARCH}
-is_due() { read -r until < "$file" && read_clock && [ "$now" -ge "$until" ]; }
+is_due() { read_deadline && read_clock && [ "$now" -ge "$until" ]; }
 kill_chosen() {
   for process in $chosen; do
     found=yes
+    case "$killed " in *" $process "*) continue ;; esac
     is_due && kill -9 "$process" && killed="$killed $process"
   done
   chosen=
@@ -110,11 +129,15 @@ while pause; [ -e "$file" ] && [ -e "$file.holder" ]; do
   read -r holder < "$file.holder" && [ "$holder" != $$ ] && break
   is_due && is_due && read_instances || continue
   [ -n "$tags" ] || break
-  found= killed= chosen=$leaders before=none
+  found= killed= chosen= before=none searched=$until
+  # The kernel's lists of children spare the search of all processes, which is too slow for a short lease.
+  for leader in $leaders; do choose_tree "$leader"; done
+  kill_chosen
+  chosen=$leaders$killed
   # A child has a lower pid than its parent once the pids have wrapped around.
   for _ in 1 2 3; do [ "$before" = "$chosen" ] || { before=$chosen; choose is_related; }; done
   kill_chosen
-  trap 'report; exec "$shell" -c "$${SCRIPT_VARIABLE}" "$0" "$file" "$shell" again' EXIT
+  trap 'report; exec "$shell" -c "$${SCRIPT_VARIABLE}" "$0" "$file" "$shell" "$searched"' EXIT
   choose has_mark
   kill_chosen
   choose_by_marker

@@ -1,6 +1,6 @@
 // The fencing watchdog ends singletons when their agent is dead or hung and another host may soon start them. It is a
 // shell that only waits, so it survives whatever brings down an agent. It reads its deadline and its instances from a
-// file that the agent rewrites every second. Both work on a full disk: their two files are created early and never removed.
+// file that the agent rewrites at each renewal. Both work on a full disk: their two files are created early and never removed.
 //
 // The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -61,9 +61,9 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
       reserve();
       if (subjects.length === 0 && holder === undefined) return;
       const next = deadlineOf(until - runtime.clock.now());
-      write(file, [`${next}`, ...subjects.flatMap(linesOf)]);
+      write(file, [...deadlineLines(next), ...subjects.flatMap(linesOf)]);
       // A watchdog whose deadline has passed may be about to exit, or may wait for a fork, so a new one takes over.
-      if (deadline <= uptime() && uptime() < next) holder = undefined;
+      if (deadline <= deadlineOf(0) && deadlineOf(0) < next) holder = undefined;
       deadline = next;
       holder ??= start();
     },
@@ -90,7 +90,7 @@ const TICK_MS: Millis = 10;
 
 function isKilling(file: string, process: ProcessIdentity): boolean {
   const [deadline, ...lines] = readFileSync(file, 'utf8').split('\n');
-  const overdue = uptime() - Number(deadline);
+  const overdue = uptime() - Number(`${deadline}.${/^hundredths=(\d+)/.exec(lines[0] ?? '')?.[1] ?? 0}`);
   return overdue >= 0 && overdue < SEARCH_SECONDS && lines.includes(leaderLine(process));
 }
 
@@ -103,6 +103,13 @@ function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolea
 /** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */
 const NOBODY = '0';
 
-const deadlineOf = (leftMs: Millis): number => Math.floor(uptime() + leftMs / 1000);
+/** It counts ticks since boot. */
+const deadlineOf = (leftMs: Millis): number => Math.max(0, Math.floor((uptime() * 1000 + leftMs) / TICK_MS));
+
+/** The watchdog of an older agent reads only the first line as its deadline, and takes the second for a mark that nothing has. */
+const deadlineLines = (ticks: number): readonly string[] => [
+  `${Math.floor(ticks / 100)}`,
+  `hundredths=${String(ticks % 100).padStart(2, '0')}`,
+];
 
 const write = (path: string, lines: readonly string[]): void => replaceSmallFile(path, `${lines.join('\n')}\n`, ' ');

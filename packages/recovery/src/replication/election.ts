@@ -9,6 +9,7 @@ import type { Failover, RoleRestraint } from './contract.js';
 import type { Observation } from './driver.js';
 import { rankCandidates, type Verdict } from './eligibility.js';
 import { newestGeneration } from './generation.js';
+import { positionAgeMsMax } from './lease.js';
 import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers, superseding } from './record.js';
 import { NEVER } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
@@ -58,10 +59,13 @@ export function hearPrimary(step: Step, { primary: name, incarnation }: RoleReco
   if (!isBehind) step.self.heard = { name, incarnation, position, forkedFrom, at };
 }
 
-/** A position that is more than a lease older than the last renewal says nothing about the loss. */
 function heardBy(step: Step, record: RoleRecord, fencedAt: Millis): Reference | undefined {
   const { heard } = step.self;
-  if (heard?.name !== record.primary || heard.incarnation !== record.incarnation || fencedAt - heard.at > 2 * record.leaseMs)
+  if (
+    heard?.name !== record.primary ||
+    heard.incarnation !== record.incarnation ||
+    fencedAt - heard.at > positionAgeMsMax(record)
+  )
     return undefined;
   return { position: heard.position, forkedFrom: heard.forkedFrom };
 }

@@ -56,6 +56,8 @@ import { verified } from './write-check.js';
 const OBSERVE_EVERY_MS = { urgent: 40, calm: 500 } as const;
 const READ_EVERY_MS = { urgent: 200, calm: 1000 } as const;
 const WAKE_EVERY_MS = { urgent: 20, calm: 250 } as const;
+/** A renewal or a kill is late by at most one of these. */
+const WAKES_PER_LEASE = 30;
 /** Reports come every second. A primary that misses one may be lost, so the end of its lease is watched closely. */
 const SUSPECT_AFTER_MS: Millis = 2500;
 const RETRY_MS = { first: 100, max: 30_000 } as const;
@@ -118,7 +120,8 @@ export class RoleMachine {
 
   /** The time after which it needs a `wake` at the latest. */
   wakeAfterMs(now: Millis): Millis {
-    return WAKE_EVERY_MS[this.isUrgent(now) ? 'urgent' : 'calm'];
+    const { leaseMs = Number.POSITIVE_INFINITY } = this.#self.term?.record ?? {};
+    return Math.min(WAKE_EVERY_MS[this.isUrgent(now) ? 'urgent' : 'calm'], leaseMs / WAKES_PER_LEASE);
   }
 }
 

@@ -7,6 +7,7 @@
 import type { Millis } from '@reknit/base';
 import { AGENT_KILLS_AT, nextAsk, promisedByAllAt, STORE_LOST_AT, WATCHDOG_KILLS_AT } from '../promises.js';
 import type { Command, Outcome, Results, Stored } from './contract.js';
+import { positionAgeMsMax } from './lease.js';
 import type { RoleRecord } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
 import type { Step } from './step.js';
@@ -172,7 +173,7 @@ function noteCrash(step: Step, term: Term): void {
 export function dropTerm(step: Step, term: Term, resignation: Resignation): void {
   const { self, now } = step;
   const { at = NEVER, ...reference } = term.last ?? {};
-  const last = resignation.last ?? ('position' in reference && now - at <= 2 * term.record.leaseMs ? reference : undefined);
+  const last = resignation.last ?? ('position' in reference && now - at <= positionAgeMsMax(term.record) ? reference : undefined);
   const stoppedAt = resignation.cause === 'crash' ? (term.last?.at ?? now) : (term.ending?.since ?? now);
   // Taking the record has emptied the synchronous set, so only this position shows that another replica would lose nothing.
   const unchanged = !term.mayBePromoted && term.electedAt && { last: { position: term.electedAt }, isFinal: true };

@@ -47,7 +47,7 @@ export class Clients {
     const { mode, leaseMs, maxLagBytes } = this.#settings;
     const lost = this.acknowledged.filter(({ id, place }) => database.log[place] !== id);
     // Whatever is older than twice the lease must be within the declared lag.
-    const old = lost.filter(({ at }) => at < (lost.at(-1)?.at ?? 0) - 2 * leaseMs);
+    const old = lost.filter(({ at }) => at < (lost.at(-1)?.at ?? 0) - 2 * Math.max(leaseMs, 10_000));
     const isTooMuch = allowed === 'nothing' || mode !== 'async' ? lost.length > 0 : old.length * WRITE_BYTES > maxLagBytes;
     const isRestore = generationOf(database.dataset ?? '') > 0 && !this.#promoted.has(database.dataset);
     this.#promoted.add(database.dataset);

@@ -21,8 +21,12 @@ import type { FailoverWorld } from './world.js';
 export const COMPONENT = 'db';
 const REPORT_EVERY_MS: Millis = 1000;
 const SUPERVISE_EVERY_MS: Millis = 100;
+/** The margins of the lease allow for this time between a deadline and the end of the process, and for this drift between two clocks. */
+const KILL_MS_MAX: Millis = 400;
+const DRIFT = 0.01;
 
 export interface Site {
+  readonly isWorstCase?: boolean;
   readonly world: FailoverWorld;
   readonly store: SimulatedStore;
   readonly clients: Clients;
@@ -70,8 +74,7 @@ export class Host {
     this.#self = self;
     this.name = self.name;
     this.database = database;
-    this.#rate = 0.995 + site.world.random.next() / 100;
-    this.#runWatchdog();
+    this.#rate = site.isWorstCase ? 1 - DRIFT : 1 + (site.world.random.next() - 0.5) * DRIFT;
   }
 
   startAgent(): void {
@@ -94,7 +97,7 @@ export class Host {
       ...{ clock, store: store.clientOf(caller), memory: this.#memory, driver: () => driver },
       level: { inUse: newestLevel, look: () => Promise.resolve() },
       watchdog: {
-        hold: (_, until) => void (this.#killAt = until / this.#rate - world.random.below(1000)),
+        hold: (_, until) => this.#armWatchdog(until),
         release: () => asEffect(() => void (this.#killAt = undefined)),
       },
       view: () => this.#view(clock, heard),
@@ -173,7 +176,7 @@ export class Host {
       if (isOrderly) clients.replicate();
       this.database.end(isOrderly ? 'stopped' : 'killed');
     };
-    world.after(how === 'now' ? world.random.below(300) : 50 + world.random.tail(300), end);
+    world.after(how === 'now' ? this.#killMs() : 50 + world.random.tail(300), end);
   }
 
   #view(clock: Clock, heard: Agent['heard']): RoleView {
@@ -241,14 +244,23 @@ export class Host {
       .finally(() => void (agent.isStarting = false));
   }
 
-  #runWatchdog(): void {
+  #killMs(): Millis {
+    return this.#site.isWorstCase ? KILL_MS_MAX : this.#site.world.random.below(KILL_MS_MAX);
+  }
+
+  #armWatchdog(until: Millis): void {
     const { world } = this.#site;
-    world.after(1000, () => this.#runWatchdog());
-    if (!this.hasWatchdog) return;
-    if (this.#frozen?.what === 'host' || world.now < (this.#killAt ?? Number.POSITIVE_INFINITY) || this.isUnkillable) return;
-    if (this.database.process === undefined) this.#killAt = undefined;
-    else world.note(`${this.name}: the fencing watchdog kills its process`);
-    this.database.end('killed');
+    const killAt = until / this.#rate + this.#killMs();
+    this.#killAt = killAt;
+    const run = (): void => {
+      if (this.#killAt !== killAt) return;
+      world.after(1000, run);
+      if (!this.hasWatchdog || this.#frozen?.what === 'host' || this.isUnkillable) return;
+      if (this.database.process === undefined) this.#killAt = undefined;
+      else world.note(`${this.name}: the fencing watchdog kills its process`);
+      this.database.end('killed');
+    };
+    world.after(Math.max(0, killAt - world.now), run);
   }
 
   /** What its next promotion may lose. */

@@ -116,10 +116,10 @@ export interface FailoverResult {
   readonly acknowledged: number;
 }
 
-/** The seed also chooses the kind of database, its mode and the number of hosts. */
+/** The seed also chooses the kind of database, its mode, its lease and the number of hosts. */
 export async function runFailover(seed: number, faultsForMs: Millis = 90_000): Promise<FailoverResult> {
   const setup = SETUPS[seed % SETUPS.length]!;
-  const site = new FailoverSite({ ...setup, seed });
+  const site = new FailoverSite({ ...setup, seed, leaseMs: seed % 2 === 0 ? 10_000 : 3000 });
   const { world, hosts } = site;
   const { random } = world;
   const names = Object.keys(FAULTS).filter(() => random.chance(0.6));

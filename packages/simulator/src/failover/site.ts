@@ -11,6 +11,8 @@ export interface FailoverSiteOptions extends Partial<Omit<ReplicationSettings, '
   readonly seed: number;
   readonly kind: DatabaseKind;
   readonly hosts?: number;
+  /** Each host's clock is as slow against the store's, and each kill as late, as the lease allows. */
+  readonly isWorstCase?: boolean;
 }
 
 /** This is longer than the longest back-off, a lease and a clone together. */
@@ -21,6 +23,7 @@ export class FailoverSite implements Site {
   readonly store: SimulatedStore;
   readonly clients: Clients;
   readonly settings: ReplicationSettings;
+  readonly isWorstCase: boolean;
   readonly hosts: Host[] = [];
   onEffect: (host: Host) => void = () => undefined;
   onStep: Site['onStep'] = () => undefined;
@@ -28,9 +31,10 @@ export class FailoverSite implements Site {
   approvals = 0;
   #requests = 0;
 
-  constructor({ seed, kind, hosts = 3, ...settings }: FailoverSiteOptions) {
+  constructor({ seed, kind, hosts = 3, isWorstCase = false, ...settings }: FailoverSiteOptions) {
     const names = [...'abcde'].slice(0, hosts);
     const peers = names.map((name, at) => ({ name, host: name, subject: `${COMPONENT}-${at + 1}`, address: name, port: 1 }));
+    this.isWorstCase = isWorstCase;
     this.world = new FailoverWorld(seed);
     this.store = new SimulatedStore(this.world);
     this.settings = {

@@ -19,6 +19,7 @@ export class SimulatedStore {
   #keys: Map<string, Entry> = new Map();
   readonly #leases: Map<string, { readonly ttlMs: Millis; endsAt: Millis }> = new Map();
   #revision = 1;
+  #electedAt: Millis = 0;
 
   constructor(world: FailoverWorld) {
     this.#world = world;
@@ -26,6 +27,18 @@ export class SimulatedStore {
 
   valueOf(key: string): string | undefined {
     return this.#keys.get(key)?.value;
+  }
+
+  get hasLease(): boolean {
+    this.#expireLeases();
+    return [...this.#keys.values()].some(({ lease }) => lease !== undefined);
+  }
+
+  /** Its leader is lost. The calls that arrive fail once there is a new one. */
+  elect(forMs: Millis): void {
+    this.isUp = false;
+    this.#electedAt = this.#world.now + forMs;
+    this.#world.after(forMs, () => this.resume('extended'));
   }
 
   /** A new leader gives every lease its whole time again, but a store that only stood still does not. */
@@ -78,12 +91,11 @@ export class SimulatedStore {
     const world = this.#world;
     return new Promise((resolve, reject) => {
       let isSettled = false;
-      world.after(
-        timeoutMs,
-        () => isSettled || caller.deliver(() => reject(new StoreError('unknown-outcome', 'no answer in time'))),
-      );
+      const fail = (): unknown =>
+        isSettled || caller.deliver(() => reject(new StoreError('unknown-outcome', 'no answer in time')));
+      world.after(timeoutMs, fail);
       world.send(caller.name, STORE, () => {
-        if (!this.isUp) return;
+        if (!this.isUp) return world.now < this.#electedAt ? world.after(this.#electedAt - world.now, fail) : undefined;
         this.#expireLeases();
         const result = serve();
         world.send(STORE, caller.name, () => {

@@ -18,6 +18,7 @@ import {
   third,
   VOLATILE,
 } from './script.js';
+import { SHORT_LEASE_SCENARIOS } from './short-lease.js';
 import { USED_DATABASE_SCENARIOS } from './used-databases.js';
 
 /** Runs the fault once for each effect, and kills the agent that has caused that effect. */
@@ -38,6 +39,7 @@ const killingAfterEachEffect = (options: Options, fault: (site: FailoverSite) =>
 
 export const SCENARIOS = {
   ...USED_DATABASE_SCENARIOS,
+  ...SHORT_LEASE_SCENARIOS,
   ...RESTORE_SCENARIOS,
   'a killed primary is replaced by the synchronous replica within a second': scenario(SYNC, async (site) => {
     const successor = synchronous(site);

@@ -1,6 +1,7 @@
 // Checks a declaration against this machine, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { newestLevel, speaks } from '@reknit/base';
 import {
   ADDRESS_VARIABLE,
   backupObstacle,
@@ -14,6 +15,7 @@ import {
   type ProcessPlatform,
   subjectsOf,
 } from '@reknit/drivers';
+import { isShortLease } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
@@ -22,6 +24,8 @@ interface Machine {
   /** The default is the real machine. */
   readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
+  /** Resolves with undefined if the store does not answer. */
+  readonly level: () => Promise<number | undefined>;
 }
 
 export async function findObstacle(next: Declaration, preview: ApplyAnswer, machine: Machine): Promise<string | undefined> {
@@ -41,6 +45,10 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
     const obstacle = whyNotRunnable(component, driver) ?? findTakenPort(component, preview, machine);
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
+  const [shortened] = withShortLease(next).filter((name) => !withShortLease(present).includes(name));
+  // Without the store the change is taken, and the lease stays long until the level is known.
+  if (shortened !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'short-leases'))
+    return `the lease of ${shortened} is below 10s, which an older agent cannot fence; upgrade every host, and run  reknit upgrade finish`;
   const isNew = (backup: object): boolean => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup));
   const missing = backupsOf(next)
     .filter(isNew)
@@ -55,6 +63,9 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
   }
   return isDeepStrictEqual(next.pages, present.pages) ? undefined : (await findPageProblems(next.pages, process.env))[0];
 }
+
+const withShortLease = ({ components }: Declaration): readonly string[] =>
+  components.flatMap(({ name, replication }) => (replication !== undefined && isShortLease(replication.leaseMs) ? name : []));
 
 const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['backup']>[] =>
   [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);

@@ -92,6 +92,15 @@ it('spares an instance that is started under a new deadline while it searches fo
 });
 
 describe.runIf(existsSync('/usr/bin/prlimit')).each(['/bin/bash', '/bin/sh'].filter(existsSync))('in %s', (shell) => {
+  it('does not kill at the whole second before its deadline', async () => {
+    const { start, fencingWatchdog } = bench({ shell, leaderOf: () => held });
+    const held = start('db-1');
+    const deadline = Math.ceil(uptime()) + 1.95;
+    fencingWatchdog.hold(['db-1'], soon(1000 * (deadline - uptime())));
+    await expect.poll(() => isAlive(held), { interval: 5 }).toBe(false);
+    expect(uptime()).toBeGreaterThan(deadline - 0.03);
+  });
+
   it('kills a leader and its children without a new process, more memory or a write to the disk', async () => {
     // Root is exempt from the limit on processes.
     const user = process.geteuid?.() === 0 ? { ids: { uid: 65534, gid: 65534 } } : {};

@@ -6,6 +6,7 @@ import { reasonOf, whyNot } from '../../recover/why-not.js';
 import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../replication/contract.js';
 import type { Peer, ReplicationSettings } from '../../replication/driver.js';
 import { RoleExecutor } from '../../replication/executor.js';
+import { withLeaseAt } from '../../replication/lease.js';
 import { mayBePrimary } from '../../replication/step.js';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
@@ -147,7 +148,7 @@ export class RoleInstance {
       wall: host.wall(),
       component,
       self,
-      settings,
+      settings: withLeaseAt(host.level.inUse(), settings),
       process: this.#process,
       isStopping: state?.kind === 'stopping',
       isLaunching: state?.kind === 'launching',
