@@ -39,6 +39,7 @@ export async function underReknit() {
   const db = { driver: 'redis', instances: 3, ports: servers, data: `var/\${subject}`, envFile: 'db.env' };
   const replication = { sentinel, route: sentinel + 1 };
   site.write('reknit.yaml', { cluster: { nodes: 1, clientPort: first }, components: { db: { ...db, replication } } });
+  onTestFinished(async () => void (await site.command('down')));
   await site.begin();
   const run = async (...words: string[]) => expect(await site.command(...words)).toMatchObject({ code: 0 });
   const nameOf = (port: number) => `db-${servers.indexOf(port) + 1}`;
