@@ -27,7 +27,7 @@ async function startProxy() {
   };
   const proxy = createServer((call, response) => {
     const url = new URL(call.url);
-    if (statusFor(call, url) !== 200) return response.writeHead(403).end();
+    if (statusFor(call, url) !== 200) return response.writeHead(401, { server: 'tinyproxy' }).end();
     const { 'proxy-authorization': _, ...headers } = call.headers;
     call.pipe(request(url, { hostname: '127.0.0.1', method: call.method, headers }, (answer) => answer.pipe(response)));
   }).on('connect', (call, socket) => {
@@ -80,6 +80,9 @@ test('each page arrives once, through the proxy or directly, and a failure names
     code: 1,
     text: expect.stringContaining('ERR_TLS_CERT_ALTNAME_INVALID'),
   });
+
+  site.environment.http_proxy = `me:mistaken@${address}`;
+  expect((await page('/http/outside')).text).toContain('through the proxy in http_proxy (status 401)');
 
   for (const [scheme, cause] of [
     ['http', 'status 407'],

@@ -10,7 +10,7 @@ import { scratchDirectory } from '../support/scratch.js';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const INSTALLED_MB_MAX = 40;
-export const QUIET = ['--no-audit', '--no-fund', '--prefer-offline'];
+const QUIET = ['--no-audit', '--no-fund', '--prefer-offline'];
 
 export const scratch = scratchDirectory();
 

@@ -80,9 +80,19 @@ function send({ agent, reader }: Route, url: URL, { method, body, signal, ...giv
   const path = `${reader === undefined ? '' : url.origin}${url.pathname}${url.search}`;
   const own = Object.fromEntries(new Headers(given.headers));
   const headers = { 'user-agent': 'node', ...own, host: url.host, ...(reader && proxyAuthorization(reader)) };
-  return new Promise((resolve, reject) =>
+  const unlessDenied = (answer: IncomingMessage): IncomingMessage => {
+    // Some proxies ask for their password with 401, which would be taken for the server's answer.
+    if (
+      reader === undefined ||
+      !(answer.statusCode === 407 || (answer.statusCode === 401 && /proxy/i.test(`${answer.headers.server}`)))
+    )
+      return answer;
+    answer.destroy();
+    throw new ConnectError(`status ${answer.statusCode}`);
+  };
+  return new Promise<IncomingMessage>((resolve, reject) =>
     request({ agent, method, path, headers, signal }, resolve).on('error', reject).end(body),
-  );
+  ).then(unlessDenied);
 }
 
 function responseOf(answer: IncomingMessage): Response {

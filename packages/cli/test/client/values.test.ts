@@ -56,6 +56,17 @@ describe('values', () => {
       'limit',
       'recursive',
     ]);
+    await client.put('brief', 'value', 5 as never);
+    expect(warned.mock.lastCall[0]).toContain('put ignores a number');
+  });
+
+  test('commit a transaction only while its fence holds', async () => {
+    const lock = await client.lock('committer');
+    const commit = (value) => client.txn().put('fenced', value).get('fenced').commit({ fence: lock.fence });
+    expect(await commit('held')).toMatchObject({ succeeded: true, values: ['held'] });
+    await lock.release();
+    await expect(commit('released')).rejects.toMatchObject({ reason: 'lease-lost' });
+    expect(await client.get('fenced')).toBe('held');
   });
 
   test('name the object that was given in place of a key', async () => {

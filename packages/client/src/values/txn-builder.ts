@@ -1,10 +1,10 @@
 // Builds a transaction step by step. Each step returns a new builder, so a common beginning can be reused.
 
-import type { CallOptions } from '../caller.js';
 import type { Bytes, CompareInput, OperationInput, TxnInput } from '../inputs.js';
 import type { KvClient } from '../kv.js';
 import { warnOfUnknown } from '../unknown-options.js';
 import { type Codec, decodeValue } from './codecs.js';
+import { fencedTxn, type WriteOptions } from './writes.js';
 
 export interface TxnResult<Value> {
   /** Whether all conditions held. If not, the operations after `else()` ran. */
@@ -34,7 +34,7 @@ export interface TxnBuilder<Value, Input = Value> {
   /** The operations after this run if a condition does not hold. */
   else(): TxnBuilder<Value, Input>;
   /** Sends the transaction. Nothing happens without it. */
-  commit(options?: CallOptions): Promise<TxnResult<Value>>;
+  commit(options?: WriteOptions): Promise<TxnResult<Value>>;
 }
 
 export function txnBuilder<Value, Input>(kv: KvClient, codec: Codec<Value, Input>): TxnBuilder<Value, Input> {
@@ -59,8 +59,8 @@ export function txnBuilder<Value, Input>(kv: KvClient, codec: Codec<Value, Input
         beforeElse('else()');
         return builder(txn, 'failure');
       },
-      async commit(options) {
-        const { succeeded, header, responses } = await kv.txn(txn, options);
+      async commit(options = {}) {
+        const { succeeded, header, responses } = await fencedTxn(kv, txn, options);
         const found = responses.flatMap(({ responseRange }) => (responseRange === undefined ? [] : [responseRange.kvs[0]]));
         return { succeeded, revision: header?.revision ?? 0, values: found.map((one) => one && decodeValue(codec, one)) };
       },

@@ -14,11 +14,12 @@ export async function removeMember(member: StoreMember, name: string): Promise<v
   const named = members.filter((each) => each.name === name);
   const refusal = (why: string): Error => new Error(`cannot remove member ${name}: ${why}`);
   if (named.length !== 1) throw refusal(`the members are ${members.map((each) => each.name || each.nodeId).join(', ')}`);
-  if (members.length === 1) throw refusal('it is the only one; stop it instead');
   const { nodeId } = named[0]!;
   const request = { id: member.newRequestId(), epoch: undefined, change: { kind: 'remove', member: nodeId } } as const;
   const deadline = clock.now() + REMOVE_WITHIN_MS;
   while (!member.closed) {
+    // The others may be leaving at the same time.
+    if (member.cluster.members.every((each) => each.nodeId === nodeId)) throw refusal('it is the only one; stop it instead');
     const failure = await new Promise<Failure | undefined>((answer) =>
       member.reconfiguration.request(request, ATTEMPT_MS, { done: () => answer(undefined), failed: answer }),
     );

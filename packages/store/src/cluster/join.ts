@@ -187,7 +187,7 @@ const notAdmittedInTime = (causes: ReadonlyMap<string, string>): StartError =>
   new StartError(
     'not-admitted',
     `no member has let this one in within ${BY_NAME_WITHIN / 1000} s (${[...causes].map((cause) => cause.join(': ')).join('; ')})`,
-    'start it again when a majority runs; the members of a new cluster start without --join',
+    'mend that, and start it again when a majority runs; the members of a new cluster start without --join',
   );
 
 const nobodyToAsk = (name: string): StartError =>

@@ -103,7 +103,6 @@ function whyRefused(status: number): string {
   if (status === 404 || status === 405 || status === 410) return `${answer}; check the URL`;
   if (status === 400 || status === 415 || status === 422)
     return `${answer}; check  format:  and  secret: , or use a  command:  for a service that has no format`;
-  if (status === 407) return `${answer}; check the user and the password in HTTP_PROXY`;
   if (status === 429) return `${answer}; try again later`;
   return `${answer}; check the service`;
 }
