@@ -58,7 +58,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
   ),
   moving: [
     ...['switchover db', 'switchover cache', 'host drain b', 'host undrain b', 'rebalance', 'down --fleet --dry-run'],
-    ...['host add d=10.0.0.4', 'host replace c d=10.0.0.4', 'host remove c'].map((command) => `${command} --dry-run`),
+    ...['host add d=10.0.0.4', 'host replace c d=10.0.0.4', 'host remove c'].map((command) => `${command} --dry-run -f ${YAML}`),
   ],
   storing: [
     ...['now', 'list', 'verify'].flatMap((name) => [`backup ${name}`, `backup ${name} --component cache`]),
