@@ -43,7 +43,7 @@ export function renderPage(results: readonly Result[]): string {
 systems: the members and the load share one machine. Figures are medians, and the ratio is Reknit's figure divided by etcd's.
 Each table comes from one run. Absolute figures depend on the machine, so compare them only within a table.
 
-Measured with ${versions.join(' and ')} on:
+Measured with ${new Intl.ListFormat('en-GB').format(versions)} on:
 
 ${machines.map((machine) => `- machine ${letterOf(machine)}: ${machine}`).join('\n')}
 
