@@ -98,7 +98,13 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   rollout: v.nullish(
     anyObject('The latest change of the declaration: revision, by, phase, and changes and steps as in apply.schema.json.'),
   ),
-  releases: v.optional(rows({ ...DEPLOYED_RELEASE, leadsTo: v.optional(text('the target of the link, if that has changed')) })),
+  releases: v.optional(
+    rows({
+      ...DEPLOYED_RELEASE,
+      leadsTo: v.optional(text('the target of the link, if that has changed')),
+      leadsToWithdrawn: v.optional(flag()),
+    }),
+  ),
   pauses: COMMANDS.status.result.entries.pauses,
   modes: COMMANDS.status.result.entries.modes,
   drainedHosts: v.optional(texts('absent if there are none')),

@@ -26,7 +26,7 @@ export interface RolloutReport extends Progress {
 }
 
 /** `leadsTo` is the present target of its link, if that has changed. */
-export type CurrentRelease = NamedRelease & { readonly leadsTo?: string | undefined };
+export type CurrentRelease = NamedRelease & { readonly leadsTo?: string | undefined; readonly leadsToWithdrawn?: true };
 
 const sharesIn = ({ fleet }: RolloutRecord): string => (fleet?.declaration.shares ?? []).map(({ id }) => id).join();
 
@@ -73,7 +73,9 @@ export class Specification implements RolloutJournal {
     return releasesOf([...ofFleet, ...this.declaration.components], this.#releases).map((release) => {
       const { link, path } = release;
       const target = link && attempt(() => realpathSync(link));
-      return { ...release, leadsTo: target === path ? undefined : target };
+      if (target === path) return release;
+      const isWithdrawn = this.#releases.some((each) => each.path === target && each.withdrawn !== undefined);
+      return { ...release, leadsTo: target, ...(isWithdrawn && { leadsToWithdrawn: true }) };
     });
   }
 
