@@ -92,7 +92,8 @@ export async function copyTree(copy: Copy): Promise<void> {
         .splice(-FILES_AT_ONCE)
         .map((name) => copyEntry({ ...copy, from: join(from, name), to: join(to, name) }));
       // After a failure the caller removes the copy, so none may still write to it.
-      await Promise.all(copies).finally(() => Promise.allSettled(copies));
+      await Promise.allSettled(copies);
+      await Promise.all(copies);
     }
     const directory = await fs.promises.open(to);
     await directory.sync().finally(() => directory.close());

@@ -372,6 +372,21 @@ export class Attempt {
       .find((each) => each.subject === subject && each.presence === 'kept');
   }
 
+  #jobView(
+    view: RolloutView,
+    own: SubjectStatus,
+  ): Pick<StepView, 'isJob' | 'startedBy' | 'isOncePerFleet' | 'isCancelled' | 'spentJob'> {
+    const { rollout } = this.#context;
+    const policy = view.instances().policy(own.subject);
+    return {
+      isJob: policy.oneShot === true,
+      startedBy: policy.oneShot && view.status().open.find(({ id }) => id === own.incident)?.request?.by,
+      isOncePerFleet: policy.oncePerFleet && rollout.onFailure === 'restore',
+      isCancelled: rollout.cancelledBy !== undefined,
+      spentJob: own.isPassedJob || sparesSpentJob(rollout, policy) ? own.spentJob : undefined,
+    };
+  }
+
   #stepView(view: RolloutView, own: SubjectStatus): StepView {
     const { readyAt } = this.#context;
     const { subject, state, reason, bootId = '' } = own;
@@ -397,11 +412,7 @@ export class Attempt {
       joining: own.joining,
       precedesRemoval: this.#context.rollout.steps?.some((each) => each.outcome === undefined && isRemoval(each)),
       unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
-      isJob: policy.oneShot === true,
-      startedBy: policy.oneShot && view.status().open.find(({ id }) => id === own.incident)?.request?.by,
-      isOncePerFleet: policy.oncePerFleet && this.#context.rollout.onFailure === 'restore',
-      isCancelled: this.#context.rollout.cancelledBy !== undefined,
-      spentJob: own.isPassedJob || sparesSpentJob(this.#context.rollout, policy) ? own.spentJob : undefined,
+      ...this.#jobView(view, own),
       isOutdated,
       update: this.#needsRestart ? 'restart' : drift?.update,
       isOrdered,
