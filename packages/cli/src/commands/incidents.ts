@@ -87,7 +87,7 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
 }
 
 const subjectCell = (paint: Paint, { subject, release }: Incident): string =>
-  `${paint.bold(subject)}${release === undefined ? '' : ` (${release.name})`}`;
+  `${paint.bold(subject)}${release === undefined ? '' : ` (release ${release.name})`}`;
 
 /** These verdicts say little by themselves. */
 const VAGUE: readonly string[] = ['unhealthy', 'correlated', 'crash-loop'];
