@@ -29,7 +29,7 @@ class Recorder {
   }
 
   onTestModuleEnd(module) {
-    const { path, outcome, seconds, cpuSeconds } = summaryOf(module.moduleId, module, false);
+    const { path, outcome, seconds, cpuSeconds } = summaryOf(module.moduleId, module);
     for (const error of [module, ...module.children.allSuites()].flatMap((part) => part.errors()))
       console.log(`✗ ${path} fails outside its tests:\n${detailsOf(error)}`);
     const progress = `${++this.#ended}/${this.#planned.length}`;
@@ -38,8 +38,8 @@ class Recorder {
 
   onTestRunEnd(modules, errors) {
     const byPath = new Map(modules.map((module) => [module.moduleId, module]));
-    const blamed = new Set(errors.map((error) => error.VITEST_TEST_PATH));
-    this.files = this.#planned.map((path) => summaryOf(path, byPath.get(path), blamed.has(path)));
+    const unhandled = new Map(errors.toReversed().map((error) => [error.VITEST_TEST_PATH, error]));
+    this.files = this.#planned.map((path) => summaryOf(path, byPath.get(path), unhandled.get(path)));
     const unfinished = this.files.filter(({ finished }) => !finished).length;
     const unattributed = errors.filter((error) => !byPath.has(error.VITEST_TEST_PATH)).length;
     this.looseErrors = Math.max(0, unattributed - unfinished);
@@ -51,7 +51,8 @@ class WithoutFiles extends DefaultReporter {
   printTestModule() {}
 }
 
-function summaryOf(path, module, blamed) {
+/** @param unhandled the first error of the file that nothing caught */
+function summaryOf(path, module, unhandled) {
   const state = module?.state();
   const finished = state === 'passed' || state === 'failed' || state === 'skipped';
   const tests = module === undefined ? [] : [...module.children.allTests()];
@@ -59,7 +60,7 @@ function summaryOf(path, module, blamed) {
   const count = (wanted) => tests.filter((test) => test.result().state === wanted).length;
   return {
     path: relative(process.cwd(), path),
-    outcome: finished && state !== 'failed' && !blamed ? 'passed' : 'failed',
+    outcome: finished && state !== 'failed' && unhandled === undefined ? 'passed' : 'failed',
     finished,
     group: module?.project.name,
     seconds: Math.round((setupDuration + collectDuration + duration) / 100) / 10,
@@ -70,6 +71,7 @@ function summaryOf(path, module, blamed) {
     firstFailure: [
       ...tests.filter((test) => test.result().state === 'failed').map((test) => describe(test.fullName, test.result().errors[0])),
       ...(module?.errors() ?? []).map((error) => describe('outside its tests', error)),
+      ...(unhandled === undefined ? [] : [describe('an unhandled error', unhandled)]),
     ][0],
   };
 }

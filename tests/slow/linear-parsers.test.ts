@@ -92,8 +92,9 @@ const READERS: Readonly<Record<string, readonly [read: Read, pieces: readonly st
   'lines of a terminal': [(text) => wrap(text, Number.POSITIVE_INFINITY, ''), ['a', ' ', '\u001b[1m']],
 };
 
+/** The flags are read before the first `await`, so their time is counted. A refusal comes as a rejection. */
 function readMemberFlags(words: readonly string[]): unknown {
-  return readSettings(new Flags([flagsFromWords(words)], []), []);
+  return readSettings(new Flags([flagsFromWords(words)], []), []).catch((error) => error);
 }
 
 function orRefuse(read: Read): Read {
