@@ -96,7 +96,7 @@ describe('a fleet with TLS', () => {
     const peer = peerAt(configOf('a'), configOf('b').gossip!.listen);
     await expect(peer.call('dashboard', { by: 'me', access: 'act' })).rejects.toThrow('not open to the caller "peer"');
     for (const action of [{ kind: 'rollback' }, { kind: 'resume' }, { kind: 'fault', fault: 'kill', member: 'n1' }])
-      await expect(peer.call('act', { action, by: 'me' })).rejects.toThrow('is not run for another host');
+      await expect(peer.call('act', { action, by: 'me' })).rejects.toThrow('cannot be run from another host');
   });
 
   test('the progress of a restart names its instance once', async () => {

@@ -189,6 +189,6 @@ test('a host is stopped from another, and takes no command while it is down or h
   expectFailure(await onA('history', '--host', 'b'), 1, /fleet.remoteCommands/);
   await expect
     .poll(async () => (await onA('scale', 'web', '2', '--fleet', '--dry-run')).output, COMMAND_PACE)
-    .toMatch(/changed by itself.*host a\n.*host b\n/s);
+    .toMatch(/changed separately.*host a\n.*host b\n/s);
   expect(await site.command('history', '--host', 'a', '--data', 'b')).toMatchObject({ code: 2 });
 });

@@ -127,7 +127,7 @@ test.each([
   ['settings: { shared_buffers: 32MB }', 'bin: nowhere', /PostgreSQL 13 or later is not in \S+nowhere/],
   ['envFile: example.env', '', /POSTGRES_PASSWORD is not set/],
   ['shared_buffers: 32MB', 'fsync: off', /reknit\.yaml:\d+:\d+ .*settings\.fsync .*failover depends on it/],
-  ...(isRoot ? [['user: postgres', '', /does not run as root: add {2}user: postgres/] as const] : []),
+  ...(isRoot ? [['user: postgres', '', /cannot run as root: add {2}user: postgres/] as const] : []),
 ])('"%s" changed to "%s" is named before anything starts', async (from, to, message) => {
   const { data, command, declare } = await openSite();
   declare(from, to);

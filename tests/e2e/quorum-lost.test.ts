@@ -31,7 +31,7 @@ test('a store that has lost two of three nodes with their data serves again afte
   const { id, plan, phase } = ofLoss()!;
   expect(plan?.blastRadius).toMatch(/^n1 continues as the only voter; n2, n3 are removed permanently/);
   expect(plan?.expectedLoss).toMatch(
-    /default: kept up to entry \d+ .*what only n2, n3 held after it is lost; orders: 2 of 2 shards go on from n1.*; n2: nobody listens/,
+    /default: kept up to entry \d+ .*what only n2, n3 held after it is lost; orders: 2 of 2 shards continue from n1.*; n2: nobody listens/,
   );
   const approved = bench.json<{ readonly incident: Incident }>(
     'approve',

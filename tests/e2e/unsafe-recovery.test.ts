@@ -32,7 +32,7 @@ test('the survivor of three processes goes on alone with all that it held; those
   await expect.poll(async () => (await reportOf(survivor)).hasQuorum).toBe(false);
 
   expect((await order(survivor)).status).toBe(202);
-  await expect.poll(() => exitReasonOf(survivor)).toMatch(/ordered to go on alone/);
+  await expect.poll(() => exitReasonOf(survivor)).toMatch(/ordered to continue alone/);
   await survivor.start();
   const again = clientAt(survivor.endpoint);
   for (let at = 0; at < 20; at++) expect(await again.get(`k${at}`)).toBe('kept');

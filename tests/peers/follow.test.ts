@@ -92,7 +92,7 @@ test('a source that began again is reported, whether its revision is lower or ha
   await replaceEtcd();
   await expect(ahead()).rejects.toMatchObject({ reason: 'other-branch' });
   for (const value of ['new', 'newer']) await client.put('k', value);
-  await expect(overtaken()).rejects.toThrow(/revision 2 has other content/);
+  await expect(overtaken()).rejects.toThrow(/revision 2 has changed since/);
 });
 
 test('another cluster and one that does not answer are reported', async () => {

@@ -80,7 +80,7 @@ test('children survive the agent and the main process, stop in order, and are ba
   const yaml = readFileSync(`${a.etc}/reknit.yaml`, 'utf8');
   a.install('reknit.yaml', `${yaml}comonents: 1\n`);
   const [mistaken] = await startAll([a]);
-  expect(mistaken!.main.output).toMatch(/goes on as it was started.*comonents/s);
+  expect(mistaken!.main.output).toMatch(/keeps running with its old settings.*comonents/s);
   await mistaken!.main.kill();
   a.install('reknit.yaml', yaml.replace('grace: 10m', 'grace: 1m'));
   const [second] = await startAll([a]);

@@ -36,7 +36,10 @@ test('a running database gets a backup, moves it, comes back from it after the l
   site.write('db.key', 'k'.repeat(32));
   change('backup: { to: first, keyFile: db.key }');
   const refused = await command(...apply);
-  expect([refused.code, refused.output + refused.errors]).toEqual([1, expect.stringContaining('give the new key a new place')]);
+  expect([refused.code, refused.output + refused.errors]).toEqual([
+    1,
+    expect.stringContaining('use the new key with a new destination'),
+  ]);
   change('backup: { to: second, keyFile: db.key }');
   await succeed(...apply);
   await succeed('backup', 'now', ...ofDatabase);

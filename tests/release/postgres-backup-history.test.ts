@@ -47,7 +47,7 @@ test('a failover while the folder is unmounted leaves no hole, and nothing on th
   db.primary.makeDirectory(place.slice(db.directory.length));
   const during = await db.write();
   for (const _ of [1, 2]) await db.fillSegment();
-  await expect(db.backup.mark(call)).rejects.toMatchObject(failure('storage-away', 'mount the place'));
+  await expect(db.backup.mark(call)).rejects.toMatchObject(failure('storage-away', 'mount the destination'));
   expect((await db.survey()).place).toBeUndefined();
   await db.other.catchUp(db.primary);
   await db.failOver();
@@ -119,7 +119,7 @@ test('a new database writes nothing into the place of a lost one, and can become
   db.declare();
   await db.found();
   await db.fillSegment();
-  await expect(db.backUp()).rejects.toMatchObject(failure('other-cluster', 'a place of its own'));
+  await expect(db.backUp()).rejects.toMatchObject(failure('other-cluster', 'a destination of its own'));
   await expect(db.backup.expire({ before: Date.now(), verified: '' }, call)).rejects.toMatchObject({ fault: 'other-cluster' });
   expect(filesIn(place)).toEqual(stored);
   expect(await db.restoreInPlace(beforeRestore.at)).toBe(beforeRestore.rows);

@@ -124,7 +124,7 @@ test('an upgrade from 13 to 18 is given up, repeated and undone, and its backup 
     const incident = await vi.waitFor(async () => {
       const { incidents } = JSON.parse((await bench.on('a', 'incidents', '--json')).output) as { incidents: Incident[] };
       const pending = incidents.find(({ phase }) => phase.kind === 'awaiting-approval');
-      expect(JSON.stringify(pending)).toContain('the data of replication.adopt take their place');
+      expect(JSON.stringify(pending)).toContain('the data of replication.adopt replace them');
       return pending!;
     }, PATIENCE);
     const [, fingerprint] = /--plan (\w+)/.exec((await succeed(`incident ${incident.id}`)).split('reknit approve').at(-1)!)!;

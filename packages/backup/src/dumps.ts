@@ -55,10 +55,13 @@ export async function listDumps(repository: Repository, signal: AbortSignal): Pr
   if (second !== undefined)
     throw new BackupError(
       'foreign',
-      `${storage.place} holds files of the databases ${origin} and ${second}. Move those of one away.`,
+      `${storage.place} holds files of the databases ${origin} and ${second}. Move the files of one of them elsewhere.`,
     );
   if (origin === undefined && stranger !== undefined)
-    throw new BackupError('foreign', `${storage.place} holds other files, such as ${stranger.name}. Choose an empty place.`);
+    throw new BackupError(
+      'foreign',
+      `${storage.place} holds other files, such as ${stranger.name}. Choose an empty destination.`,
+    );
   await requireKey(repository, dumps, signal);
   return {
     place: identities.map((match) => match[1]).sort()[0],
@@ -81,7 +84,7 @@ async function requireKey(repository: Repository, dumps: readonly Dump[], signal
     throw new BackupError(
       'wrong-key',
       encryption === undefined
-        ? `The backup in ${storage.place} is not encrypted. Remove backup.keyFile, or give the key a new place.`
+        ? `The backup in ${storage.place} is not encrypted. Remove backup.keyFile, or use the key with a new destination.`
         : `The backup in ${storage.place} needs another key (fingerprint ${encryption.fingerprint}). Name its file in backup.keyFile or backup.oldKeyFiles.`,
     );
   }

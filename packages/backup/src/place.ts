@@ -32,7 +32,7 @@ export const randomId = (): string => randomBytes(8).toString('hex');
 export const otherPlace = ({ place }: Storage): BackupError =>
   new BackupError(
     'other-place',
-    `${place} is not the place that holds this cluster's backup: it is unmounted, emptied or replaced. Nothing is written there. ` +
+    `${place} no longer holds this cluster's backup: it was unmounted, emptied or replaced. Nothing is written there. ` +
       'Mount it or put its files back. To begin a new backup there, run `reknit backup now --new-place`.',
   );
 
@@ -59,7 +59,9 @@ export async function inKnownPlace<Result>(
 ): Promise<Result> {
   const known = await memory.recall(signal).catch((cause) => {
     if (cause instanceof BackupError) throw cause;
-    throw new BackupError('cluster-away', `The cluster does not tell its backup's place: ${messageOf(cause)}.`, { cause });
+    throw new BackupError('cluster-away', `Cannot read the cluster's record of its backup destination: ${messageOf(cause)}.`, {
+      cause,
+    });
   });
   if (known === undefined) return work(storage);
   const guarded = new GuardedStorage(storage, known.place);

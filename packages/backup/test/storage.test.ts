@@ -66,7 +66,7 @@ test.each([
   [{ to: 's3://bucket/../other' }, credentials, /folder or s3/],
   [{ to: 's3://bucket', endpoint: 'http://user:hidden@127.0.0.1' }, credentials, /without user or path/],
   [{ to: 's3://bucket', region: 'a/b' }, credentials, /is not a valid region/],
-  [{ to: 's3://bucket' }, {}, /no other place is searched/],
+  [{ to: 's3://bucket' }, {}, /Reknit looks nowhere else/],
   [{ to: 's3://bucket' }, { ...credentials, AWS_SESSION_TOKEN: 'hidden\ntoken' }, /unusual character/],
   [{ to: 's3://bucket', envFile: join(directory, 'absent') }, credentials, /cannot be read/],
   [{ to: 's3://bucket', envFile: fileWith('# keys\nhidden\n') }, credentials, /Line 2 /],

@@ -24,7 +24,7 @@ interface Routing {
 
 const FLEET_HELP = {
   loop: 'run on every host in turn, and stop at the first failure',
-  rollout: 'change all hosts in one rollout, which a failure undoes on all',
+  rollout: 'change all hosts in one rollout; a failure rolls all of them back',
 };
 
 /** Every other command counts as one that changes or saves something. */

@@ -23,5 +23,5 @@ export async function confirmReleases(releases: readonly PlannedRelease[]): Prom
     reader.once('close', () => resolve('')).question('  Deploy the withdrawn release? [y/N] ', resolve);
   });
   reader.close();
-  if (!/^y(es)?$/i.test(answer.trim())) throw new OperationError('nothing was changed', 'to deploy it all the same, add  --yes');
+  if (!/^y(es)?$/i.test(answer.trim())) throw new OperationError('nothing was changed', 'to deploy it anyway, add  --yes');
 }

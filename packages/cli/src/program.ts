@@ -403,7 +403,7 @@ function addDrill(program: ReknitCommand): void {
       if (database !== undefined) return (await import('./drill/database.js')).runDatabaseDrill(database, options);
       const parsed = parseSubject(fault);
       const joined = separate.find((word) => fault.split(',').includes(word));
-      if (joined !== undefined) throw invalidError(`${joined} cannot be joined with other faults`, 'run it alone');
+      if (joined !== undefined) throw invalidError(`${joined} cannot be combined with other faults`, 'run it alone');
       if ('unknown' in parsed) throw notOneOf('the fault', parsed.unknown, [...DRILL_WORDS, ...separate]);
       return (await import('./drill/run-drill.js')).runDrill(parsed.subject, options);
     });

@@ -23,7 +23,7 @@ export async function serveTask({ name, input }: TaskRequest): Promise<void> {
   warnings.subscribe((warning) => send({ warning }));
   try {
     const task = TASKS.find((each) => each.name === name);
-    if (task === undefined) throw new OperationError(`"${name}" is not run for another host`, 'type the command there');
+    if (task === undefined) throw new OperationError(`"${name}" cannot be run from another host`, 'type the command there');
     send({ end: { result: await task.serve(input, (note) => send({ note })) } });
   } catch (thrown) {
     const error = thrown instanceof UnknownComponent ? await withItsHosts(thrown) : thrown;

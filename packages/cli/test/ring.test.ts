@@ -43,7 +43,7 @@ test('plan: what is written is a plan that a program can follow', async () => {
   const file = join(home, 'plan.json');
   const told = await ring('plan', '--nodes', 'a@z1,b@z2,c@z3,d@z1', '--join', 'e@z2', '--dead', 'd', '--out', file);
   const plan = deserializePlan(readFileSync(file, 'utf8'));
-  expect(told).toContain(`${plan.moved} replicas are copied; no plan to these loads copies fewer than ${plan.leastMoves}`);
+  expect(told).toContain(`${plan.moved} replicas are copied; the minimum for these loads is ${plan.leastMoves}`);
   expect(currentStep(plan, startPlan(plan))!.actions[0]!.kind).toBe('copy');
 });
 

@@ -9,7 +9,7 @@ const warned = new Set<string>();
 /** Warns once for each name in a process, also if the options pass through several calls. One that is undefined counts as absent. */
 export function warnOfUnknown(call: string, options: object | undefined, known: readonly string[]): void {
   // A number in their place is usually meant as a TTL.
-  if (typeof options === 'number') warnOfUnknown(call, { 'a number in place of its options': true }, known);
+  if (typeof options === 'number') warnOfUnknown(call, { 'a number given as its options': true }, known);
   for (const name in options) {
     if (known.includes(name) || Reflect.get(options, name) === undefined) continue;
     if (warned.has(name) || warned.size >= WARNINGS_MAX) continue;

@@ -102,7 +102,7 @@ describe('a lease', () => {
     pending(KEEP_ALIVE)!.answer(answer);
     await settled();
     expect(lease.signal.aborted).toBe(true);
-    expect((await lease.lost).message).toContain('the server knows it no longer');
+    expect((await lease.lost).message).toContain('the server no longer knows it');
   });
 
   test('of a process that slept is lost, whatever an answer says that comes later', async () => {

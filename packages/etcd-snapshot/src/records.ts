@@ -78,7 +78,7 @@ export function decodeVersion(at: Uint8Array, record: Uint8Array): Version | und
   const deleted = at.length > REVISION_BYTES;
   if (deleted) return { revision, sub, deleted, key, value: EMPTY_BYTES, createRevision: 0, version: 0, lease: 0n };
   if (modRevision !== revision || createRevision < 1 || createRevision > revision || version < 1 || version > REVISION_MAX) {
-    throw new MalformedBytesError(`the record at revision ${revision} contradicts its place`);
+    throw new MalformedBytesError(`the record at revision ${revision} has inconsistent revisions or an invalid version`);
   }
   return { revision, sub, deleted, key, value, createRevision, version, lease };
 }

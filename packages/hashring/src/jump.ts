@@ -66,7 +66,10 @@ export class JumpHash implements ConsistentHash {
     this.nodes = toNodes(specs);
     const heavier = this.nodes.find(({ weight }) => weight !== this.nodes[0]!.weight);
     if (heavier !== undefined)
-      refuse('weights-unsupported', `jump hash knows no weights; ${JSON.stringify(heavier.id)} has another than the first node`);
+      refuse(
+        'weights-unsupported',
+        `jump hash does not support weights, but ${JSON.stringify(heavier.id)} has a different weight than the first node`,
+      );
     this.#ids = this.nodes.map(({ id }) => id);
   }
 

@@ -34,7 +34,7 @@ function requireUnique(nodes: readonly HashNode[]): void {
   const ids = new Set<string>();
   const seats = new Set<string>();
   for (const { id, seat } of nodes) {
-    if (ids.has(id)) refuse('duplicate-node', `${quote(id)} is there twice; ids must differ`);
+    if (ids.has(id)) refuse('duplicate-node', `${quote(id)} appears twice; ids must differ`);
     if (seats.has(seat)) refuse('duplicate-node', `two nodes sit at ${quote(seat)}; seats must differ`);
     ids.add(id);
     seats.add(seat);

@@ -44,9 +44,9 @@ function parseDocument(format: string, text: string): Document {
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new HashRingError('foreign', `this is no ${format}: not even JSON`, { cause });
+    throw new HashRingError('foreign', `this is not a ${format}: it is not JSON`, { cause });
   }
-  if (typeof value !== 'object' || value === null) refuse('foreign', `this is no ${format}: no JSON object`);
+  if (typeof value !== 'object' || value === null) refuse('foreign', `this is not a ${format}: it is not a JSON object`);
   return value;
 }
 

@@ -71,7 +71,7 @@ export class PieceLoader<Built> implements SnapshotLoader<Built> {
     const { salt, position } = this.#options;
     const { state } = this.#decoder;
     if (state === undefined) return done(new SnapshotError('a snapshot ends before its last piece'));
-    if (!isSame(state.position, position)) return done(new SnapshotError('a snapshot is of another position than announced'));
+    if (!isSame(state.position, position)) return done(new SnapshotError('a snapshot is not at the announced position'));
     this.#append(compactedWrite(state.compactRevision, salt));
     this.#append(stateWrite(state, salt));
     this.#builder.finish((pages) => done(pages instanceof Error ? pages : { pages, state }));

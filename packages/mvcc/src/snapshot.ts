@@ -163,7 +163,7 @@ export class SnapshotDecoder {
   add(piece: Uint8Array): void {
     const from = new ByteReader(piece);
     while (from.remaining > 0) {
-      if (this.#state !== undefined) throw new SnapshotError('a snapshot goes on after its end');
+      if (this.#state !== undefined) throw new SnapshotError('a snapshot has data after its end');
       const kind = from.u8();
       if (kind === ITEM_RECORD) this.#takeRecord(from);
       else if (kind === ITEM_LEASE) this.#takeLease(piece, from);

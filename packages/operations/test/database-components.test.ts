@@ -75,7 +75,7 @@ describe('reknit.yaml', () => {
     const other = { driver: 'redis', ports: 7000, data: 'other', backup: 's3://b/db' };
     const beside = (backup: string) => () => fileOf({ cluster: {}, components: { other, db: { ...DB, backup } } });
     for (const to of ['s3://b/db', 's3://b//db/', 's3://b', 's3://b/db/archive'])
-      expect(beside(to)).toThrow('overlaps the place of other');
+      expect(beside(to)).toThrow('overlaps the destination of other');
     for (const to of ['s3://b/db2', 'var/db-1-backup']) expect(beside(to)).not.toThrow();
   });
 

@@ -18,7 +18,7 @@ test('declared keyspaces have the defaults of the command', () => {
 
 test.each([
   ['{ keyspaces: [orders] }', /keyspaces by their names/],
-  ['{ keyspaces: { a/b: {} } }', /is no name of a keyspace/],
+  ['{ keyspaces: { a/b: {} } }', /is not a valid keyspace name/],
   ['{ keyspaces: { Default: {} } }', /taken by the keyspace default/],
   ['{ keyspaces: { orders: {}, Orders: {} } }', /taken by the keyspace orders/],
   ['{ keyspaces: { orders: { shards: 65 } } }', /64/],

@@ -28,7 +28,7 @@ class MemoryDisk implements Disk {
       at = `${at}/${name}`;
       const entry = this.#entries.get(at);
       if (entry !== undefined && entry !== 'directory')
-        throw new DiskError('exists', path, `a file stands where a directory shall: ${at}`);
+        throw new DiskError('exists', path, `expected a directory, but found a file: ${at}`);
       this.#entries.set(at, 'directory');
     }
   }

@@ -44,4 +44,4 @@ export const JOIN_AS_NEW_MEMBER =
   'keep this directory and let the member join as a new one: start it with --join and another, empty --data-dir';
 
 /** This is the cure if this may be the only member. */
-export const REPLACE_OR_RESTORE: string = `${JOIN_AS_NEW_MEMBER}; if it is the only member, restore the whole directory from a backup instead, into another place: this one may hold later writes`;
+export const REPLACE_OR_RESTORE: string = `${JOIN_AS_NEW_MEMBER}; if it is the only member, restore the whole directory from a backup instead, to another path, because this directory may hold later writes`;

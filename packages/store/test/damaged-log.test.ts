@@ -47,7 +47,7 @@ describe.each(['raft', 'paxos', 'zab'] as const)('a disk that rots under %s', (p
     expect(behind.lines.map(({ message }) => message)).toEqual(
       expect.arrayContaining([
         expect.stringContaining('asking the other members'),
-        expect.stringContaining('was had from another'),
+        expect.stringContaining('was fetched from another'),
       ]),
     );
   });
@@ -98,7 +98,7 @@ describeOverProtocols('a log that rotted while its member was down', () => {
     cluster.until(() => victim.ready && valueAt(cluster, victim) === VALUE, 'it holds the value');
     expect(victim.failures).toEqual([]);
     expect(victim.lines.map(({ message }) => message)).toContainEqual(
-      expect.stringContaining('the disk has changed a part of the log'),
+      expect.stringContaining('a part of the log is damaged on disk'),
     );
     expect(JSON.stringify(victim.signals)).toMatch(
       /"rot","detail":"\d+ bytes at \d+ of wal-\w+\.log were acknowledged and are damaged/,

@@ -61,7 +61,7 @@ describeOverKeyspaces((keyspace) => {
     const { flushed } = space;
     callsOf(cluster, victim).put({ key, prevKv: true });
     cluster.run(8000);
-    expect(victim.failures).toEqual([expect.stringMatching(/changed the stored state in \/data.*wrong checksum.*backup/)]);
+    expect(victim.failures).toEqual([expect.stringMatching(/the stored state is damaged in \/data.*wrong checksum.*backup/)]);
     expect(space.flushed).toEqual(flushed);
   });
 

@@ -40,7 +40,7 @@ describe('a log and its state', () => {
       /log ends at 3: the disk lost an acknowledged write/,
     );
     expect(() => fitLog(place, 'default', identity, at(3, 3), undefined)).toThrow(
-      /has one of round 2, configuration 1 in its place/,
+      /has one of round 2, configuration 1 at that index/,
     );
   });
 

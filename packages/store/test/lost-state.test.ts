@@ -30,7 +30,7 @@ describeOverProtocols('a member whose state cannot be read', () => {
     const { cluster, victim } = spoilt(size);
     cluster.until(() => victim.ready, 'it is back');
     expect(victim.failures).toEqual([]);
-    expect(victim.lines.map(({ message }) => message)).toContainEqual(expect.stringContaining('made anew from the log'));
+    expect(victim.lines.map(({ message }) => message)).toContainEqual(expect.stringContaining('rebuilt from the log'));
     const { kvs } = callsOf(cluster, victim).range({ key: bytes('k'), rangeEnd: bytes('l') }).value!;
     expect(kvs).toHaveLength(40);
   });

@@ -44,9 +44,7 @@ describe('the data directory of a removed member', () => {
     open().writeTombstone({ reason: 'removed by configuration 2', epoch: 2, index: 17 });
     for (let restart = 0; restart < 2; restart++) {
       machine.crash();
-      expect(open).toThrow(
-        /was removed from its cluster \(removed by configuration 2\); to take part again it joins as a new member/,
-      );
+      expect(open).toThrow(/was removed from its cluster \(removed by configuration 2\); to add it again as a new member/);
     }
   });
 });

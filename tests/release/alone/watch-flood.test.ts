@@ -102,7 +102,7 @@ describe('a member under a flood of watches', async () => {
     const refused = streams.filter(({ error }) => error !== undefined);
     expect(refused).toHaveLength(9000);
     expect(new Set(refused.map(({ error }) => `${error!.code} ${error!.details}`))).toEqual(
-      new Set(['8 reknit: this connection has 1000 watch streams, the most that one may have; use one stream for many watchers']),
+      new Set(['8 reknit: this connection has 1000 watch streams, which is the limit; use one stream for many watchers']),
     );
     await put(connect(), 'bystander', 'served');
     await other.until(() => other.eventCount === 1);
@@ -115,7 +115,7 @@ describe('a member under a flood of watches', async () => {
     await greedy.until(() => greedy.answers.length === 50_010);
     const refused = greedy.answers.filter(({ canceled }) => canceled);
     expect(refused).toHaveLength(10);
-    expect(refused[0]!.cancelReason).toMatch(/^reknit: this stream has 50000 watchers, the most that one may have/);
+    expect(refused[0]!.cancelReason).toMatch(/^reknit: this stream has 50000 watchers, which is the limit/);
     const client = connect();
     await put(client, 'k49999', 'last');
     await greedy.until(() => greedy.eventCount === 1);

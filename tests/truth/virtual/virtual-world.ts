@@ -225,7 +225,7 @@ export class VirtualWorld implements World {
         return (
           (outcome.rollout?.phase ?? 'applied') === 'applied' && !outcome.behind.some((each) => isReached(each.host as Host))
         );
-      this.#onLog?.(this.now(), host, `each host is changed by itself, because ${outcome.loop}`);
+      this.#onLog?.(this.now(), host, `each host is changed separately, because ${outcome.loop}`);
       for (const each of HOSTS) if (!isReached(each) || !(await this.command(each, { ...command, fleet: false }))) return false;
       return true;
     });

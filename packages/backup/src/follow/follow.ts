@@ -153,7 +153,7 @@ class Follower {
     const [found] = (await this.#client.kv.range({ key: last?.kv.key ?? FIRST_KEY, revision: this.#delivered })).kvs;
     const same =
       last?.type === 'put' ? found?.modRevision === last.kv.modRevision && equalBytes(found.value, last.kv.value) : !found;
-    if (last !== undefined && !same) throw otherBranch(`revision ${this.#delivered} has other content than before`);
+    if (last !== undefined && !same) throw otherBranch(`revision ${this.#delivered} has changed since it was last read`);
     if (last === undefined) await this.#checkStart();
     this.#feed.open(this.#delivered + 1);
   }
@@ -167,7 +167,7 @@ class Follower {
     );
     const start = [count, ...kvs.map(({ key, modRevision, version }) => [toHex(key), modRevision, version])].join();
     this.#start ??= start;
-    if (start !== this.#start) throw otherBranch(`revision ${this.#delivered} has other content than before`);
+    if (start !== this.#start) throw otherBranch(`revision ${this.#delivered} has changed since it was last read`);
   }
 
   async #checkedHead(): ReturnType<typeof readHead> {

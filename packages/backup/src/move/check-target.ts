@@ -38,7 +38,7 @@ export async function checkTarget(
     : "stop it, remove its data and run this again: the target is started from the source's snapshot";
   throw new MoveError(
     'wrong-target',
-    `the target is not a copy of the source: ${comparison?.difference ?? 'their revisions do not fit'}`,
+    `the target is not a copy of the source: ${comparison?.difference ?? 'their revisions do not match'}`,
     cure,
   );
 }

@@ -161,7 +161,7 @@ async function confirmFinished(source: Client, result: MoveResult): Promise<Move
   const clusters = { source };
   for await (const revision of revisionsAfter(clusters, 'source', result.sourceRevision)) {
     if (await isEndOfLease(clusters, revision)) continue;
-    const problem = `the source was written to after the switch-over (key ${showKey(revision.events[0]!.kv.key)}), and the target lacks that`;
+    const problem = `the source was written to after the switch-over (key ${showKey(revision.events[0]!.kv.key)}), and the target lacks that write`;
     throw new MoveError(
       'source-written',
       problem,

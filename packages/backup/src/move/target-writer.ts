@@ -94,7 +94,7 @@ export class TargetWriter {
   async #writeOrSplit(operations: readonly OperationInput[], after: number): Promise<number> {
     const outcome = await this.#send(operations, after + 1, []);
     if (outcome === 'applied') return after + 1;
-    if (outcome === 'not-applied') throw new Misaligned(`the target does not take revision ${after + 1}`);
+    if (outcome === 'not-applied') throw new Misaligned(`the target refuses revision ${after + 1}`);
     if (operations.length === 1) {
       const problem = `the value of key ${showKey(keyOf(operations[0]!))} is too large for the target`;
       throw new MoveError('refused', problem, 'restart its members with a higher --max-request-bytes, and run this again');

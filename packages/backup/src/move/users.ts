@@ -47,7 +47,7 @@ export async function copyUsers(job: UsersJob): Promise<CopiedUsers> {
     (name) => `etcd 3.4 takes no password hash, so user ${name} lacks the new password; set it with  etcdctl user passwd ${name}`,
   );
   if (wanted.enabled && !auth.enabled && !lastCalls.some(({ method }) => method === 'AuthEnable')) {
-    warnings.push("users are off at the target; set root's password, then run  etcdctl auth enable");
+    warnings.push("authentication is disabled at the target; set root's password, then run  etcdctl auth enable");
   }
   return { users: wanted.users.length, warnings, haveChanged, finish: () => makeCalls(clusters.target, lastCalls) };
 }

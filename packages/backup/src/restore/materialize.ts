@@ -120,7 +120,7 @@ export async function openBackup(
   }
   const older = catalogue.branches.find((other) => other !== branch && other.snapshots.length > 0);
   const cure = older === undefined ? '' : ` Try another one, such as --branch ${older.name}.`;
-  throw new BackupError(warnings[0]!.fault, `${warnings[0]!.message} This branch has no sound snapshot before it.${cure}`);
+  throw new BackupError(warnings[0]!.fault, `${warnings[0]!.message} This branch has no intact snapshot before it.${cure}`);
 }
 
 /** A newer branch without a snapshot cannot be restored, so the result lacks what that branch has logged. */
@@ -194,7 +194,7 @@ export async function doubtAboutHistory(
     .find((each) => each.snapshots.length > 0 && !isSameHistory(each, chosen));
   return (
     earlier &&
-    `These are the data of a cluster that succeeded another in ${storage.place}. If that was only a trial, restore again with --branch ${earlier.name}, which ends at ${formatTime(earlier.lastTime)}.`
+    `These are the data of a cluster that replaced another in ${storage.place}. If that was only a trial, restore again with --branch ${earlier.name}, which ends at ${formatTime(earlier.lastTime)}.`
   );
 }
 
@@ -211,7 +211,7 @@ function chooseBases(catalogue: Catalogue, options: Choice): { branch: Branch; s
   if (all.length === 0)
     throw new BackupError(
       'empty',
-      `${storage.place} holds no snapshot. Check the place, or make one with \`reknit backup now\`.`,
+      `${storage.place} holds no snapshot. Check the destination, or make one with \`reknit backup now\`.`,
     );
   const candidates = all
     .filter(({ name, lastRevision }) => name === (options.branch ?? name) && lastRevision >= (revision ?? 0))

@@ -139,5 +139,5 @@ function explain(root: string, error: unknown): unknown {
     new BackupError(fault, `The backup folder ${root} cannot be used: ${messageOf(error)}. ${cure}`, { cause: error });
   if (code === 'ENOSPC' || code === 'EDQUOT') return fail('storage-full', 'Make room there, or keep backups for a shorter time.');
   if (['EACCES', 'EPERM', 'EROFS'].includes(code)) return fail('storage-denied', 'Let this user read and write it.');
-  return fail('storage-away', 'Check that it is a folder, and that its disk is mounted and sound.');
+  return fail('storage-away', 'Check that it is a folder, and that its disk is mounted and working.');
 }

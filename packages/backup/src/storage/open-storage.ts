@@ -47,7 +47,9 @@ export async function bucketAccess(
   const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]*)(?:\/(.*))?$/.exec(to) ?? [];
   const folders = path.split('/').filter((part) => part !== '');
   if (bucket === undefined || folders.some((part) => /^\.\.?$/.test(part)))
-    throw refuse('The place of a backup must be a folder or s3://BUCKET/PREFIX. Give the URL of an S3 server as its endpoint.');
+    throw refuse(
+      'The destination of a backup must be a folder or s3://BUCKET/PREFIX. Give the URL of an S3 server as its endpoint.',
+    );
   const readEnvironment = async (): Promise<Environment> => (envFile === undefined ? environment : await readEnvFile(envFile));
   const env = await readEnvironment();
   const endpoint = settings.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
@@ -105,7 +107,7 @@ function credentialsIn(env: Environment, source: string): S3Credentials {
   const sessionToken = env.AWS_SESSION_TOKEN?.trim() || undefined;
   if (!accessKeyId || !secretAccessKey)
     throw refuse(
-      `S3 needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ${source}; no other place is searched.`,
+      `S3 needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ${source}; Reknit looks nowhere else.`,
     );
   if (/[^!-~]/.test(accessKeyId + secretAccessKey + (sessionToken ?? '')))
     throw refuse(`The S3 credentials in ${source} contain a space or an unusual character. Copy them again.`);

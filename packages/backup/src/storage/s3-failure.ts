@@ -107,6 +107,6 @@ export function failureOfNetwork(url: string, error: unknown, server: { readonly
 
 /** The server has sent a status of success, but not the answer that belongs to it. */
 export const failureOfAnswer = (url: string, what: string): S3Failure =>
-  new S3Failure('storage-away', `The S3 server of ${url} ${what}. Check the endpoint and any proxy before it.`, {
+  new S3Failure('storage-away', `The S3 server of ${url} ${what}. Check the endpoint and any proxy in front of it.`, {
     isTransient: true,
   });

@@ -46,7 +46,7 @@ async function list(client: S3Client, prefix: string, signal: AbortSignal | unde
     const query = { 'list-type': '2', ...(prefix && { prefix }), ...(token && { 'continuation-token': token }) };
     token = await client.call({ method: 'GET', key: '', query, signal }, ({ body }) => {
       // Any other answer would read as an empty bucket.
-      if (!rootOf(body)?.startsWith('ListBucket')) throw client.badAnswer('sends something else than a listing');
+      if (!rootOf(body)?.startsWith('ListBucket')) throw client.badAnswer('sends an answer that is not a listing');
       const next = textOf(body, 'IsTruncated') === 'true' ? (textOf(body, 'NextContinuationToken') ?? '') : undefined;
       if (next === '' || (next !== undefined && tokens.has(next))) throw client.badAnswer('does not continue its listing');
       if (next !== undefined) tokens.add(next);
@@ -109,7 +109,7 @@ function offsetOf(client: S3Client, { status, headers }: OpenAnswer, wanted: num
   const range = headers.get('content-range');
   if (status === 200 && range === null) return 0;
   if (range?.startsWith(`bytes ${wanted}-`)) return wanted;
-  throw client.badAnswer(`sends other bytes than those from ${wanted} on`);
+  throw client.badAnswer(`does not send the requested range from byte ${wanted}`);
 }
 
 async function* skip(chunks: Chunks, bytes: number): Chunks {

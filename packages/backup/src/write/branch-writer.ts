@@ -221,7 +221,7 @@ export class BranchWriter {
 
   async #storeLog(): Promise<void> {
     const { clock, flushMs, deadline, problems, storage } = this.#options;
-    const slow = `The storage ${storage.place} has not taken a small file within ${SLOW_MS / 1000} s. Check it and the way to it.`;
+    const slow = `The storage ${storage.place} did not accept a small file within ${SLOW_MS / 1000} s. Check the storage and the network.`;
     const ended = this.#ended.signal;
     while (!deadline.aborted && !(ended.aborted && this.#log.isEmpty)) {
       for (let tenth = 0; tenth < 10 && !this.#log.hasWholeFile; tenth++) await pause(clock, flushMs / 10, ended);

@@ -227,12 +227,12 @@ async function admitAsSuccessor(options: Options, branches: readonly Branch[], s
 function refusal({ place }: Storage, newest: Branch, { cluster, revision }: Source): BackupError {
   const cause =
     newest.cluster === cluster
-      ? `another history than this cluster's: it reaches revision ${newest.lastRevision}, and the cluster has come to ${revision} without it`
+      ? `another history than this cluster's: it reaches revision ${newest.lastRevision}, while the cluster has independently reached ${revision}`
       : `the backup of cluster ${newest.cluster}, and this is cluster ${cluster}`;
   return new BackupError(
     'other-cluster',
     `${place} holds ${cause}. Nothing is written there. If this cluster lost its data, restore them with \`reknit restore --from\`. ` +
-      'Otherwise give it a place of its own, or let it succeed that backup with `reknit backup now --new-branch`.',
+      'Otherwise give it its own destination, or continue in this one with `reknit backup now --new-branch`.',
   );
 }
 

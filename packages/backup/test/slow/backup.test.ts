@@ -174,7 +174,7 @@ test('the log goes on while a snapshot cannot be stored, and a hanging storage i
   await writer.stored(await load.run(client, 10));
   storage.before = hang;
   await load.run(client, 1);
-  await expect.poll(() => writer.status.problem?.message).toMatch(/has not taken a small file/);
+  await expect.poll(() => writer.status.problem?.message).toMatch(/did not accept a small file/);
   await writer.stop();
 });
 

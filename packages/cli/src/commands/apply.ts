@@ -123,7 +123,7 @@ export async function rollOutInFleet(
   } catch (error) {
     if (!(error instanceof NoCommonRollout)) throw error;
     const { line } = createTerminal(flags.json === true ? process.stderr : process.stdout);
-    line(`  warning: each host is changed by itself, because ${error.reason}`);
+    line(`  warning: each host is changed separately, because ${error.reason}`);
     line('  No host waits for a job on another, and a failure undoes only its own host.');
     return undefined;
   }

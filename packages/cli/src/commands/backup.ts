@@ -96,7 +96,10 @@ export const verify = (flags: Flags): Promise<number> =>
     for (const loss of result.lost) terminal.line(`  warning: ${loss} The times that it covers cannot be restored.`);
     const restored = `revision ${result.revision} was restored with ${plural(result.keys, 'key')}`;
     if (comparison.kind !== 'none') succeed(terminal, `${restored}; they equal the cluster's`);
-    else terminal.line(`  ${restored}; they were not compared, because ${comparison.reason}, so the backup is not marked`);
+    else
+      terminal.line(
+        `  ${restored}; they were not compared, because ${comparison.reason}, so the backup is not marked as verified`,
+      );
     for (const { name, keys, notCompared, lost } of result.keyspaces ?? []) {
       for (const loss of lost) terminal.line(`  warning: keyspace ${name}: ${loss} The times that it covers cannot be restored.`);
       const whole = `keyspace ${name} was restored with ${plural(keys, 'key')}`;

@@ -7,7 +7,7 @@ import { exactMoment } from '../moment.js';
 const KEEP_MS_MAX = 3650 * 24 * 3_600_000;
 
 const ABOUT = `
-The location is --storage, else "backup" in the file given with -f, else the backup of the running cluster.
+The destination is --storage, else "backup" in the file given with -f, else the backup of the running cluster.
 S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from --env-file.
 
 Examples:
@@ -43,8 +43,8 @@ const timeOption = (): Option =>
 const addPlace = (command: ReknitCommand): ReknitCommand =>
   addAccess(
     command
-      .option('--storage <place>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in reknit.yaml)')
-      .option('-f, --file <file>', 'read the location and the key from this reknit.yaml'),
+      .option('--storage <destination>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in reknit.yaml)')
+      .option('-f, --file <file>', 'read the destination and the key from this reknit.yaml'),
   );
 
 const addScratch = (command: ReknitCommand): ReknitCommand =>
@@ -74,7 +74,7 @@ export function addBackupSource(restore: ReknitCommand): readonly Option[] {
   const before = restore.options.length;
   restore
     .optionsGroup('From a backup instead of a file:')
-    .option('--from <place>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in the file given with -f)');
+    .option('--from <destination>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in the file given with -f)');
   addAccess(addKeys(addTarget(restore))).option(
     '--scratch <dir>',
     'directory for temporary unencrypted data; needs twice the size of the data (default: TMPDIR)',
@@ -98,7 +98,7 @@ export function addKeyspaceRestore(keyspace: ReknitCommand): void {
     .command('restore')
     .summary('Restore one keyspace from the backup')
     .description(
-      'Restores a keyspace into the running cluster, while the others serve. Its revisions go on above all earlier ones. If the name is taken, it only says what would be replaced and exits with 2, unless --confirm is given.',
+      'Restores a keyspace into the running cluster, while the others serve. Its revisions continue above all earlier ones. If the name is taken, it only says what would be replaced and exits with 2, unless --confirm is given.',
     )
     .argument('<name>', 'the keyspace in the backup; it may have been deleted since')
     .option('--as <name>', 'restore it under this name')
@@ -145,7 +145,7 @@ export function addBackup(program: ReknitCommand): void {
       ]),
     )
     .option('--new-branch', 'start a new branch, because this cluster replaces the one that is backed up there')
-    .option('--new-place', 'start a new backup in a location that was emptied or replaced; check first that it is mounted');
+    .option('--new-place', 'start a new backup in a destination that was emptied or replaced; check first that it is mounted');
   const list = addKeys(
     add(
       'list',

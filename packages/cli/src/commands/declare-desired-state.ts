@@ -124,7 +124,7 @@ function addDown(program: ReknitCommand): void {
       'Stops all components, members and the agent gracefully, even if "reknit up" or the agent was killed. Data is kept. In a fleet, running instances first move to the other hosts, which page for those that cannot. Exit code 0: everything has stopped; 1: a process did not exit, or a host of --fleet cannot be reached; 3: nothing was ever started in this directory.',
     )
     .option('--data <dir>', NEAREST_DATA)
-    .option('--no-handover', 'keep the instances on this host, down until it starts again')
+    .option('--no-handover', 'move no instances; they stay down until this host starts again')
     .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())
     .addOption(new Option('--fleet', 'stop every host, and move nothing').conflicts('host'))
     .option('--dry-run', 'only show what would happen')

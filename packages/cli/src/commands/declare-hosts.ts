@@ -5,7 +5,7 @@ import { duration } from '../flag-values.js';
 
 const HOST = 'a host of the fleet (default: this one)';
 const DRY_RUN = 'only show what would happen';
-const GOES_ON = 'The moves go on if the command is interrupted.';
+const GOES_ON = 'The moves continue if the command is interrupted.';
 
 export function addHosts(program: ReknitCommand): void {
   const host = program
@@ -71,21 +71,21 @@ function addChanges(host: ReknitCommand): void {
     .runs(async (added, options) => (await import('./host-change.js')).hostChange({ added }, options));
   const replace = host
     .command('replace')
-    .summary('Replace a living or dead host by a new one')
+    .summary('Replace a running or lost host with a new one')
     .description(
-      `Gives a new host the member, shards, databases, proxies and programs of an old one, and removes that. A living host stays until its data are copied. ${HOW}`,
+      `Gives a new host the member, shards, databases, proxies and programs of an old one, and then removes the old host. If that still runs, it stays until its data are copied. ${HOW}`,
     )
-    .argument('<old>', 'the host that goes')
+    .argument('<old>', 'the host to remove')
     .argument('<new>', NEW)
     .examples('host replace c d=10.0.0.4 --dry-run', 'host replace c d=10.0.0.4 --confirm-off')
     .runs(async (old, added, options) => (await import('./host-change.js')).hostChange({ old, added }, options));
   const remove = host
     .command('remove')
-    .summary('Remove a living or dead host for good')
+    .summary('Remove a running or lost host permanently')
     .description(
       `Moves the shards, primaries and programs of a host to the others, and removes its member and its replicas. The host stops everything, and keeps its files. ${HOW}`,
     )
-    .argument('<old>', 'the host that goes')
+    .argument('<old>', 'the host to remove')
     .examples('host remove c --dry-run', 'host remove c')
     .runs(async (old, options) => (await import('./host-change.js')).hostChange({ old }, options));
   for (const command of [replace, remove])

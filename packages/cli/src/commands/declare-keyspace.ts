@@ -59,7 +59,7 @@ export function addKeyspace(program: ReknitCommand): void {
   keyspace
     .command('delete')
     .summary('Delete a keyspace and all its data')
-    .description('Deletes a keyspace for good. Without --confirm it only says how many keys would be lost, and exits with 2.')
+    .description('Deletes a keyspace permanently. Without --confirm it only says how many keys would be lost, and exits with 2.')
     .argument('<name>', 'the keyspace')
     .option('--confirm <name>', 'the name again')
     .queries('keyspace')
@@ -73,7 +73,7 @@ function addRecover(keyspace: ReknitCommand): void {
     .command('recover')
     .summary('Recover shards that have lost their majority')
     .description(
-      'Lets lost shards go on without their missing members, which may lose acknowledged writes. Without --approve it only shows the plan, and exits with 2. Exit code 1: a shard is still lost. See docs/runbooks/shard-lost.md.',
+      'Lets lost shards continue without their missing members, which may lose acknowledged writes. Without --approve it only shows the plan, and exits with 2. Exit code 1: a shard is still lost. See docs/runbooks/shard-lost.md.',
     )
     .argument('<name>', 'the keyspace')
     .option('--shard <n>', 'only this shard (default: all that are lost)', whole('--shard', 0, 63))
@@ -96,13 +96,13 @@ export function addDrain(member: ReknitCommand): void {
     .command('drain')
     .summary("Move a member's shards to the others")
     .description(
-      'Moves the replicas of sharded keyspaces away from a member, and follows the moves. The member goes on voting and serving clients, and gets no replicas until --cancel.',
+      'Moves the replicas of sharded keyspaces away from a member, and follows the moves. The member keeps voting and serving clients, and gets no replicas until --cancel.',
     )
     .argument('<member>', 'its name or id')
     .option('--dry-run', 'only show the moves and their sizes')
     .option('--cancel', 'let the member hold replicas again')
     .option('--timeout <duration>', 'how long to follow it (default: 1h)', duration('--timeout', WEEK_MS))
-    .option('--no-wait', 'end as soon as it has begun')
+    .option('--no-wait', 'return as soon as the operation has started')
     .queries('keyspace')
     .examples('member drain n4 --dry-run', 'member drain n4', 'member drain n4 --cancel')
     .runs(async (name, options) => (await import('./keyspace.js')).drain(name, options));

@@ -84,7 +84,7 @@ function addInstall(program: ReknitCommand): void {
     )
     .argument('[dir]', 'the directory of "reknit init"', 'fleet')
     .option('--user <name>', 'the user for ssh; it is remembered in the directory')
-    .option('--ssh-config <file>', 'a file in place of ~/.ssh/config; it is remembered too')
+    .option('--ssh-config <file>', 'a file to use instead of ~/.ssh/config; it is remembered too')
     .option(
       '--tarball <file>',
       'install this instead of the running version (repeatable, one for each processor)',
@@ -92,7 +92,10 @@ function addInstall(program: ReknitCommand): void {
     )
     .addOption(new Option('--back', 'return to the version from before the last upgrade').conflicts('tarball'))
     .option('--skip <hosts>', 'leave these hosts out, separated by commas', (list) => list.split(','))
-    .option('--force', "also replace what was changed on a host, and keep a copy of edited files; never another cluster's")
+    .option(
+      '--force',
+      "also replace what was changed on a host, and keep a copy of edited files; another cluster's files are never replaced",
+    )
     .option('--no-start', 'install without starting, to restore a backup first')
     .option('--timeout <duration>', 'how long to wait for a host to be healthy (default: 2m)', duration('--timeout', TIMEOUT_MAX))
     .option('--dry-run', 'check the hosts, show the plan, and change nothing')

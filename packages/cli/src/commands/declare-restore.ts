@@ -53,7 +53,7 @@ Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the com
   const backupOptions = addBackupSource(restore);
   restore
     .optionsGroup(
-      'A database; it also takes --to, --force, --host, and --from with its key and S3 flags for a place that is only read:',
+      'A database; it also takes --to, --force, --host, and --from with its key and S3 flags to read another destination:',
     )
     .addOption(
       new Option('--into <dir>', 'make a side copy in this new directory, and leave the database alone').conflicts([
@@ -63,7 +63,7 @@ Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the com
     )
     .option('--history <name>', 'the history to restore, from "reknit backup list" (default: its own, else the only one)')
     .option('--ca-file <file>', 'with --from, the private certificate authority of the S3 server')
-    .option('--allow-unusable', 'go on although one of the restored PostgreSQL databases takes no connection')
+    .option('--allow-unusable', 'continue even if one of the restored PostgreSQL databases refuses connections')
     .option('--confirm <name>', 'approve the restore in place; without it only the plan is shown, and the exit code is 2')
     .takesDatabase('database-restore', {
       own: ['into', 'confirm', 'history', 'caFile', 'allowUnusable'],

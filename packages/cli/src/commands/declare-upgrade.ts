@@ -61,7 +61,7 @@ export function addUpgrade(program: ReknitCommand): void {
       // Flags that stand before the word belong to the parent command.
       const { endpoints, json } = finish.optsWithGlobals();
       const other = Object.keys(upgrade.opts()).find((name) => name !== 'endpoints' && name !== 'json');
-      if (other !== undefined) finish.error(`--${other} does not go with finish, which cannot be taken back`);
+      if (other !== undefined) finish.error(`--${other} cannot be combined with finish, which cannot be undone`);
       return (await import('./upgrade.js')).finish({ endpoints, json });
     });
 }

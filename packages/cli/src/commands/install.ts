@@ -32,7 +32,7 @@ export async function install(dir: string, flags: InstallFlags): Promise<number>
     return EXIT.failed;
   }
   const names = hosts.map(({ name }) => name).join(', ');
-  if (outcome === 'dry-run') terminal.line('  This was a dry run: nothing was changed, and the firewalls were not tried.');
+  if (outcome === 'dry-run') terminal.line('  This was a dry run: nothing was changed, and the firewalls were not tested.');
   else succeed(terminal, `${flags.start === false ? 'installed' : 'installed and healthy'}: ${names}`);
   for (const text of next) terminal.line(`  ${text}`);
   return EXIT.ok;
@@ -60,7 +60,7 @@ export async function runFromFolder(
   const { file, cancel, dryRun } = flags;
   const terminals = { stdout: createTerminal(), stderr: createTerminal(process.stderr) };
   const use = dryRun === true ? 'dry-run' : 'deploy';
-  using _ = exitOnSignal('what has begun on the hosts goes on');
+  using _ = exitOnSignal('steps that have started on the hosts continue');
   return await forwardToFleet(dir, {
     words: typed.filter((word, at) => !/^(-f|--file\b)/.test(word) && !/^(-f|--file)$/.test(typed[at - 1] ?? '')),
     file,

@@ -56,6 +56,6 @@ function printPlan({ line, paint }: Terminal, { id, keyspace, shards, off }: Rec
     line('  If they can come back with their data, wait for them instead. After the recovery they delete these replicas.');
   line();
   line(
-    `  Nothing was changed. To go on, repeat this command with  --approve ${id}${off.length > 0 ? ` --off ${off.join()}` : ''}`,
+    `  Nothing was changed. To continue, repeat this command with  --approve ${id}${off.length > 0 ? ` --off ${off.join()}` : ''}`,
   );
 }

@@ -59,7 +59,7 @@ function describeRestore(report: RestoreReport): readonly string[] {
       ({ name, shards, keys }) => `Restored the keyspace ${name}: ${plural(keys, 'key')} in ${plural(shards, 'shard')}.`,
     ),
     revision === summary.revision
-      ? 'The revisions go on from there.'
+      ? 'The revisions continue from there.'
       : `The cluster begins at revision ${revision} or above, and earlier revisions count as compacted.`,
     ...(summary.alarms === 0 ? [] : ['The snapshot holds an alarm, which refuses writes until  etcdctl alarm disarm .']),
     ...(keptAside === undefined ? [] : [`The old data are in ${keptAside}.`]),

@@ -18,7 +18,7 @@ export async function switchover(
   for (const text of known) note(terminal, describeUnreplicated(name, text));
   if (flags.dryRun === true) {
     if (flags.json === true) jsonDocument<'switchover'>({ format: 1, component: name, dryRun: true, unreplicated: known });
-    line(`  ${known.length === 0 ? 'Nothing is known that does not replicate. ' : ''}This was a dry run: nothing was changed.`);
+    line(`  ${known.length === 0 ? 'No unreplicated data were found. ' : ''}This was a dry run: nothing was changed.`);
     return EXIT.ok;
   }
   line(`  switching ${name} over${flags.to === undefined ? '' : ` to ${flags.to}`}…`);
@@ -29,8 +29,6 @@ export async function switchover(
   if (flags.json === true)
     jsonDocument<'switchover'>({ format: 1, component: name, from, to, host: host ?? null, epoch, tookMs, unreplicated });
   const where = host === undefined ? '' : ` on ${host}`;
-  line(
-    `  ${paint.green('✔')} ${to}${where} is the primary in place of ${from}, and has taken a write (${formatElapsed(tookMs)})`,
-  );
+  line(`  ${paint.green('✔')} ${to}${where} is the primary instead of ${from}, and has taken a write (${formatElapsed(tookMs)})`);
   return EXIT.ok;
 }

@@ -96,7 +96,7 @@ async function storedStart(error: unknown, { data, json = false }: UpOptions): P
   await refuseAgentOfOtherContainer(directory);
   const { dataDir, layout, config } = deploymentIn(directory);
   const { components = [], tls } = config;
-  const hint = `warning: everything goes on as it was started, and the next start will fail: ${reasonOf(error)}`;
+  const hint = `warning: everything keeps running with its old settings, but the next start will fail: ${reasonOf(error)}`;
   return [
     { dataDir, layout, settings: { components, tls, asStored: true } },
     { command: 'reknit up', about: aboutBoth(layout, components, dataDir), terminal: terminalFor({ json }), json, hint },
@@ -115,7 +115,7 @@ function unreadFileHint(named: string | undefined): string | undefined {
 }
 
 const outlivedHint = (file: string): string =>
-  `${file} has not changed since before the last revision of the fleet, so that stays in force; see  reknit history`;
+  `${file} has not changed since before the last revision of the fleet, so that revision stays in force; see  reknit history`;
 
 /** A plain `reknit up` creates nodes, and a later file does not remove them, because they may hold data. */
 const undeclaredNodesHint = (file: string, dataDir: string): string =>

@@ -95,7 +95,7 @@ function show(terminal: Terminal, { from, to, plan }: Planned, { partitions, rep
   ]);
   terminal.line(`  ${partitions} partitions × ${replicas} replicas, version ${plan.fromVersion} to ${plan.toVersion}\n`);
   printTable(terminal, ['node', 'before', 'after', 'change', ''], rows);
-  terminal.line(`\n  ${plan.moved} replicas are copied; no plan to these loads copies fewer than ${plan.leastMoves}`);
+  terminal.line(`\n  ${plan.moved} replicas are copied; the minimum for these loads is ${plan.leastMoves}`);
   for (const [why, count] of reasons(plan)) terminal.line(`    ${String(count).padStart(6)}  ${why}`);
   terminal.line(
     `  ${plan.steps.length} steps, a majority of every partition alive and voting in each${out === undefined ? '' : `; written to ${out}`}`,

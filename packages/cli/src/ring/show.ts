@@ -83,7 +83,7 @@ interface Point {
 /** Uses the exact shares instead of sampled keys. */
 function sweep({ nodes, kind }: ConsistentHash, options: ShowOptions): number {
   if (kind !== 'ring' || nodes.length < 2)
-    throw invalidError('--sweep is about a ring of at least two nodes', 'omit --algorithm, or name more nodes');
+    throw invalidError('--sweep needs a ring of at least two nodes', 'omit --algorithm, or name more nodes');
   const total = nodes.reduce((sum, { weight }) => sum + weight, 0);
   const points = SWEEP.map((virtualNodes): Point => {
     const ring = asUsageError(() => new Ring(nodes, { virtualNodes }));

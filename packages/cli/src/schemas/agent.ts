@@ -27,27 +27,23 @@ const SWITCHED = { ...COMMANDS.switchover.result.entries, host: v.nullable(text(
 const SWITCHOVER = { ...FORMAT, component: text(), dryRun: mark() };
 
 export const AGENT_OUTPUTS = {
-  apply: document(
-    'reknit apply --json, reknit scale --json, reknit restart COMPONENT --json',
-    'The difference, and what became of it.',
-    {
-      dataDir: text(),
-      outcome: oneOf(
-        ['unchanged', 'dry-run', 'applied', 'restored', 'failed', 'interrupted', 'applying'],
-        'It is applying only after restart --no-wait.',
-      ),
-      cancelledBy: v.optional(text()),
-      host: v.optional(text('The rollout of a fleet prints one document for each host that has answered.')),
-      keyspaces: v.optional(texts('The sharded keyspaces that were created, or would be without --dry-run.')),
-      store: v.optional(texts('The endpoints of the existing etcd, if fleet.store was changed, or would be without --dry-run.')),
-      revision: integer('The revision of this change; after a dry run, or with nothing to do, the one in force.'),
-      changes: list(CHANGE),
-      releases: v.optional(
-        rows({ ...RELEASE, from: v.optional(object({ name: text(), path: text(), by: text() }, 'the one that ran before')) }),
-      ),
-      steps: list(STEP),
-    },
-  ),
+  apply: document('reknit apply --json, reknit scale --json, reknit restart COMPONENT --json', 'The changes and their outcome.', {
+    dataDir: text(),
+    outcome: oneOf(
+      ['unchanged', 'dry-run', 'applied', 'restored', 'failed', 'interrupted', 'applying'],
+      'It is applying only after restart --no-wait.',
+    ),
+    cancelledBy: v.optional(text()),
+    host: v.optional(text('The rollout of a fleet prints one document for each host that has answered.')),
+    keyspaces: v.optional(texts('The sharded keyspaces that were created, or would be without --dry-run.')),
+    store: v.optional(texts('The endpoints of the existing etcd, if fleet.store was changed, or would be without --dry-run.')),
+    revision: integer('The revision of this change; after a dry run, or with nothing to do, the one in force.'),
+    changes: list(CHANGE),
+    releases: v.optional(
+      rows({ ...RELEASE, from: v.optional(object({ name: text(), path: text(), by: text() }, 'the one that ran before')) }),
+    ),
+    steps: list(STEP),
+  }),
   dashboard: document('reknit dashboard --json', '', {
     ...COMMANDS.dashboard.result.entries,
     link: text('The address that logs a browser in.'),
@@ -85,7 +81,7 @@ export const AGENT_OUTPUTS = {
       changes: list(CHANGE),
       releases: v.optional(rows(DEPLOYED_RELEASE)),
       isOfFleet: v.optional(flag('It has this number on all hosts.')),
-      undoes: v.optional(integer('the failed revision whose way back this one is')),
+      undoes: v.optional(integer('the failed revision that this one rolls back')),
     }),
   }),
   incident: document('reknit incident ID --json', '', { source: SOURCE, incident: COMMANDS.incident.result }),
@@ -94,7 +90,7 @@ export const AGENT_OUTPUTS = {
     total: integer(),
     incidents: described(COMMANDS.incidents.result, 'oldest first'),
   }),
-  instances: document('reknit stop --json, reknit start --json', 'What became of each instance.', {
+  instances: document('reknit stop --json, reknit start --json', 'The outcome for each instance.', {
     instances: rows({
       name: text(),
       outcome: oneOf(['stopped', 'started', 'unchanged', 'elsewhere', 'failed']),
@@ -116,7 +112,7 @@ export const AGENT_OUTPUTS = {
   }),
   pauses: document(
     'reknit pause --json, reknit resume --json',
-    'Every pause that holds after the command.',
+    'Every pause that is active after the command.',
     COMMANDS.pause.result.entries,
   ),
   restart: document('reknit restart --json', 'The incident that records the restart, at its end; with --no-wait as it begins.', {

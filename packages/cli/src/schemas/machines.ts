@@ -21,7 +21,7 @@ export const MACHINE_OUTPUTS = {
       path: text(),
       bytes: integer(),
       sha256: text(),
-      tailOf: v.optional(integer('The file has so many bytes; this is its end.')),
+      tailOf: v.optional(integer('The full size in bytes of a file of which only the end is included.')),
     }),
     missing: rows({ path: text(), why: text() }),
     leftOut: integer('How often a secret, or what looked like one, was taken out.'),
@@ -48,7 +48,7 @@ export const MACHINE_OUTPUTS = {
       path: text('of the value, for example components.web.detect[0].every; empty: the file as a whole'),
       text: text(),
     }),
-    warnings: v.optional(texts('what works, and may do less than it looks; absent when there is none')),
+    warnings: v.optional(texts('settings that are valid but may not do what was intended; absent if there are none')),
   }),
   init: document('reknit init --json', '', {
     machines: rows({
@@ -111,7 +111,7 @@ export const MACHINE_OUTPUTS = {
   }),
   upgrade: document('reknit upgrade finish --json', 'The level of formats that the cluster uses after the command.', {
     level: ordinal('in use from now on'),
-    before: ordinal('that was in use before; the same: the upgrade was finished already'),
+    before: ordinal('the previous level; it equals the new one if the upgrade was already finished'),
   }),
   'upgrade-steps': document(
     'reknit upgrade --json',

@@ -146,7 +146,7 @@ const DRILL = v.variant('kind', [
     rightlyNamed: count(),
     confusion: described(
       v.record(FAULT, v.record(DIAGNOSED, ordinal())),
-      'By what was injected, then by what it was diagnosed as: how often.',
+      'The number of rounds, by injected fault and then by diagnosis.',
     ),
     times: v.record(keyAmong([...TIMES, 'firstAcceptedWrite']), object({ count: ordinal(), median: ELAPSED, max: ELAPSED })),
   }),

@@ -19,12 +19,12 @@ const MEMBER = {
   endpoint: text(),
   role: MEMBER_ROLE,
   ...optionals({
-    votes: flag('false of a learner'),
+    votes: flag('false for a learner'),
     id: text(),
     leaderId: text(),
     version: text(),
     ...v.entriesFromList(['revision', 'raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize'], integer()),
-    replica: object(REPLICA, 'of the keyspace `default`, in the words of its protocol; missing where a member does not tell'),
+    replica: object(REPLICA, 'of the keyspace `default`, in the words of its protocol; absent if the member does not report it'),
     alarm: text('the alarm that is raised about it, such as NOSPACE'),
     reason: text('why it is unreachable'),
     process: object(
@@ -38,7 +38,7 @@ const AGENT = {
   pid: integer(),
   observer: text(),
   since: number(),
-  metricsUrl: v.nullable(text('For Prometheus; null when the agent could have no port.')),
+  metricsUrl: v.nullable(text('For Prometheus; null if the agent could not open a port.')),
   store: v.nullable(texts("The etcd that holds incidents and the controller's election; null when the cluster itself does.")),
   otherAgents: rows(
     { name: text(), host: text(), standing: oneOf(['alive', 'suspect', 'dead', 'left']) },
@@ -62,7 +62,7 @@ const BACKUP = {
   problems: rows(PROBLEM),
   suspected: v.optional(rows(PROBLEM, 'all current problems, also those too young for an incident; absent in earlier versions')),
   confirmedAt: v.nullish(
-    number('when the place, the key and the chain of files were last found in order; absent in earlier versions'),
+    number('when the destination, the key and the chain of files were last found in order; absent in earlier versions'),
   ),
 };
 
@@ -117,7 +117,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   upgrade: v.nullish(
     object(
       UPGRADE,
-      'an upgrade that is not finished: somebody speaks a higher level than the cluster uses; absent in earlier versions',
+      'an upgrade that is not finished: a member or an agent supports a higher level than the cluster uses; absent in earlier versions',
     ),
   ),
   instances: v.optional(rows({ ...INSTANCE, ...USAGE }, 'instances of declared components; missing in earlier versions')),

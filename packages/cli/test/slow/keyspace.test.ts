@@ -90,7 +90,7 @@ test.each([
   ['keyspace delete orders --confirm order', 2, /nothing was deleted/],
   ['member drain n9', 2, /no member n9 in this cluster; there are .*n1/],
   ['member drain n1 --cancel', 2, /n1 is not drained, so there is nothing to cancel/],
-  ['member drain n1 --dry-run --cancel', 2, /cannot be joined/],
+  ['member drain n1 --dry-run --cancel', 2, /cannot be combined/],
 ])('%s is refused with cause and cure', expectRun);
 
 test('a declared keyspace that differs only in case is not among those that would be created', async () => {

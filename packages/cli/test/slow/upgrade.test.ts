@@ -124,7 +124,7 @@ test('agents that keep their records in another etcd are looked up there, and th
 test('finish refuses the flags of the steps, because it cannot be taken back', async () => {
   const errors = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   expect(await reknit('upgrade', '--back', 'finish')).toBe(2);
-  expect(String(errors.mock.calls[0])).toContain('--back does not go with finish');
+  expect(String(errors.mock.calls[0])).toContain('--back cannot be combined with finish');
 });
 
 test('no host is named while a member is down', async () => {

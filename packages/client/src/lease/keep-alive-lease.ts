@@ -157,14 +157,14 @@ export class KeepAliveLease implements Lease {
         const suspendedMs = this.#caller.suspensions.check() - suspendedBefore;
         if (this.#state.kind === 'ended') return;
         if (response.TTL > 0) this.#renewed(sentAt - suspendedMs, response.TTL);
-        else this.lose('the server knows it no longer');
+        else this.lose('the server no longer knows it');
       },
       (error: unknown) => this.#renewalFailed(error),
     );
   }
 
   #renewalFailed(error: unknown): void {
-    if (isNotFound(error)) this.lose(`the server knows it no longer (${error.message})`);
+    if (isNotFound(error)) this.lose(`the server no longer knows it (${error.message})`);
     else this.#renewAfter((this.ttl * 1000) / RETRIES_PER_TTL);
   }
 

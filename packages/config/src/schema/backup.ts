@@ -119,14 +119,17 @@ const ofDatabase = convert(
     const { to, caFile, verifyQuery, oldKeyFiles, keepMs } = values;
     const { everyMs = Math.min(keepMs, DATABASE_EVERY_MS[hasLog ? 'withLog' : 'withoutLog']) } = values;
     checkTogether({ to, everyMs, keepMs }, given);
-    if (variablesIn(to).length > 0) given.get('to').fail('has a variable: expected one place for all instances');
+    if (variablesIn(to).length > 0) given.get('to').fail('has a variable: expected one destination for all instances');
     if (values.scratch !== undefined && liesIn(values.scratch, to))
       given.failAt('scratch', 'lies in the destination, and would hold unencrypted data there: name a directory outside it');
     if (caFile !== undefined && !isInS3(to)) given.failAt('caFile', ONLY_FOR_S3);
     if (verifyQuery !== undefined && !hasLog) given.failAt('verifyQuery', 'applies to  driver: postgres');
     if (values.pgbackrest !== undefined && !hasLog) given.failAt('pgbackrest', 'applies to  driver: postgres');
     if (oldKeyFiles !== undefined && hasLog)
-      given.failAt('oldKeyFiles', 'cannot be used, because a repository of pgBackRest has one key: give a new key a new place');
+      given.failAt(
+        'oldKeyFiles',
+        'cannot be used, because a repository of pgBackRest has one key: use a new destination for a new key',
+      );
     return { ...values, everyMs };
   },
   (form) => form,

@@ -78,7 +78,8 @@ function refuseSharedPlaces(all: readonly Component[], given: Field): void {
   const places = all.flatMap(({ name, backup }) => (backup === undefined ? [] : { name, to: backup.to }));
   for (const { name, to } of places) {
     const owner = places.find((each) => liesIn(to, each.to) || liesIn(each.to, to))?.name;
-    if (owner !== name) given.get(name).get('backup').fail(`overlaps the place of ${owner}: expected a place of its own`);
+    if (owner !== name)
+      given.get(name).get('backup').fail(`overlaps the destination of ${owner}: expected a destination of its own`);
   }
 }
 
@@ -131,7 +132,8 @@ function refuseCycles(all: readonly Component[], given: Field): void {
     const each = unvisited.get(name);
     if (each === undefined) return;
     for (const [next, place] of dependenciesOf(each, given)) {
-      if (path.includes(next)) place.fail(`closes a circle: ${[...path.slice(path.indexOf(next)), next].join(' needs ')}`);
+      if (path.includes(next))
+        place.fail(`forms a dependency cycle: ${[...path.slice(path.indexOf(next)), next].join(' needs ')}`);
       else visit(next, [...path, next]);
     }
     unvisited.delete(name);

@@ -73,7 +73,7 @@ export const fleet = map(
       given
         .get('hosts')
         .fail(
-          `has ${outside[0]} beyond the loopback: what agents say there is authenticated by the secret but not encrypted: expected  insecure: true  beside it, if that network is yours, or  tls:  at the top of the file`,
+          `has ${outside[0]} beyond the loopback: traffic between agents is authenticated by the secret but not encrypted: expected  insecure: true  beside it, if that network is yours, or  tls:  at the top of the file`,
         );
   },
 );

@@ -37,7 +37,7 @@ export const keyspaces: Schema<readonly DeclaredKeyspace[]> = anyMap(
       const each = given.get(name);
       const same = ['default', ...all.slice(0, at)].find((other) => other.toLowerCase() === name.toLowerCase());
       if (!v.is(NAME, name))
-        each.fail('is no name of a keyspace: expected a letter, and then at most 62 letters, digits, - and _');
+        each.fail('is not a valid keyspace name: expected a letter, and then at most 62 letters, digits, - and _');
       else if (same !== undefined) each.fail(`is taken by the keyspace ${same}: expected another name`);
       return { name, ...DEFAULTS, ...keyspace.read(each, scope) };
     }),

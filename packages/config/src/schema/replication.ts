@@ -85,7 +85,7 @@ export function replicationOf(declared: Declared, given: Field, scope: Scope): R
   if (adopt !== undefined && !names.includes(adopt)) own.get('adopt').wrong(`one of ${names.join(', ')}`);
   if (neverPromote !== undefined) checkNeverPromote(neverPromote, names, adopt, own.get('neverPromote'));
   if (mode === 'strict' && peers.length < 2)
-    own.get('mode').fail('is "strict", so no commit would ever end: expected a second instance');
+    own.get('mode').fail('is "strict", so no commit would ever complete: expected a second instance');
   if (mode !== 'async' && own.has('maxLag')) own.get('maxLag').warn('has no effect outside the mode async');
   if (scope.hasExistingEtcd && rest.leaseMs < LEASE_ON_ETCD_MS_MIN)
     own

@@ -60,7 +60,7 @@ const fields = map(
     if (pidFile !== undefined && !hasCommand)
       given.get('pidFile').fail('belongs to a reload command: add  reload:  or remove it');
     if (format === 'prometheus') {
-      if (options !== undefined) given.get('options').fail('has no place in the format prometheus: remove it');
+      if (options !== undefined) given.get('options').fail('does not apply to the format prometheus: remove it');
       if (file !== undefined && !/\.(?:json|ya?ml)$/.test(file))
         given.get('file').wrong('a name that ends in .json, as Prometheus demands');
     } else if (format !== undefined && proxy === undefined && !hasCommand)
@@ -101,7 +101,7 @@ export function checkUpstreams(all: readonly WithUpstreams[], given: Field): voi
       earlier.push(declared);
       if (owner !== undefined) place.fail(`has ${declared.file}, which ${owner} has already: expected a file of its own`);
       if (reader !== undefined)
-        place.fail(`has ${declared.file}, whose changes are no deploys: remove it from  config:  of ${reader}`);
+        place.fail(`has ${declared.file}, which Reknit rewrites without a deploy: remove it from  config:  of ${reader}`);
       for (const proxy of declared.proxy ?? [])
         checkProxy(
           proxy,

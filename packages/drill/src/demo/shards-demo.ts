@@ -184,7 +184,7 @@ export class ShardsDemo {
         failure = ` (${error.message})`;
       }
     }
-    throw new OperationError(`waited in vain for ${what}${failure}`, `the members' logs are in ${this.directory}`);
+    throw new OperationError(`timed out waiting for ${what}${failure}`, `the members' logs are in ${this.directory}`);
   }
 
   #record(change: Change, began: number): void {

@@ -153,6 +153,6 @@ export class LostShardDrill {
 
   async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
     if ((await poll(STEP_MS_MAX, async () => this.#isClosed || (await holds()))) && !this.#isClosed) return;
-    throw new OperationError(`waited in vain until ${what}`, `the members' logs are in ${this.#cluster.directory}`);
+    throw new OperationError(`timed out waiting until ${what}`, `the members' logs are in ${this.#cluster.directory}`);
   }
 }

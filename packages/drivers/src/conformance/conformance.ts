@@ -94,11 +94,11 @@ export class Trial {
   }
 
   gone(process: ProcessIdentity): Promise<unknown> {
-    return this.until('its end is seen', () => this.driver.state(process) === 'gone' || undefined);
+    return this.until('its exit is detected', () => this.driver.state(process) === 'gone' || undefined);
   }
 
   told(ends: readonly ProcessEnd[]): Promise<unknown> {
-    return this.until('its end is told', () => ends[0]);
+    return this.until('its exit is reported', () => ends[0]);
   }
 
   /** Polls until `look` returns a value other than undefined. */
@@ -108,7 +108,7 @@ export class Trial {
       const value = await look();
       if (value !== undefined) return value;
       const why = this.driver.whyNotReady?.(this.subject);
-      ok(performance.now() < deadline, `${what}, within the patience of the bench${why === undefined ? '' : `: ${why}`}`);
+      ok(performance.now() < deadline, `${what}, within the time limit of the bench${why === undefined ? '' : `: ${why}`}`);
       await pause();
     }
   }
@@ -139,7 +139,7 @@ const CHECKS: Checks = {
     ok(boot.bootId.length > 0, 'a boot has a name');
     ok(trial.driver.state(process) !== 'gone', 'it lives');
     deepStrictEqual((await trial.driver.probe(trial.subject, CALL_MS)).health, 'good');
-    deepStrictEqual(ends.length, 0, 'no end is told of what lives');
+    deepStrictEqual(ends.length, 0, 'no exit is reported for a running process');
   },
 
   'finds what was launched by its token alone, where it can tell': async (trial) => {
@@ -149,18 +149,18 @@ const CHECKS: Checks = {
     deepStrictEqual(trial.driver.findLaunched?.(trial.subject, 'conformance/another'), undefined);
   },
 
-  'tells the end of a crashed process once, and knows it as gone': async (trial) => {
+  'reports the exit of a crashed process once, and then reports it as gone': async (trial) => {
     const { process, ends } = await trial.running();
     await trial.bench.crash(process);
     await trial.told(ends);
     deepStrictEqual(trial.driver.state(process), 'gone');
     deepStrictEqual(await trial.driver.identify(trial.subject, CALL_MS), undefined);
-    ok((await trial.driver.probe(trial.subject, CALL_MS)).health !== 'good', 'nobody says that it is well');
+    ok((await trial.driver.probe(trial.subject, CALL_MS)).health !== 'good', 'it is not reported as healthy');
     await pause();
-    deepStrictEqual(ends.length, 1, 'an end is told once');
+    deepStrictEqual(ends.length, 1, 'an exit is reported once');
   },
 
-  'gives another life another name': async (trial) => {
+  'gives each boot a new name': async (trial) => {
     const first = await trial.running('conformance/first');
     await trial.bench.crash(first.process);
     await trial.told(first.ends);
@@ -170,14 +170,14 @@ const CHECKS: Checks = {
     deepStrictEqual(trial.driver.state(first.process), 'gone');
   },
 
-  'answers in time for a subject that hangs, and hears it again when it goes on': async (trial) => {
+  'answers in time for a subject that hangs, and reaches it again when it resumes': async (trial) => {
     const { process, boot } = await trial.running();
     await trial.bench.hang(process);
     await trial.until('its silence is seen', async () => {
       const { health } = await trial.driver.probe(trial.subject, SHORT_CALL_MS);
       return health !== 'good' || undefined;
     });
-    ok(trial.driver.state(process) !== 'gone', 'it hangs, and lives');
+    ok(trial.driver.state(process) !== 'gone', 'it hangs, but has not exited');
     deepStrictEqual(await trial.driver.identify(trial.subject, SHORT_CALL_MS).catch(() => undefined), undefined);
     await trial.bench.heal(process);
     deepStrictEqual((await trial.ready()).bootId, boot.bootId);
@@ -192,7 +192,7 @@ const CHECKS: Checks = {
     deepStrictEqual(await trial.driver.fence(trial.subject, process, CALL_MS), 'gone', 'a second time changes nothing');
   },
 
-  'ends a process that was asked to, and has nothing to end the second time': async (trial) => {
+  'stops a process gracefully, and does nothing the second time': async (trial) => {
     const { process, ends } = await trial.running();
     const outcome = await trial.driver.stop(trial.subject, process, trial.bench.patienceMs ?? PATIENCE_MS);
     ok(outcome === 'terminated' || outcome === 'killed', `it is ended: ${outcome}`);
@@ -201,7 +201,7 @@ const CHECKS: Checks = {
     deepStrictEqual(await trial.driver.stop(trial.subject, process, CALL_MS), 'already-gone');
   },
 
-  'is followed by a driver that adopts what it finds, and is told of its end once': async (trial) => {
+  'lets a later driver adopt its process and report the exit once': async (trial) => {
     const { process } = await trial.running();
     const successor = trial.bench.successor();
     const ends: ProcessEnd[] = [];
@@ -212,17 +212,17 @@ const CHECKS: Checks = {
     await trial.bench.crash(process);
     await trial.told(ends);
     await pause();
-    deepStrictEqual([ends.length, cancelled.length], [1, 0], 'told once, and not to who has let go');
+    deepStrictEqual([ends.length, cancelled.length], [1, 0], 'the exit is reported once, and not by the earlier driver');
   },
 
-  'never leaves a later life to an order about an earlier one': async (trial) => {
+  'never applies an order for an earlier process to a later one': async (trial) => {
     const first = await trial.running('conformance/first');
     await trial.bench.crash(first.process);
     await trial.told(first.ends);
     const second = await trial.running('conformance/second');
     deepStrictEqual(await trial.driver.fence(trial.subject, first.process, CALL_MS), 'gone');
     deepStrictEqual(await trial.driver.stop(trial.subject, first.process, CALL_MS), 'already-gone');
-    ok(trial.driver.state(second.process) !== 'gone', 'the later life goes on');
+    ok(trial.driver.state(second.process) !== 'gone', 'the later process keeps running');
     deepStrictEqual((await trial.ready()).bootId, second.boot.bootId);
   },
 
@@ -242,10 +242,10 @@ const CHECKS: Checks = {
 
   'is consistent in what it may leave out': async ({ driver, subject }) => {
     const actions = driver.actions?.(subject) ?? new Set();
-    ok(actions.size === 0 || driver.act !== undefined, 'who names actions carries them out');
+    ok(actions.size === 0 || driver.act !== undefined, 'a driver that declares actions implements them');
     const checks = driver.checks?.(subject);
-    ok(checks === undefined || checks.has('identity'), 'every verification asks who runs');
-    ok(checks?.has('own') !== true || driver.verify !== undefined, 'who names a verification of its own has one');
+    ok(checks === undefined || checks.has('identity'), 'every verification checks the identity of the process');
+    ok(checks?.has('own') !== true || driver.verify !== undefined, 'a driver that declares its own verification implements it');
     const group = driver.policy?.(subject)?.group;
     ok(group === undefined || group.length > 0, 'a group has a name');
   },

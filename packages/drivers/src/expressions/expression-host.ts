@@ -78,7 +78,7 @@ class ExpressionHost {
     thread.removeAllListeners('message');
     void thread.terminate();
     for (const { task } of this.#pending.slice(1)) this.#post(task);
-    this.#settle({ lost: `the thread that tries expressions ended: ${cause}` });
+    this.#settle({ lost: `the thread that matches regular expressions exited: ${cause}` });
   }
 }
 

@@ -109,7 +109,7 @@ function requirePermission({ authors, stats, realPath }: Place, permission: Perm
   if (author === undefined) return;
   const { uid, link } = author;
   const cause = link === undefined ? `uid ${uid} has named a file, but` : `uid ${uid} controls the link ${link}, but`;
-  const cure = link === undefined ? 'name another file' : 'do without the link';
+  const cure = link === undefined ? 'name another file' : 'use a path without the link';
   throw new UnsafePath(`${cause} may not ${permission} ${realPath}: ${cure}, or give that user access`);
 }
 

@@ -21,7 +21,7 @@ export const laterHistoriesAmong = (names: readonly string[]): readonly string[]
 
 /** A place that is only read has no schedule. */
 export function settingsToRead(source: BackupSource | undefined): DatabaseBackupSettings {
-  assert(source !== undefined, 'a place is declared or named');
+  assert(source !== undefined, 'a destination is declared or named');
   return { everyMs: 0, keepMs: 0, verifyEveryMs: 0, ...source };
 }
 

@@ -33,7 +33,7 @@ export async function compactForSpace(repair: SpaceRepair, lack: 'disk' | 'quota
   const shards = await shardsWhere(repair, lack === 'disk' ? takesCompaction : isNearlyFull);
   await Promise.all(shards.map(compact));
   if (shards.length > 0) done.push(`the history of ${shards.join(', ')} is compacted`);
-  return done.join('; ') || 'no quota is used up any more';
+  return done.join('; ') || 'no quota is exceeded any more';
 }
 
 export async function disarmNoSpace(repair: SpaceRepair): Promise<void> {

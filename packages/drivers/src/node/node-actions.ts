@@ -68,7 +68,7 @@ export class NodeActions {
           return done(await compactForSpace(this.#spaceRepair(), this.#options.lacksDiskSpace(node.name) ? 'disk' : 'quota'));
         case 'alarm':
           await disarmNoSpace(this.#spaceRepair());
-          return done('writes are taken again');
+          return done('writes are accepted again');
         // Without spares both actions mean the same: a new replica starts at the old address.
         case 'rebuild':
         case 'replace':
@@ -118,7 +118,7 @@ export class NodeActions {
 
   async #unsafeRecover(node: ActingNode, order: Order): Promise<ActOutcome> {
     const { unsafeRecovery, isGone } = this.#options;
-    if (unsafeRecovery === undefined) return { kind: 'nowhere', detail: 'this driver knows no last resort' };
+    if (unsafeRecovery === undefined) return { kind: 'nowhere', detail: 'this driver does not support unsafe recovery' };
     return unsafeRecovery.carryOut(node, order, isGone(order.process));
   }
 

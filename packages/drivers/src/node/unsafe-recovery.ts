@@ -65,7 +65,7 @@ export class UnsafeRecovery {
     const asked = await Promise.all(this.#options.members.map((member) => this.#ask(member)));
     const own = asked.find((each) => each.clientUrl === clientUrl)?.report;
     const refuse = (reason: string): Foresight => ({ kind: 'refused', reason });
-    if (own === undefined) return refuse(`${name} does not say what it holds`);
+    if (own === undefined) return refuse(`${name} does not report which data it holds`);
     const reports = asked.flatMap(({ report }) => (report?.branch === own.branch ? [report] : []));
     const served = reports.find(({ hasQuorum }) => hasQuorum);
     if (served !== undefined) return refuse(`${served.name} has a leader that a majority confirms`);
@@ -92,14 +92,15 @@ export class UnsafeRecovery {
     isGone: boolean,
   ): Promise<ActOutcome> {
     const { name, clientUrl, dataDir } = node;
-    if (grounds === undefined) return { kind: 'nowhere', detail: 'nobody has seen what it would cost' };
+    if (grounds === undefined) return { kind: 'nowhere', detail: 'nobody has reviewed what would be lost' };
     // The member's own note quotes what the order rests on.
     const notes = (file: string): boolean =>
       readEnd(this.#options.disk, `${dataDir}/${file}`, NOTE_BYTES_MAX)?.includes(grounds) === true;
     if (notes('unsafe-recovery.json.done')) return { kind: 'done', detail: `${name} goes on alone` };
     const isOrdered = notes('unsafe-recovery.json');
-    if (isOrdered && isGone) return { kind: 'done', detail: `${name} has its order, and carries it out as it starts` };
-    if (isOrdered) return { kind: 'unknown', detail: `${name} has its order, and has not ended yet` };
+    if (isOrdered && isGone)
+      return { kind: 'done', detail: `${name} has accepted the order, and carries it out at its next start` };
+    if (isOrdered) return { kind: 'unknown', detail: `${name} has accepted the order, but has not exited yet` };
     const { report, instead } = await this.#ask(node);
     if (report === undefined) return { kind: 'retry', detail: `${name} takes no order: ${instead}` };
     if (grounds !== report.fingerprint)
@@ -118,8 +119,9 @@ export class UnsafeRecovery {
       timeoutMs: TIMEOUT_MS,
       bodyBytesMax: BODY_BYTES_MAX,
     });
-    if (answer.kind !== 'answered') return { kind: 'unknown', detail: `nobody knows whether it took the order (${answer.kind})` };
-    if (answer.status === 202) return { kind: 'unknown', detail: 'it has taken the order, and ends' };
+    if (answer.kind !== 'answered')
+      return { kind: 'unknown', detail: `it is unknown whether it accepted the order (${answer.kind})` };
+    if (answer.status === 202) return { kind: 'unknown', detail: 'it has accepted the order, and is exiting' };
     return { kind: 'not-here', detail: `it refuses the order: ${answer.body}` };
   }
 

@@ -88,7 +88,7 @@ export class Layout {
   requireOwner(): void {
     if (this.#hasRefusedLink)
       throw new Error(
-        `${this.data} is a link to a place where the user who controls it may not write: name the real directory in  data:`,
+        `${this.data} is a link, and the user who controls it may not write to its target: name the real directory in  data:`,
       );
     const owner = statOf(this.inData('PG_VERSION'))?.uid ?? this.uid;
     if (owner !== this.uid) throw new Error(`${this.data} belongs to uid ${owner}, not ${this.uid}: name its owner in  user:`);

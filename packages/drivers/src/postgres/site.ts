@@ -59,7 +59,7 @@ export function requireRunnable({ data, bin }: PostgresSettings, options: Launch
 }
 
 function requireAccess(layout: Layout, { env }: Launch['options']): void {
-  if (layout.uid === 0) throw new Error('PostgreSQL does not run as root: add  user: postgres  to the component');
+  if (layout.uid === 0) throw new Error('PostgreSQL cannot run as root: add  user: postgres  to the component');
   passwordOf(env, SUPERUSER);
   passwordOf(env, REPLICATION_USER);
   layout.requireReachable();

@@ -112,7 +112,7 @@ export class WriteCheck {
 class WriteFailure extends Error {}
 
 function slowCommit(event: string | undefined): string {
-  const what = `a commit has not ended within ${COMMIT_MS} ms`;
+  const what = `a commit has not completed within ${COMMIT_MS} ms`;
   if (event === 'SyncRep') return `${what}, because it waits for a synchronous replica: check the replicas`;
   return `${what}${event === undefined ? '' : `, and waits for ${event}`}: check the disk and the load of the server`;
 }

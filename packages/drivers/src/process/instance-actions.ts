@@ -62,7 +62,7 @@ export class InstanceActions {
     if (managed.assignments.wasMovedFor(subject, order))
       return { kind: 'done', detail: `${subject} has moved to port ${managed.instance.port}` };
     if (process !== undefined && (await this.#fence(subject, process, FENCE_BEFORE_MOVE_MS)) !== 'gone')
-      return { kind: 'retry', detail: `pid ${process.pid} does not end` };
+      return { kind: 'retry', detail: `pid ${process.pid} does not exit` };
     const port = await this.#usablePort(managed.assignments.free);
     if (port === undefined) return { kind: 'not-here', detail: `no port of ${managed.changes.component.name} is free` };
     const { port: before } = managed.instance;

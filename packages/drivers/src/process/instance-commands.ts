@@ -17,7 +17,7 @@ type Purpose = Hook | 'run' | 'reload' | 'drain' | 'undrain';
 const NO_INCIDENT = 'null';
 /** A command may be a whole script. */
 const COMMAND_SHOWN_MAX = 80;
-const UNSEEN = 'was begun by an agent that has ended since, and is not run again; its exit code is unknown';
+const UNSEEN = 'was started by an agent that has since exited, and is not run again; its exit code is unknown';
 
 export interface InstanceCommandsOptions extends CommandRunnerOptions {
   readonly secrets: Secrets;
@@ -110,7 +110,7 @@ export class InstanceCommands {
     const current = this.#options.processOf(subject);
     if (process === undefined || current === undefined) return undefined;
     if (process.pid === current.pid && process.startTime === current.startTime) return undefined;
-    return { kind: 'retry', detail: `the order is about pid ${process.pid}, and ${subject} is pid ${current.pid} by now` };
+    return { kind: 'retry', detail: `the order is for pid ${process.pid}, but ${subject} now runs as pid ${current.pid}` };
   }
 
   #request(instance: ProcessInstance, purpose: Purpose, command: DeclaredCommand, input: string = NO_INCIDENT): CommandRequest {

@@ -28,7 +28,7 @@ export function spawnInstance(
   const { instance } = managed;
   const { subject, cwd, limits } = instance;
   if (managed.changes.component.observe !== undefined)
-    throw new Error(`${subject} is only observed: whoever started it starts it again`);
+    throw new Error(`${subject} is only observed, so Reknit does not restart it`);
   if (!runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
   const { options, fromFiles } = prepareLaunch(instance);
   secrets.add(subject, Object.values(fromFiles));

@@ -71,9 +71,9 @@ export function activityOf(info: Info): DatabaseActivity {
 function* problemsOf({ info, inForce, declared }: Inspected): Iterable<string> {
   if (Number(info.connected_clients) + Number(info.connected_slaves) >= Number(inForce.maxclients)) yield `it ${AT_MAXCLIENTS}`;
   if (info.rdb_last_bgsave_status === 'err' && inForce.save !== '')
-    yield 'its last snapshot has failed, so dump.rdb is out of date; mend the cause that its log names, and run BGSAVE';
+    yield 'its last snapshot has failed, so dump.rdb is out of date; fix the cause that its log names, and run BGSAVE';
   if (info.aof_last_bgrewrite_status === 'err' && info.aof_enabled === '1')
-    yield 'the last rewrite of its append-only file has failed; mend the cause that its log names, and run BGREWRITEAOF';
+    yield 'the last rewrite of its append-only file has failed; fix the cause that its log names, and run BGREWRITEAOF';
   if (inForce.appendonly === 'no' && persistenceOf(declared) === 'append-only')
     yield 'appendonly was turned off at run time, so its next start would load old data; turn it on, or declare  appendonly: no';
 }

@@ -104,7 +104,7 @@ describe('the suite', () => {
     ],
     [
       'tells an end twice',
-      'tells the end of a crashed process once, and knows it as gone',
+      'reports the exit of a crashed process once, and then reports it as gone',
       (driver) => ({
         start: (subject, token, onEnd) =>
           driver.start(subject, token, (end) => {
@@ -115,7 +115,7 @@ describe('the suite', () => {
     ],
     [
       'gives all lives one name',
-      'gives another life another name',
+      'gives each boot a new name',
       (driver) => ({
         identify: async (...words) => {
           const boot = await driver.identify(...words);
@@ -126,7 +126,7 @@ describe('the suite', () => {
     ['takes anybody for its subject', 'refuses a subject that it does not have', () => ({ endpoint: () => 'http://somewhere' })],
     [
       'identifies what does not answer',
-      'answers in time for a subject that hangs, and hears it again when it goes on',
+      'answers in time for a subject that hangs, and reaches it again when it resumes',
       () => ({ probe: async () => ({ connect: 'accepted', health: 'good' }) }),
     ],
     [

@@ -127,7 +127,7 @@ describe('an order to run a command', () => {
     const { process } = bench.start(driver);
     expect((await driver.act(SUBJECT, 'run', { ...ORDER, expiresAt: 0 })).detail).toContain('too old');
     expect((await driver.act(SUBJECT, 'run', { ...ORDER, process: { ...process, startTime: 1 } })).detail).toContain(
-      'is about pid',
+      'is for pid',
     );
     mkdirSync(bench.path('agent/web-1.run.command.json'));
     expect((await driver.act(SUBJECT, 'run', ORDER)).detail).toContain('cannot record that');

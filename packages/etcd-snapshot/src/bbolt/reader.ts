@@ -144,7 +144,7 @@ function entriesOf(page: Uint8Array): BoltEntry[] {
     const valueAt = keyAt + readU32(page, at + 8);
     const valueEnd = valueAt + readU32(page, at + 12);
     if (keyAt < used || valueEnd > page.length || valueAt - keyAt > KEY_BYTES_MAX) {
-      throw damaged(`an element of ${nameOf(page)} lies outside its place`);
+      throw damaged(`an element of ${nameOf(page)} is out of bounds`);
     }
     used = valueEnd;
     const isBucket = (readU32(page, at) & IS_BUCKET) !== 0;

@@ -336,7 +336,8 @@ export class FramedConnection {
 
   #onContinuation({ stream, flags, payload }: Frame): void {
     const held = this.#headerParts;
-    if (held === undefined || held.stream !== stream) throw new Http2Error(ErrorCode.protocolError, 'a continuation of nothing');
+    if (held === undefined || held.stream !== stream)
+      throw new Http2Error(ErrorCode.protocolError, 'a CONTINUATION frame without a header block');
     held.parts.push(payload);
     held.bytes += payload.length + 1;
     if (held.bytes > HEADERS_BYTES_MAX) throw new Http2Error(ErrorCode.enhanceYourCalm, 'the headers are too large');
@@ -396,7 +397,7 @@ export class FramedConnection {
     checkLength(frame, 4);
     const increment = readU32(frame.payload, 0) & WINDOW_BYTES_MAX;
     if (frame.stream !== 0) this.#checkStreamKnown(frame);
-    if (increment === 0) throw new Http2Error(ErrorCode.protocolError, 'a window update of nothing');
+    if (increment === 0) throw new Http2Error(ErrorCode.protocolError, 'a window update of zero bytes');
     const { scheduler } = this;
     if (frame.stream === 0) {
       scheduler.window += increment;

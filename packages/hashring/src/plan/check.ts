@@ -52,7 +52,7 @@ export function applyAction({ voters, learners }: Members, { kind, key, node }: 
     voters.add(node);
     return;
   }
-  if (!voters.delete(node)) misfit('it is no voter');
+  if (!voters.delete(node)) misfit('it is not a voter');
 }
 
 function requireQuorum(key: string, { voters }: Members, dead: readonly string[]): void {

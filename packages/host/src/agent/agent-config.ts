@@ -176,7 +176,7 @@ function checkListeners({ tls, metricsListen, gossip }: Partial<AgentConfig>): v
   if (gossip !== undefined && !isAllowed(gossip.listen))
     throw bad(
       'gossip.listen',
-      `is "${gossip.listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours, or add "tls"`,
+      `is "${gossip.listen}", beyond the loopback: traffic between agents is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours, or add "tls"`,
     );
   if (metricsListen !== undefined && !(isAllowed(metricsListen) && /:\d{1,5}$/.test(metricsListen)))
     throw bad('metricsListen', `is "${metricsListen}": expected an address of this machine, 127.0.0.1:PORT`);

@@ -17,7 +17,7 @@ export function placeMemoryIn(
     if (found === undefined) return undefined;
     const { format, place, history } = JSON.parse(utf8Decode(found.value));
     if (format === 1) return { place, history };
-    throw new BackupError('newer', `A later version of Reknit has recorded the place ${to}. Upgrade this host.`);
+    throw new BackupError('newer', `A later version of Reknit has recorded the destination ${to}. Upgrade this host.`);
   };
   return {
     recall,

@@ -47,7 +47,7 @@ export async function verifyKeyspaces(options: ShardVerifyOptions, branch: strin
   if (lacking.length > 0)
     throw new BackupError(
       'missing',
-      `The keyspace default is sound, but a restore would lack ${lacking.join(', ')}. Store them with \`reknit backup now\`.`,
+      `The keyspace default is intact, but a restore would lack ${lacking.join(', ')}. Store them with \`reknit backup now\`.`,
     );
   const results: KeyspaceVerification[] = [];
   for (const { name } of keyspaces) {

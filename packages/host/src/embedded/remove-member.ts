@@ -24,7 +24,8 @@ export async function removeMember(member: StoreMember, name: string): Promise<v
       member.reconfiguration.request(request, ATTEMPT_MS, { done: () => answer(undefined), failed: answer }),
     );
     if (failure === undefined || member.cluster.members.every((each) => each.nodeId !== nodeId)) return;
-    if (clock.now() >= deadline) throw refusal(`${failure.message}; a removal that has begun goes on, see  reknit member list`);
+    if (clock.now() >= deadline)
+      throw refusal(`${failure.message}; a removal that has started continues, see  reknit member list`);
     await new Promise<void>((due) => clock.after(RETRY_AFTER_MS, due));
   }
   throw refusal(`member ${member.self.name} has stopped`);

@@ -142,7 +142,7 @@ function handleOf({ name, tls, log }: EmbeddedMemberOptions, opened: OpenMember,
     const isRemoved = error.code === 'member-removed';
     end = isRemoved && isLeaving ? { reason: 'left' } : { reason: isRemoved ? 'removed' : 'failed', error };
     if (end.error !== undefined) {
-      log?.log('error', 'the member cannot go on', { code: error.code, cause: error.message });
+      log?.log('error', 'the member cannot continue', { code: error.code, cause: error.message });
       if (log === undefined && member.isReady && !isWatched) host.warn(`member ${name} has ended: ${error.message}`);
     }
     return stop('at-once');

@@ -231,7 +231,7 @@ describe('a file that is wrong', () => {
     ].join('\n');
     expect(mistakes(text)).toEqual([
       '3:6 components.b has port 8000, which a has already: expected ports of its own',
-      '3:75 components.b.recover.dependsOn[0] closes a circle: a needs b needs a',
+      '3:75 components.b.recover.dependsOn[0] forms a dependency cycle: a needs b needs a',
     ]);
   });
 

@@ -177,7 +177,7 @@ class Home implements ThreadLoadingHome {
   #namingCure(): string {
     const [only, ...others] = this.#generations();
     if (only === undefined || others.length > 0) return '';
-    return ` (nothing else was lost? then  echo ${only.slice('pages-'.length)} > ${join(this.#directory, CURRENT)}  names it again)`;
+    return ` (if nothing else was lost, repair it with  echo ${only.slice('pages-'.length)} > ${join(this.#directory, CURRENT)} )`;
   }
 
   #newTarget(): BuildTarget<Pages> {

@@ -79,9 +79,9 @@ class PageFile {
     let accounted = this.#taken.length;
     for (const { first, length } of this.#freeRuns) {
       if (!(first >= META_PAGES && first + length <= pages))
-        throw new PageDamage(`page ${first} is called free and is not there`);
+        throw new PageDamage(`page ${first} is listed as free but does not exist`);
       const used = this.#taken.subarray(first, first + length).indexOf(1);
-      if (used >= 0) throw new PageDamage(`page ${first + used} is called free, and is in use or called free twice`);
+      if (used >= 0) throw new PageDamage(`page ${first + used} is listed as free, but is in use or listed twice`);
       this.#taken.fill(1, first, first + length);
       accounted += Math.max(0, first + length - Math.max(first, this.#taken.length));
     }

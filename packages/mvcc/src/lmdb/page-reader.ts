@@ -98,7 +98,7 @@ export class PageReader {
       // LMDB would make an empty table in the place of one whose name has changed.
       const name = TABLES.find((known) => key === `${known}\0`);
       if (name === undefined || dataBytesOf(page.bytes, node) !== TREE_BYTES || page.bytes.readUInt16LE(dataAt + 4) !== 0)
-        throw new PageDamage(`the list of tables holds something that is none: ${JSON.stringify(key)}`);
+        throw new PageDamage(`the list of tables has an invalid entry: ${JSON.stringify(key)}`);
       tables.set(name, readTree(page.bytes, dataAt, `table ${name}`));
     }
     return tables;
@@ -219,9 +219,9 @@ function readMeta(file: number, number: number, offset: number): Buffer {
     readSync(file, again, 0, META_BYTES, offset);
   } while (read === META_BYTES && !meta.equals(again));
   const whole = read === META_BYTES && meta.readUInt16LE(18) === META && meta.readUInt32LE(24) === MAGIC;
-  if (!whole || readU64(meta, 0) !== number) throw new PageDamage(`page ${number} does not begin as a state does`);
+  if (!whole || readU64(meta, 0) !== number) throw new PageDamage(`page ${number} does not have the header of a state file`);
   if ((meta.readUInt32LE(28) & 0xffff) !== DATA_VERSION) throw new PageDamage(`page ${number} is of another version of LMDB`);
   const hasOwnFlags = (meta.readUInt16LE(52) & ~NO_SUBDIRECTORY) === INTEGER_KEYS && meta.readUInt16LE(100) === 0;
-  if (!hasOwnFlags) throw new PageDamage(`page ${number} has flags that no state has`);
+  if (!hasOwnFlags) throw new PageDamage(`page ${number} has invalid flags`);
   return meta;
 }

@@ -161,7 +161,7 @@ test('a page that is listed as free twice is found before LMDB gives it out twic
   const list = lastNode + 24;
   bytes.copy(bytes, list + 8, list, list + 8);
   writeFileSync(path, bytes);
-  expect(open).toThrow(/called free twice/);
+  expect(open).toThrow(/listed twice/);
 });
 
 /** Changes the file in place, because it is mapped. */

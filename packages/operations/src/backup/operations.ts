@@ -62,7 +62,7 @@ export async function findPlace(options: BackupOptions): Promise<DeclaredPlace> 
   const place = choosePlace(storage, file === undefined ? running : await declaredIn(file));
   if (place !== undefined) return place;
   const cause = file === undefined ? 'no known cluster declares a backup' : `${file} declares no backup`;
-  throw invalidError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f');
+  throw invalidError(cause, 'name the destination with --storage, or a reknit.yaml that has backup: with -f');
 }
 
 export const scratchOf = ({ scratch }: BackupOptions, cluster: FoundCluster | undefined): string =>
@@ -229,7 +229,7 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
     ? pruneWithKeyspaces({ storage, keepMs: keepMs!, now: Date.now(), dryRun })
     : removeBranch({ storage, branch, dryRun }));
   if (removed.length + kept === 0)
-    throw new BackupError('empty', `${storage.place} holds no backup. Check the place and its mount.`);
+    throw new BackupError('empty', `${storage.place} holds no backup. Check the destination and its mount.`);
   return { place: storage.place, dryRun, removed, bytes, kept };
 }
 

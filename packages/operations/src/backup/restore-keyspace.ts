@@ -123,7 +123,7 @@ function needsConfirmation({ name, shards }: KeyspaceDescription, { keys, time, 
   const atLeast = shards.some((shard) => shard.keys === undefined) ? 'at least ' : '';
   return invalidError(
     `${name} exists with ${atLeast}${plural(countKeys(shards), 'key')}, and would be replaced by ${plural(keys, 'key')} of ${dateTime(time)}`,
-    [`to go on, add  --confirm ${name} ; to keep both, add  --as NAME`, ...warnings].join('\n  warning: '),
+    [`to continue, add  --confirm ${name} ; to keep both, add  --as NAME`, ...warnings].join('\n  warning: '),
   );
 }
 

@@ -97,7 +97,7 @@ export async function forShard(asked: MaterializeOptions, name: string): Promise
   const keyspace = keyspaces.find((each) => each.name === name.split('/')[0]);
   if (keyspace !== undefined)
     throw invalidError(
-      `${name} is no shard, and a snapshot holds one shard`,
+      `${name} is not a shard, and a snapshot holds only one shard`,
       `name one of ${keyspace.name}/0 to ${keyspace.name}/${keyspace.shards - 1}`,
     );
   const names = keyspaces.map((each) => each.name).join(', ') || 'none but default';

@@ -71,7 +71,7 @@ export function saveBundle(file: string, { manifest, archive }: PackedBundle): B
   try {
     replaceNodeFile(file, archive, { durability: 'cached' });
   } catch (error) {
-    throw new OperationError(`cannot write ${file}: ${systemReason(error)}`, 'name another place with --output');
+    throw new OperationError(`cannot write ${file}: ${systemReason(error)}`, 'name another file with --output');
   }
   return { ...manifest, file, bytes: archive.length };
 }

@@ -187,7 +187,8 @@ export async function restartComponent(directory: string, name: string, options:
 
 export function requireScalable(component: ProcessComponent, instances: number): void {
   const { name, ports, observe, policy, replication } = component;
-  if (instances > 1 && isFront(component)) throw invalidError(`${name} has one instance on each host`, 'more need more hosts');
+  if (instances > 1 && isFront(component))
+    throw invalidError(`${name} has one instance on each host`, 'more instances need more hosts');
   if (instances > 1 && replication !== undefined && policy.hosts !== undefined)
     throw invalidError(`${name} has one instance on each of its hosts`, 'change its  hosts:  and use  reknit apply --fleet');
   if (instances > 1 && policy.oncePerFleet)

@@ -23,4 +23,4 @@ export async function checkBackupFiles({ keyFile, oldKeyFiles, envFile }: Backup
 export const backupWarnings = ({ to, keyFile }: BackupSettings, dataDir: string): readonly string[] =>
   Object.entries({ to, keyFile })
     .filter(([, path]) => `${path}${sep}`.startsWith(`${dataDir}${sep}`))
-    .map(([field]) => `backup.${field} lies in ${dataDir}, and would be lost with it; choose a place on another disk`);
+    .map(([field]) => `backup.${field} lies in ${dataDir}, and would be lost with it; choose a path on another disk`);

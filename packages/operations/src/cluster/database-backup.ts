@@ -106,7 +106,7 @@ function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, ca
   if (from === undefined) return undefined;
   if (/^s3:\/\/[^@?]+$/.test(from)) return { to: from, ...access };
   if (from === '' || /^\w+:\//.test(from))
-    throw invalidError('--from names no place', 'name a folder or s3://BUCKET/PREFIX, and a server with --s3-endpoint');
+    throw invalidError('--from names no destination', 'name a folder or s3://BUCKET/PREFIX, and a server with --s3-endpoint');
   return { to: resolve(from), ...access };
 }
 

@@ -150,7 +150,7 @@ export const ACTIONS = {
     input: v.object({ component: NAME, to: v.exactOptional(NAME) }),
     async run({ component, to }, { cluster, by }) {
       const result = await switchOver(component, { to, by }, cluster);
-      return { message: `${result.to} is the primary in place of ${result.from}, and has taken a write` };
+      return { message: `${result.to} is the primary instead of ${result.from}, and has taken a write` };
     },
   }),
   /** A cut ends by itself after 15 s. */

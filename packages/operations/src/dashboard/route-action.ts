@@ -32,7 +32,7 @@ export const actionPreparer =
     const target = ENTRIES[action.kind]!.target?.(action);
     const name = `the action "${[action.kind, target].join(' ').trim()}"`;
     if (caller === 'peer' && target === undefined)
-      throw new Refused('refused', `${name} is not run for another host; use the dashboard there`);
+      throw new Refused('refused', `${name} cannot be run from another host; use the dashboard there`);
     // What another host has sent is never sent on, so two hosts that disagree on a place cannot form a loop.
     const isRouted = caller !== 'peer' && target !== undefined && sources.config.gossip !== undefined;
     const work: Work = (record) => {

@@ -88,7 +88,7 @@ export class Executor {
     await this.#waitFor('short', async (seen) => {
       for (const host of seen.roster.hosts.filter(({ name }) => reportOf(seen, name) !== undefined))
         if ((await this.#peer(host).call('roster', {}))?.id !== seen.roster.id)
-          return `${host.name} has not taken up the list of hosts`;
+          return `${host.name} has not applied the list of hosts`;
       return whyChanging(seen);
     });
     await this.#work.file.deploy(stage);

@@ -66,7 +66,7 @@ async function unreachableFrom(
 ): Promise<readonly Problem[]> {
   const targets = all.filter((target) => target.host !== host && !(plan.isRunning && target.plan.isRunning));
   if (targets.length === 0) return [];
-  const output = await host.shell.run('try the ports of the other hosts', scriptOf(plan, CONNECT, targets));
+  const output = await host.shell.run('test the ports of the other hosts', scriptOf(plan, CONNECT, targets));
   const failures = [...output.matchAll(/^(\d+) (\w+)$/gm)]
     .map(([, at, code]) => ({ ...targets[Number(at)]!, code }))
     // The member of a running host may be down, and need this very run to come back.

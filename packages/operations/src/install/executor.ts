@@ -81,7 +81,7 @@ export class Executor {
     if (!plan.isRunning && (swap ?? plan.yaml) !== undefined) await host.replace({ swap, yaml: plan.yaml });
     // A host that reboots before it is a member, or before its data are restored, must not start.
     if (this.#options.start !== false && !plan.joins) await host.enable();
-    if (plan.files.length > 0) this.#onStep('done', `${host.name}: the files are in place`);
+    if (plan.files.length > 0) this.#onStep('done', `${host.name}: the files are installed`);
   }
 
   async #start(hosts: readonly PlannedHost[]): Promise<void> {
@@ -159,7 +159,7 @@ export class Executor {
     // A unit that cannot use its file goes on as it was started, and looks healthy.
     const check = ['apply', '-f', `${this.#folder.configDir}/${YAML}`, '--dry-run'];
     if (plan.obeysFile)
-      await this.#waitFor(host, 'it has not taken up its settings', async () => whyFailed(await host.reknit(check)));
+      await this.#waitFor(host, 'it has not applied its settings', async () => whyFailed(await host.reknit(check)));
     await host.clearPending();
     this.#onStep('done', `${host.name}: restarted and healthy`);
   }

@@ -100,7 +100,7 @@ async function applyThrough(
   { words, use, onLine, confirm }: Forwarded,
 ): Promise<number> {
   if (use === 'deploy' && hosts.some(({ machine }) => machine.facts.isLocked))
-    throw new OperationError('reknit install  is at work on this fleet', 'wait until it has finished');
+    throw new OperationError('reknit install  is running on this fleet', 'wait until it has finished');
   const yamls = new Map(hosts.map((host) => [host, yamlFor(host, folder)]));
   if (unknownHostIn(yamls.get(runner)!, folder) !== undefined)
     throw invalidError(

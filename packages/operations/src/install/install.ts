@@ -104,7 +104,7 @@ async function planAll(
   const ofHosts = await Promise.all(
     planned.map(async ({ host, plan }) => {
       const { isActive, isPending, isLocked } = host.machine.facts;
-      const texts = isLocked ? ['another  reknit install  is at work; wait for it'] : problemsOf(situation, host.machine, plan);
+      const texts = isLocked ? ['another  reknit install  is running; wait for it'] : problemsOf(situation, host.machine, plan);
       const mayDrift = texts.length === 0 && plan.restarts && plan.obeysFile && isActive && !isPending && !force;
       return (mayDrift ? await driftOf(folder, host) : texts).map((text) => ({ host: host.name, text }));
     }),
@@ -187,7 +187,7 @@ export async function uploadAndTry(
   if (lacking.length > 0) onStep('begun', `uploading to ${lacking.map(({ name }) => name).join(', ')}`);
   await Promise.all(lacking.map(upload));
   if (problems.length === 0 && hosts.some(({ plan }) => !plan.isRunning)) {
-    onStep('begun', 'trying the ports between the hosts');
+    onStep('begun', 'testing the ports between the hosts');
     problems.push(...(await checkNetwork(folder, hosts)));
   }
   if (problems.length > 0) await Promise.allSettled(lacking.map((host) => host.discardUpload()));

@@ -72,7 +72,7 @@ export class RemoteHost {
   }
 
   lock(): Promise<AsyncDisposable> {
-    const refuse = '{ echo "another  reknit install  is at work" >&2; exit 1; }';
+    const refuse = '{ echo "another  reknit install  is running" >&2; exit 1; }';
     return this.shell.hold('lock the host', `exec 9> ${LOCKS.run}; flock -w 2 9 || ${refuse}; echo locked; ${UNTIL_RELEASED}`);
   }
 

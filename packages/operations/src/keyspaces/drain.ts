@@ -33,7 +33,8 @@ const LOOK_EVERY_MS = 250;
 
 export async function drainMember(given: string, options: DrainOptions): Promise<Drained> {
   const { dryRun, cancel, onStep } = options;
-  if (dryRun === true && cancel === true) throw invalidError('--dry-run cannot be joined with --cancel', 'leave one of them out');
+  if (dryRun === true && cancel === true)
+    throw invalidError('--dry-run cannot be combined with --cancel', 'leave one of them out');
   return await withKeyspaces(options, async (client): Promise<Drained> => {
     const { id, name } = memberNamed(await client.configuration.show(), given);
     const member = name || id;
@@ -91,7 +92,7 @@ async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, on
     if (uptimeMs() >= deadline)
       throw new OperationError(
         `not done yet: ${state}`,
-        `it goes on by itself; end it with  reknit member drain ${member} --cancel`,
+        `it continues in the background; end it with  reknit member drain ${member} --cancel`,
       );
     onStep('waiting', state);
     before = left;

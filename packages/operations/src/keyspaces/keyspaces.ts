@@ -52,7 +52,7 @@ export async function deleteKeyspace(name: string, { confirm, ...access }: Delet
   const atLeast = shards.some((shard) => shard.keys === undefined) ? 'at least ' : '';
   throw new OperationError(
     `deleting ${name} destroys ${atLeast}${keys} ${keys === 1 ? 'key' : 'keys'} for good`,
-    `to go on, run  reknit keyspace delete ${name} --confirm ${name}`,
+    `to continue, run  reknit keyspace delete ${name} --confirm ${name}`,
     'invalid',
   );
 }

@@ -30,7 +30,7 @@ export async function followShardProtocols(
     if (uptimeMs() >= deadline)
       throw new OperationError(
         `not done yet: ${state}`,
-        `it goes on by itself; see  reknit keyspace describe ${left[0]!.split('/')[0]}`,
+        `it continues in the background; see  reknit keyspace describe ${left[0]!.split('/')[0]}`,
       );
     onStep('waiting', state);
   }

@@ -154,7 +154,7 @@ async function follow(
       );
     }
     if (uptimeMs() >= deadline)
-      throw new OperationError(`not done yet: ${state}`, `it goes on by itself; see  reknit keyspace describe ${name}`);
+      throw new OperationError(`not done yet: ${state}`, `it continues in the background; see  reknit keyspace describe ${name}`);
     if (state !== before) onStep('waiting', state);
     before = state;
   }

@@ -44,7 +44,7 @@ export async function materializeKeyspaces(options: KeyspacesAsked): Promise<Mad
   if (unaccounted !== undefined)
     throw invalidError(
       `the cluster that wrote branch ${branch} had not stored its keyspaces yet, and the one before it had ${unaccounted}`,
-      `choose an earlier --branch (see  reknit backup list ), or go on with  --without-keyspace ${unaccounted}`,
+      `choose an earlier --branch (see  reknit backup list ), or continue with  --without-keyspace ${unaccounted}`,
     );
   const wanted = stored.keyspaces.filter(({ name }) => isWanted(name));
   if (wanted.length > 0 && asked.revision !== undefined && keyspacesAt === undefined)
@@ -59,7 +59,7 @@ export async function materializeKeyspaces(options: KeyspacesAsked): Promise<Mad
     const onProgress = (text: string): void => asked.onProgress?.(`shard ${name}: ${text}`);
     const file = fileOf(keyspace.name, index);
     const shard = { ...asked, storage, file, to, revision: undefined, branch: undefined, onProgress };
-    const cure = `Choose another moment with --keyspaces-at, or go on with --without-keyspace ${keyspace.name}.`;
+    const cure = `Choose another moment with --keyspaces-at, or continue with --without-keyspace ${keyspace.name}.`;
     made.push(await materialize(shard).catch((error: unknown) => Promise.reject(explainShard(error, name, cure))));
   }
   return {

@@ -64,7 +64,7 @@ export function describeSpan(ms: Millis): string {
 }
 
 export function quote({ source, count, countBefore, firstAt }: LoggedError, line: string, now: number): CauseEvidence {
-  const before = countBefore === 0 ? 'not while it was well' : 'seldom before';
+  const before = countBefore === 0 ? 'not while it was healthy' : 'seldom before';
   const frequency = count > 1 ? ` (${count} times in ${describeSpan(Math.max(1000, now - firstAt))}, ${before})` : '';
   return { source, text: `${line}${frequency}` };
 }

@@ -41,7 +41,7 @@ export class Histories {
     if (place === undefined)
       throw backupError(
         'bad-setting',
-        `${ports.component} has no backup: add  backup:  to it, and run  reknit apply , or name a place with  --from`,
+        `${ports.component} has no backup: add  backup:  to it, and run  reknit apply , or name a destination with  --from`,
       );
     this.#ports = ports;
     this.#calls = calls;

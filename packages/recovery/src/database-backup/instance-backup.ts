@@ -112,7 +112,7 @@ export class InstanceBackup {
 
   async restore(request: RestoreRequest, onProgress: Call['onProgress']): Promise<DatabaseRestore> {
     const ports = this.#ports;
-    if (this.#isRestoring) throw new Error(`this host restores ${ports.component} already: wait for that to end`);
+    if (this.#isRestoring) throw new Error(`this host is already restoring ${ports.component}: wait for that to finish`);
     const flush = (call: Call): Promise<unknown> => this.#askPrimary({ kind: 'flush' }, call);
     const { newest, origin, history = MAIN_HISTORY } = this.report()?.memory ?? {};
     const dataset = datasetOf(ports) ?? '';
@@ -205,7 +205,7 @@ export class InstanceBackup {
     const everyMs = this.#checked.failure === undefined ? CHECK_EVERY_MS : SURVEY_EVERY_MS;
     const isDue = expected !== this.#checked.expected || ports.clock.now() - this.#checked.at >= everyMs;
     if (expected === undefined || this.#isChecking || !isDue) return;
-    const message = `${to} is not the place that the primary writes to: mount one shared folder on all hosts, or use S3`;
+    const message = `${to} is not the destination that the primary writes to: mount one shared folder on all hosts, or use S3`;
     this.#isChecking = true;
     const failure = await this.#survey().then(
       ({ place }) => (place === expected ? undefined : { fault: 'other-place', message }),
@@ -237,7 +237,7 @@ export class InstanceBackup {
     this.#cleaning = this.#turns
       .take(() => this.#calls.run(SILENT_MS_MAX.work, clean))
       .catch((error: unknown) => {
-        if (this.#cleanAgainAt === NEVER) tell(`what a restore has left cannot be removed: ${failureOf(error).message}`);
+        if (this.#cleanAgainAt === NEVER) tell(`the files left by a restore cannot be removed: ${failureOf(error).message}`);
         this.#cleanAgainAt = clock.now() + CHECK_EVERY_MS;
       });
   }

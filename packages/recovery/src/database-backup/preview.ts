@@ -33,7 +33,8 @@ export async function requireRoomOnReplicas({ ports, calls, exchange }: Instance
       .run(ANSWER_WITHIN_MS, (call) => exchange.ask(name, { kind: 'room', token: `${bytes}` }, call))
       .catch((error: unknown) => {
         const { fault, message } = failureOf(error);
-        if (fault === 'scratch-full') throw backupError(fault, `${message} ; or go on without it after  reknit stop ${subject}`);
+        if (fault === 'scratch-full')
+          throw backupError(fault, `${message} ; or continue without it after  reknit stop ${subject}`);
       });
   await Promise.all(
     heardOthers(ports)

@@ -211,7 +211,10 @@ function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to
   const elsewhere =
     name === MAIN_HISTORY ? '' : `, or take another  --history  from  reknit backup list --component ${component}`;
   if (first === undefined || last === undefined)
-    throw backupError('empty', `${place} holds no backup: check that it is mounted, and that it is the right place${elsewhere}`);
+    throw backupError(
+      'empty',
+      `${place} holds no backup: check that it is mounted, and that it is the right destination${elsewhere}`,
+    );
   if (to === undefined) return last.to;
   const [before, after] = [ranges.findLast(({ from }) => from <= to), ranges.find(({ from }) => from > to)];
   if (before === undefined)
@@ -270,7 +273,8 @@ function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHisto
   if (!mayBePrimary(ports.replication(), ports.name)) return `${subject} is listed in replication.neverPromote: use another host`;
   if (ports.isParked()) return `an operator has stopped ${subject}: run  reknit start ${subject}`;
   if (observation === undefined) return `${subject} cannot be observed: ${problem}`;
-  if (observation.role === 'unmanaged') return `a server that Reknit did not start runs in the place of ${subject}: stop it`;
+  if (observation.role === 'unmanaged')
+    return `a server that Reknit did not start uses the data or the port of ${subject}: stop it`;
   const isOwn = [record?.dataset, record?.restoring?.dataset].some((each) => !isForeign(observation, each));
   return isOwn || isSuperseded(record, observation) ? undefined : `${subject} holds the data of another database: move them away`;
 }
@@ -303,7 +307,7 @@ async function awaitInstalled(dataset: string, { ports, call }: Context): Promis
       throw new Error(`the restored data are in use, but take no write (${told})`);
     if (clock.now() - toldAt > limitMs) break;
   }
-  throw new Error(`the restore is not complete, and may still go on (${told})`);
+  throw new Error(`the restore is not complete, and may still be running (${told})`);
 }
 
 function stageOf({ role }: BackupPorts, dataset: string): { readonly text: string; readonly limitMs: Millis } {

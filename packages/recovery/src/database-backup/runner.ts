@@ -34,7 +34,7 @@ const REPAIRS_MAX = 3;
 type Task = 'prepare' | 'back-up' | 'verify' | 'expire';
 
 const ACTIVITIES: Readonly<Record<Task, string>> = {
-  prepare: 'preparing the place',
+  prepare: 'preparing the destination',
   'back-up': 'taking a backup',
   verify: 'a trial restore',
   expire: 'removing old backups',

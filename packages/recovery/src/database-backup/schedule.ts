@@ -15,7 +15,7 @@ const CLOCKS_DIFFER_MS_MAX: Millis = 60_000;
 
 export const foreignPlace = (component: string, to: string): BackupFailure => ({
   fault: 'other-cluster',
-  message: `${to} holds the backup of another database, so nothing is written there. If ${component} has lost those data, run  reknit restore --component ${component} ; otherwise choose another place`,
+  message: `${to} holds the backup of another database, so nothing is written there. If ${component} has lost those data, run  reknit restore --component ${component} ; otherwise choose another destination`,
 });
 
 /** Returns why nothing may be written to the place, or removed from it. */
@@ -28,7 +28,7 @@ export function objectionToPlace(
   if (place === undefined || survey.place === place) return undefined;
   return {
     fault: 'other-place',
-    message: `${to} is not the place that holds the backup: it is unmounted, emptied or replaced. Mount it or put its files back. To begin anew there, run  reknit backup now --component ${component} --new-place`,
+    message: `${to} no longer holds the backup: it was unmounted, emptied or replaced. Mount it or put its files back. To begin a new backup there, run  reknit backup now --component ${component} --new-place`,
   };
 }
 
@@ -54,7 +54,7 @@ export function damageOfSource(component: string, { backups }: Survey): BackupFa
   if (damage === undefined) return undefined;
   const clean = backups.findLast((each) => each.damage === undefined);
   const kept = clean === undefined ? 'No backup is clean' : `The last clean backup, of ${isoTime(clean.time)}, is kept`;
-  const cure = `Rebuild that table or index, or switch over to a sound replica, and run  reknit backup now --component ${component}`;
+  const cure = `Rebuild that table or index, or switch over to an undamaged replica, and run  reknit backup now --component ${component}`;
   return { fault: 'damaged-source', message: `${damage}. ${kept}. ${cure}` };
 }
 
@@ -122,7 +122,7 @@ export function keptSince({ survey, settings, wall }: Pick<Facts, 'survey' | 'se
 /** A backup from the future passes for the newest, so a restore would lack what was stored after it. */
 export function objectionToTimes({ backups }: Survey, wall: number): BackupFailure | undefined {
   const early = backups.findLast(({ time }) => time > wall + CLOCKS_DIFFER_MS_MAX);
-  const cure = 'correct the clock, or move that backup out of the place';
+  const cure = 'correct the clock, or move that backup out of the destination';
   return (
     early && { fault: 'bad-setting', message: `the backup ${early.id} is dated ${isoTime(early.time)}, in the future: ${cure}` }
   );

@@ -70,7 +70,7 @@ export class Defects {
     if (supervision === undefined || last?.isSuspended === true) return;
     last?.timer.cancel();
     const count = (last?.count ?? 0) + 1;
-    const text = `the agent has failed in its handling (${createRedactor([])(messageOf(error))}), and tries again`;
+    const text = `the agent hit an error while handling it (${createRedactor([])(messageOf(error))}), and is retrying`;
     const timer = this.#clock.after(Math.min(PAUSE_MS.first * 2 ** (count - 1), PAUSE_MS.max), () => {
       defect.isSuspended = false;
       defect.timer = this.#clock.after(FORGOTTEN_AFTER_MS, () => this.forget(subject));

@@ -52,9 +52,9 @@ function judgeBackup(backup: BackupEvidence, store: HealthCondition | undefined)
   if (!hasRunner) return { state: 'unknown', reason: 'no agent runs it yet', next: 'reknit why backup' };
   // The agent that runs it reports a problem if the first snapshot takes too long.
   if (atRiskMs === undefined) return { state: 'unknown', reason: 'nothing is known to be stored yet', expected: true };
-  if (confirmedAgoMs === undefined) return { state: 'unknown', reason: 'its storage has not been checked yet', next };
+  if (confirmedAgoMs === undefined) return { state: 'unknown', reason: 'its destination has not been checked yet', next };
   if (confirmedAgoMs > CONFIRMED_WITHIN_MS)
-    return { state: 'unknown', reason: `its storage was last checked ${describeAge(confirmedAgoMs)} ago`, next };
+    return { state: 'unknown', reason: `its destination was last checked ${describeAge(confirmedAgoMs)} ago`, next };
   const reason = `at most ${describeAge(Math.ceil(atRiskMs / 1000) * 1000)} of writes are at risk`;
   return atRiskMs > AT_RISK_MS_MAX ? { state: 'degraded', reason, next } : { state: 'ok', reason };
 }

@@ -102,7 +102,7 @@ function judge(
   if (confirmedAgoMs > CONFIRMED_WITHIN_MS)
     return {
       state: 'unknown',
-      reason: `its place was last checked ${describeAge(confirmedAgoMs)} ago`,
+      reason: `its destination was last checked ${describeAge(confirmedAgoMs)} ago`,
       next,
       expected: primary.isExcused,
     };

@@ -144,7 +144,7 @@ export class Dispatcher {
     if (stranded === undefined) return;
     const { election, stamp } = this.#options;
     const open = await this.#open(incidentKey(stranded));
-    const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is to run on ${host} again` });
+    const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is assigned to ${host} again` });
     const when = [this.#unchanged(place), ...(open ? [{ key: incidentKey(stranded), modRevision: open.modRevision }] : [])];
     await election.commit(controllerEpoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
     this.#paged.delete(place.subject);

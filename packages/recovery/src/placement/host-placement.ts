@@ -250,7 +250,7 @@ export class HostPlacement implements PlacementControl {
     if (movable === undefined || this.#mayRun(movable)) return undefined;
     const { namesake } = this.hold;
     if (namesake !== undefined) return `${namesake} has the name of this host, ${this.#options.host}: give each host its own`;
-    return 'no quorum of the store confirms that it is to run here';
+    return 'no quorum of the store confirms that it is assigned to this host';
   }
 
   movedFor(subject: string): string | undefined {
@@ -479,7 +479,7 @@ export class HostPlacement implements PlacementControl {
     const [restraint] = whyNotTake(place, { host, asker: askerOf(place) }, own);
     const why = noRoom === undefined ? restraint && `is not taken ${restraint.text}` : `there is no room: ${noRoom}`;
     if (why !== undefined) {
-      this.#callbacks.tell(subject, `${subject} is ordered here, and ${why}`);
+      this.#callbacks.tell(subject, `${subject} is assigned to this host, and ${why}`);
       const next: Place = { ...place, refused: withHost(refused, host), where: { kind: 'given-up', from, since: stamp() } };
       return void (await this.#book.write(next, modRevision));
     }

@@ -330,7 +330,7 @@ function trial(action: Intent, { subject, incident, view }: WhyNotQuestion): rea
   if (view.trial?.kind !== 'unproven' || action === 'start' || !DISRUPTIVE.has(action)) return [];
   if (incident?.diagnosis?.verdict !== 'correlated' && (view.condition !== 'serving' || view.policy.ladder !== undefined))
     return [];
-  const text = `${view.trial.subject} fails alike and was restarted as a trial, which has not helped so far`;
+  const text = `${view.trial.subject} fails in the same way and was restarted as a trial, which has not helped so far`;
   return reasonIf('trial', text, `reknit restart ${subject}`);
 }
 

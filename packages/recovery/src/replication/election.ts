@@ -197,7 +197,8 @@ export function foundOrRecover(step: Step, current: Observation): string | undef
   if (silent !== undefined)
     return `it waits for the report of ${step.label(silent)}${self.memory.epoch === 0 ? '' : '; if that host is lost for good, remove it from  hosts:'}`;
   const [unfenced] = [...seen.keys()].filter(isUnfenced);
-  if (unfenced !== undefined) return `a server runs in the place of ${step.label(unfenced)} and may take writes: stop it`;
+  if (unfenced !== undefined)
+    return `another server uses the data or the port of ${step.label(unfenced)} and may take writes: stop it`;
   const holders = [...seen].filter(([, each]) => each?.data === 'present' || each?.data === 'broken').map(([name]) => name);
   const first: Verdict = { name: step.name, fitness: 'lossless', why: '', loss: '', offset: 0, founds: true };
   // A restore needs a record, and its staged data stand in for those that `adopt` names.

@@ -103,7 +103,7 @@ function judgeWithoutData({ record, dataset, seen, adopt }: Ballot, name: string
   const adopted = adopt !== undefined && seen.get(adopt)?.data === 'present' ? adopt : undefined;
   const hasHolder = [...seen.values()].some((each) => holds(each, dataset));
   if (hasHolder || data === 'broken' || (adopted === undefined ? data === 'present' : name !== adopted)) return unfit(why);
-  const instead = adopted === undefined ? 'it starts empty' : 'the data of replication.adopt take their place';
+  const instead = adopted === undefined ? 'it starts empty' : 'the data of replication.adopt replace them';
   return {
     fitness: 'risky',
     why,

@@ -24,7 +24,8 @@ export function lead(step: Step, term: Term): void {
   if (term.process === undefined) return found(step, term, current);
   if (current.role === 'starting') return;
   if (term.record.incarnation === undefined) return amendRecord(step, term, { incarnation: current.incarnation });
-  if (current.incarnation !== term.record.incarnation) return giveUp(step, term, 'has other data than the record names');
+  if (current.incarnation !== term.record.incarnation)
+    return giveUp(step, term, 'has data that do not match the record in the store');
   if (current.role !== 'primary' && term.handOver === undefined) return leadReadOnly(step, term, current);
   if (term.isPromoted) return serve(step, term, current);
   if (step.self.failure !== undefined && term.armedAt !== undefined) verifyWrite(step, term, 'promotion');

@@ -46,7 +46,7 @@ export function whyHeld(step: Step): string | undefined {
   if (self.term?.ending?.how === 'stop') return 'it is handing its role over';
   if (self.busy.get('driver')?.command.kind === 'initialize') return 'its data are being created';
   if (observation === undefined)
-    return self.lookedAt === NEVER && self.observeFailure === undefined ? 'its data have not been looked at yet' : undefined;
+    return self.lookedAt === NEVER && self.observeFailure === undefined ? 'its data have not been inspected yet' : undefined;
   if (observation.role === 'unmanaged') return 'a server that Reknit did not start uses its data or its port: stop that server';
   return whyHeldForRestore(step, observation) ?? whyHeldForData(step, observation);
 }

@@ -109,7 +109,7 @@ export function fenceOrAdopt(step: Step): void {
     if (isUnmanaged)
       endTerm(step, term, 'unmanaged', {
         cause: 'restart',
-        text: `a server that Reknit did not start ran in the place of ${step.label(step.name)}`,
+        text: `a server that Reknit did not start used the data or the port of ${step.label(step.name)}`,
         awaitsPrimary: true,
       });
     return;

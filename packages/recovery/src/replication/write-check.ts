@@ -16,7 +16,7 @@ export function whyWritesFail(step: Step, { verifiedAt, verifyFailure }: Term): 
   const { now } = step;
   if (step.isDiskStalled && now - verifiedAt > step.busyForMs('disk')) return 'its disk does not complete a write';
   const isOverdue = verifiedAt !== NEVER && now - verifiedAt > VERIFIED_FOR_MS;
-  return verifyFailure ?? (isOverdue ? `no write has passed for more than ${VERIFIED_FOR_MS / 1000} s` : undefined);
+  return verifyFailure ?? (isOverdue ? `no write has succeeded for more than ${VERIFIED_FOR_MS / 1000} s` : undefined);
 }
 
 export const isVerified = (step: Step, term: Term): boolean =>

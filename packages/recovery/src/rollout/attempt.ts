@@ -158,7 +158,7 @@ export class Attempt {
           this.#fail(view, `it is the primary, and could not hand over: ${answer.result.failure}`, []);
         return this.look(view);
       case 'stop':
-        return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was cut off') : this.#restart('go-on');
+        return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was interrupted') : this.#restart('go-on');
       case 'drain':
       case 'undrain':
         return this.#ran(view, answer);
@@ -457,7 +457,7 @@ export class Attempt {
     const escalation = escalated === this.#oldEscalation ? ofOrder : phaseOf(escalated);
     if (escalation?.kind === 'escalated') this.#fail(view, escalation.reason);
     if (drift.outdatedFields.length === 0 && this.#order !== undefined && phaseOf(incident)?.kind === 'awaiting-approval')
-      this.#fail(view, `it is not well${reason === undefined ? '' : ` (${reason})`}, and its repair needs an approval`);
+      this.#fail(view, `it is not healthy${reason === undefined ? '' : ` (${reason})`}, and its repair needs an approval`);
   }
 
   /** Whether the engine has undone the program that this rollout has declared. */

@@ -355,7 +355,7 @@ export class RolloutMachine {
     if (rollout.isOfFleet === true) return this.#report({ ...step, outcome: 'failed', detail: message });
     this.#dropAttempt();
     return [
-      { kind: 'log', level: 'error', text: `revision ${rollout.revision} cannot go on: ${message}` },
+      { kind: 'log', level: 'error', text: `revision ${rollout.revision} cannot continue: ${message}` },
       ...this.#finish(withOutcome(rollout, { ...step, outcome: 'failed', detail: message }), 'failed'),
     ];
   }

@@ -148,7 +148,7 @@ export interface Standing {
 const BEING_STOPPED = 'everything is being stopped; start it again with  reknit up -f FILE';
 
 export const stillUnderWay = ({ revision, by }: Rollout): Response => ({
-  refusal: `revision ${revision} by ${by} is still under way; try again when  reknit status  shows it no more`,
+  refusal: `revision ${revision} by ${by} is still under way; try again when  reknit status  no longer shows it`,
 });
 
 /** The request starts a rollout, in place of one that is under way, if the answer names a later revision than the record. */

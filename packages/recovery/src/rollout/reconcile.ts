@@ -92,7 +92,7 @@ function withoutRun(step: Step, view: StepView): Decision | undefined {
   if (step.isRestoring === true)
     return isCancelled && state === 'starting' && isOutdated
       ? { kind: 'cut-off' }
-      : skipped('a job is not run again on the way back');
+      : skipped('a job is not run again in a rollback');
   if (spentJob !== undefined && !isOrdered) return skipped(WHY_SPENT[spentJob]);
   // Its dependants must not take the new version without it.
   const isHeld = (state === 'held' || state === 'parked') && step.replaces === undefined && ageMs >= HELD_FOR_MS;
@@ -186,7 +186,7 @@ export function describeWait(step: Step, view: StepView): string | undefined {
   if (view.restraint !== undefined) return undefined;
   if (!awaitsEarlierRun(step, view)) return describeOwnWait(step, view);
   const run = view.startedBy === undefined ? 'its earlier run' : `the run that ${view.startedBy} has started`;
-  return `${run} to finish; to cut that off:  reknit ${isRemoval(step) ? 'stop' : 'restart'} ${step.subject}`;
+  return `${run} to finish; to interrupt it:  reknit ${isRemoval(step) ? 'stop' : 'restart'} ${step.subject}`;
 }
 
 function describeOwnWait(step: Step, view: StepView): string | undefined {

@@ -143,7 +143,7 @@ function differing(
   const right = hashes.find((hash) => holding(hash) * 2 > context.members().length);
   const errant = members.filter((_, at) => hashes[at]?.hash !== right?.hash).map(({ subject }) => subject);
   if (right === undefined) return wrong(`${where}: hashes differ, and no majority agrees`);
-  const detail = `${where}: hashes differ: ${errant.join(', ')} holds another state than the majority`;
+  const detail = `${where}: hashes differ: ${errant.join(', ')} differs from the majority`;
   return { kind: 'wrong', detail, errant };
 }
 

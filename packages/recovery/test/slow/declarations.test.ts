@@ -160,7 +160,7 @@ describe('an instance of a lost host', () => {
     await all.world.clock.advance(5000);
     expect(all.hostsOf('web-1')).toEqual(['b']);
     expect(all.on('a').told.join()).toMatch(
-      /is ordered here, and is not taken on host a: web-1 is declared differently than on c/,
+      /is assigned to this host, and is not taken on host a: web-1 is declared differently than on c/,
     );
   });
 

@@ -51,7 +51,7 @@ export class FileTree {
     let at = this.#root;
     for (const name of namesOf(path)) {
       const found = at.entries.get(name);
-      if (found instanceof Inode) throw new DiskError('exists', path, `a file stands where a directory shall: ${path}`);
+      if (found instanceof Inode) throw new DiskError('exists', path, `expected a directory, but found a file: ${path}`);
       const next: Directory = found ?? new Directory();
       at.entries.set(name, next);
       at.durable.set(name, next);

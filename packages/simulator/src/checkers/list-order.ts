@@ -31,7 +31,7 @@ function checkOrder(key: string, operations: readonly ListOperation[]): ListViol
     if (at < 0) continue;
     return {
       rule: 'one order',
-      reason: `${key}: ${describe(operation)} has ${operation.outcome!.list[at]} in place ${at}, where another has ${longest[at]}`,
+      reason: `${key}: ${describe(operation)} has ${operation.outcome!.list[at]} at position ${at}, where another has ${longest[at]}`,
     };
   }
   return undefined;
@@ -41,7 +41,7 @@ function checkElements(key: string, operations: readonly ListOperation[]): ListV
   const appends = new Map(operations.flatMap((one) => (one.element === undefined ? [] : [[one.element, one] as const])));
   const seen = new Set<string>();
   for (const element of longestOf(operations)) {
-    if (seen.has(element)) return { rule: 'no duplicates', reason: `${key}: ${element} stands in the list twice` };
+    if (seen.has(element)) return { rule: 'no duplicates', reason: `${key}: ${element} appears in the list twice` };
     seen.add(element);
     const append = appends.get(element);
     if (append === undefined) return { rule: 'nothing from nowhere', reason: `${key}: nobody appended ${element}` };

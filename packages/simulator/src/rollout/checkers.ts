@@ -68,7 +68,7 @@ const CHECKERS: Readonly<Record<string, (history: RolloutHistory) => boolean>> =
       return jobs.every((job) => startsOf(component).every(({ at }) => hasFinished(job, at)));
     }),
   // The next agent cannot know how a run has ended that its predecessor began, so it runs the job once more.
-  'a job that fails is not repeated, and no older one runs in its place': ({ after, started }) =>
+  'a job that fails is not repeated, and no older one runs instead': ({ after, started }) =>
     after
       .filter(({ policy, command }) => policy.oneShot === true && command[2] === 'broken')
       .map((job) => started.filter(({ subject }) => subjectsOf(job).includes(subject)))

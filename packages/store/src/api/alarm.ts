@@ -33,7 +33,7 @@ export function alarm(member: ApiMember, group: Group, request: AlarmRequest, re
 
 const MIXED_VERSIONS: Failure = {
   code: Status.failedPrecondition,
-  message: 'reknit: some members run a version that knows no alarms; upgrade them first (GET /version shows the level in use)',
+  message: 'reknit: some members run a version without alarms; upgrade them first (GET /version shows the level in use)',
 };
 
 /** Formats an alarm as etcd does in a status. */

@@ -18,7 +18,7 @@ export function serving(member: ApiMember, reply: Pick<UnaryReply, 'fail'>, serv
     if (!(error instanceof CorruptRecordError)) throw error;
     abandon?.();
     (boundGroup(reply)?.damage ?? member.scrubber).note(error.message);
-    member.runtime.log.log('error', 'a stored record is damaged; who reads it is sent to another member', {
+    member.runtime.log.log('error', 'a stored record is damaged; its readers are sent to another member', {
       cause: error.message,
     });
     reply.fail(EtcdErrors.damagedHere);

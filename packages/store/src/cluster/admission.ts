@@ -37,7 +37,7 @@ export function admit(applicant: Applicant, context: AdmissionContext, answer: (
       return answer({ kind: 'admitted', admission: encode({ ...joined, configuration: now }) });
     }
     if (incarnation !== undefined) return answer(refusal('incarnation', known(member)));
-    if (last) return notReady('the member could not be taken in yet');
+    if (last) return notReady('the member could not be admitted yet');
     context.propose(
       (current) => pinned(current, id, applicant.name, applicant.incarnation),
       (failure) => (failure === undefined ? judge(true) : notReady(failure.message)),
@@ -61,7 +61,7 @@ export function decodeAdmission(bytes: Uint8Array): Joined {
     // The sender has proved that it knows the secret. The record is still checked, because it may come from another version.
     return { ...joined, configuration: configurationOf(joined.configuration) };
   } catch (error) {
-    if (error instanceof SyntaxError) throw new MalformedBytesError('an admission that is none');
+    if (error instanceof SyntaxError) throw new MalformedBytesError('a malformed admission');
     throw error;
   }
 }

@@ -64,5 +64,5 @@ const text = (value: unknown): string => (typeof value === 'string' ? value : ma
 const revision = (value: unknown): number => (typeof value === 'number' && Number.isSafeInteger(value) ? value : malformed());
 
 function malformed(): never {
-  throw new MalformedBytesError('a notice that tells nothing of a genesis');
+  throw new MalformedBytesError('a notice without a genesis record');
 }

@@ -70,7 +70,7 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     if (lastCauses.get(address) === why) return;
     lastCauses.set(address, why);
     if (why === UNPROVEN) runtime.log.log('warn', OTHER_SECRET, { address });
-    else runtime.log.log('info', 'not let in yet', { address, why });
+    else runtime.log.log('info', 'not admitted yet', { address, why });
   };
   const ask = (at: number, incarnation: string): void => {
     if (!open) return;
@@ -181,18 +181,18 @@ const CURE_BY_NAME =
   'give it a name and an address of its own, or remove the other member; members of version 0.3.0 need  reknit member add  first';
 
 const refused = (detail: string, cure: string = CURE): StartError =>
-  new StartError('not-admitted', `the cluster does not let this member in: ${detail}`, cure);
+  new StartError('not-admitted', `the cluster does not admit this member: ${detail}`, cure);
 
 const notAdmittedInTime = (causes: ReadonlyMap<string, string>): StartError =>
   new StartError(
     'not-admitted',
-    `no member has let this one in within ${BY_NAME_WITHIN / 1000} s (${[...causes].map((cause) => cause.join(': ')).join('; ')})`,
-    'mend that, and start it again when a majority runs; the members of a new cluster start without --join',
+    `no member has admitted this one within ${BY_NAME_WITHIN / 1000} s (${[...causes].map((cause) => cause.join(': ')).join('; ')})`,
+    'fix that, and start it again when a majority runs; the members of a new cluster start without --join',
   );
 
 const nobodyToAsk = (name: string): StartError =>
   new StartError(
     'not-admitted',
-    `--initial-cluster names nobody that member ${name} could ask`,
+    `--initial-cluster names no peer that member ${name} could contact`,
     'name the members that run, and this one, in --initial-cluster',
   );

@@ -69,7 +69,7 @@ export class Membership {
     this.#cluster = { ...described, id: this.#id };
     this.#configuration = directory.configuration;
     if (this.#configuration !== undefined) this.#show(this.#configuration);
-    if (this.isRemoved(this.#self)) throw removedError(directory.path, 'its peers said so');
+    if (this.isRemoved(this.#self)) throw removedError(directory.path, 'as its peers report');
   }
 
   /** Returns this member as the configuration has it, or `described` if it is no longer in there. */

@@ -89,7 +89,10 @@ export class Quarantine {
 
   #distrust(peer: NodeId, detail: string): void {
     this.#distrusted.set(peer, detail);
-    this.#host.log.log('error', 'a peer lost writes that it had acknowledged: it counts no more', { peer, detail });
+    this.#host.log.log('error', 'a peer lost writes that it had acknowledged: it no longer counts for the quorum', {
+      peer,
+      detail,
+    });
     for (const group of this.#host.groups) group.distrust(peer);
     this.#tell(peer);
   }

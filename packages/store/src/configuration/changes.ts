@@ -353,4 +353,4 @@ const notAVoter = ({ id, name }: MemberRecord): Failure =>
   precondition(`reknit: member ${name || id} does not vote, so it cannot be replaced; remove it and add another`);
 
 const otherEpoch = (expected: number, epoch: number): Failure =>
-  precondition(`reknit: the configuration is ${epoch}, not ${expected} that the request expects; look at it again`);
+  precondition(`reknit: the configuration is ${epoch}, not ${expected} as the request expects; read it again`);

@@ -15,7 +15,7 @@ export const whole = (value: unknown): number =>
 
 export const nodeOf = (value: unknown): NodeId => {
   const id = text(value);
-  return /^[0-9a-f]{16}$/.test(id) ? (id as NodeId) : malformed(`${id} is no member's id`);
+  return /^[0-9a-f]{16}$/.test(id) ? (id as NodeId) : malformed(`${id} is not a member id`);
 };
 
 /** Only the name is checked here. The pre-flight checks whether this version can run the protocol. */

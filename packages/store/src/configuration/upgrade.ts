@@ -65,7 +65,7 @@ export function unfinished({ waitsFor }: Upgrade): Failure {
   ];
   const cures = [
     ...(old!.length === 0 ? [] : ['start the new version there']),
-    ...(silent!.length === 0 ? [] : ['bring back who cannot be reached, or remove it with  reknit member remove']),
+    ...(silent!.length === 0 ? [] : ['bring back the members that cannot be reached, or remove them with  reknit member remove']),
   ];
   const message = `reknit: the upgrade cannot be finished: ${causes.join(', and ')}; ${cures.join(', and ')}`;
   return { code: Status.failedPrecondition, message };

@@ -78,7 +78,7 @@ function misfit(name: GroupName, log: WalGroupLog, flushed: AppliedPosition): St
       REPLACE_OR_RESTORE,
     );
   }
-  const other = `has one of round ${log.roundAt(index)}, configuration ${log.epochAt(index)} in its place`;
+  const other = `has one of round ${log.roundAt(index)}, configuration ${log.epochAt(index)} at that index`;
   const found = index > log.heldThrough ? `ends at ${log.heldThrough}` : other;
   return new StartError(
     'lost-write',

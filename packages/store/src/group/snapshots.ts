@@ -414,7 +414,7 @@ export class Snapshots {
     // Decided entries may have come another way meanwhile.
     if (position.index <= this.#space.applied.index) {
       acknowledge();
-      return this.#giveUp('this state has got further meanwhile');
+      return this.#giveUp('the local state has advanced meanwhile');
     }
     receiving.finishing = true;
     this.#callbacks.beforeInstall(position);

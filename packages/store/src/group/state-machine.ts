@@ -103,9 +103,9 @@ export class StateMachine {
     const { log } = this.#host.runtime;
     const keyspace = this.#options.name;
     if (index !== undefined)
-      log.log('error', 'the disk has changed an entry of the log; asking the other members for it', { keyspace, index });
+      log.log('error', 'an entry of the log is damaged on disk; asking the other members for it', { keyspace, index });
     else if (before !== undefined)
-      log.log('warn', 'an entry that the disk has changed was had from another member', { keyspace, index: before });
+      log.log('warn', 'a damaged entry was fetched from another member', { keyspace, index: before });
     this.#unreadable = index;
   }
 

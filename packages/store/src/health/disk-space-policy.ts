@@ -74,7 +74,7 @@ export class DiskSpacePolicy {
     if (group.name === '_system') return;
     for (const member of scarce) {
       group.alarmRaiser.raise(member, 'nospace', () =>
-        this.#host.log.log('error', 'disks run full: writes are refused until there is room and the alarm is disarmed', {
+        this.#host.log.log('error', 'disks are nearly full: writes are refused until there is room and the alarm is disarmed', {
           keyspace: group.name,
           member,
           cause: this.#host.diskSpace.scarcity ?? 'it says that its disk is nearly full',

@@ -143,13 +143,13 @@ export class Scrubber implements FoundInLog, DamageReports {
     if (rebuilds && options.supervised === true) return this.halt(damage);
     this.#found.add(damage);
     const cure = rebuilds ? REBUILD_BY_RESTART : REPLACE_OR_RESTORE;
-    runtime.log.log('error', 'the disk has changed the stored state', { cause: damage, cure });
+    runtime.log.log('error', 'the stored state is damaged', { cause: damage, cure });
   }
 
   halt(damage: string): void {
     if (this.#halted) return;
     this.#halted = true;
-    const cause = `the disk has changed the stored state in ${this.#host.directory.path}: ${damage}`;
+    const cause = `the stored state is damaged in ${this.#host.directory.path}: ${damage}`;
     const error = this.#restartRebuilds()
       ? new StartError('state-rebuild', cause, REBUILD_BY_RESTART)
       : new StartError('data-directory-damaged', cause, REPLACE_OR_RESTORE);
@@ -223,7 +223,7 @@ export class Scrubber implements FoundInLog, DamageReports {
     if (this.#work.length > 0) return;
     this.#rounds++;
     if (this.#mayBeHealed) this.#found.clear();
-    this.#host.runtime.log.log('info', 'all that is stored was read and checked', { damaged: this.#found.size });
+    this.#host.runtime.log.log('info', 'all stored data were read and checked', { damaged: this.#found.size });
   }
 
   #step(work: Work): 'more' | 'done' {

@@ -44,7 +44,7 @@ export function storeSignals(member: SignalSources): readonly StoreSignal[] {
     // Reads have found this damage. It ends when the log's base passes it, or a peer's copy replaces it.
     if (log.damaged.length > 0) damage.add(describeDamage(name, log.damaged));
     for (const { member: raiser, kind } of alarms.raised) {
-      const detail = `the alarm of member ${raiser} stands in keyspace ${name} until it is disarmed`;
+      const detail = `the alarm of member ${raiser} stays active in keyspace ${name} until it is disarmed`;
       signals.push({ alarm: kind, ...about(member, raiser), detail, refusesWrites: true });
     }
   }
@@ -64,9 +64,9 @@ function shardSignals({ self, replicas = [] }: SignalSources): readonly StoreSig
     .filter((group) => group.alarms.raised.some(({ kind, member }) => kind === 'nospace' && isOwn(group, member)))
     .map(({ name }) => name);
   if (shards.length === 0) return [];
-  return [{ alarm: 'nospace', detail: `the alarm stands in ${shards.join(', ')} until it is disarmed`, shards }];
+  return [{ alarm: 'nospace', detail: `the alarm stays active in ${shards.join(', ')} until it is disarmed`, shards }];
 }
 
 /** @param damaged the damaged indexes, at least one */
 export const describeDamage = (keyspace: string, damaged: readonly number[]): string =>
-  `the disk has changed ${damaged.length} entries of the log of keyspace ${keyspace}, the first of them ${damaged[0]}`;
+  `${damaged.length} entries of the log of keyspace ${keyspace} are damaged on disk, starting at ${damaged[0]}`;

@@ -11,7 +11,7 @@ export function repairDivergedReplica(shard: Group, self: NodeId, log: Logger): 
   if (role === 'leader') {
     for (const alarm of alarms.filter(({ member }) => !stage.voters.includes(member)))
       shard.alarmRaiser.disarm(alarm, () =>
-        log.log('info', 'a diverged replica is gone: writes are taken again', { keyspace: shard.name, member: alarm.member }),
+        log.log('info', 'a diverged replica is gone: writes are accepted again', { keyspace: shard.name, member: alarm.member }),
       );
   }
   // Alarms can be raised by hand, and must not cost the shard its majority.

@@ -197,7 +197,7 @@ export class Replicas {
     const done = (error: Error | undefined): void => {
       state.isBusy = false;
       if (error === undefined) {
-        shared.runtime.log.log('warn', 'a lost shard goes on from this replica', {
+        shared.runtime.log.log('warn', 'a lost shard continues from this replica', {
           keyspace: placed.name,
           revision: state.space.revision,
         });

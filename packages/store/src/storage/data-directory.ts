@@ -238,7 +238,7 @@ export const removedError = (path: string, reason: string): StartError =>
   new StartError(
     'member-removed',
     `the member of the data directory ${path} was removed from its cluster (${reason})`,
-    'to take part again it joins as a new member: start it with --join and another, empty --data-dir',
+    'to add it again as a new member, start it with --join and another, empty --data-dir',
   );
 
 /** Tells whether the disk refused to open the log or the state. */
@@ -253,7 +253,7 @@ export function unusable(disk: Disk, path: string, error: Error): StartError {
     `cannot use the data directory ${path}: ${error.message}${room}`,
     full
       ? `free some space on its disk, 8 MiB to start and 256 MiB to take writes, or grow the volume; delete nothing in ${path}`
-      : 'make it readable and writable for this user, see to its disk, or choose another with --data-dir',
+      : 'make it readable and writable for this user, check its disk, or choose another with --data-dir',
     { cause: error },
   );
 }

@@ -53,7 +53,7 @@ export function openLog(
       runtime.log.log('error', 'a file of the log was cut short; nothing that was written is missing', { ...damage });
       found?.reportInLog(`${damage.segment} was cut short: ${damage.detail}; nothing that was written is missing`);
     } else {
-      runtime.log.log('error', 'the disk has changed a part of the log: what is lost of it is had from other members', {
+      runtime.log.log('error', 'a part of the log is damaged on disk: the lost entries are fetched from other members', {
         ...damage,
       });
       found?.noteInLog(

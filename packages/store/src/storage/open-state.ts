@@ -68,7 +68,7 @@ export function* readState({
   try {
     const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`, keySpaceOptions.keyspace);
     return yield* openOrRenew(home, keySpaceOptions, entries, (error) => {
-      log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
+      log.log('error', 'the stored state is damaged: it is rebuilt from the log', {
         keyspace: name,
         cause: error.message,
       });

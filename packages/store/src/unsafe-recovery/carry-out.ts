@@ -78,7 +78,7 @@ function carryOut(context: RecoveryContext, done: (error: StartError | undefined
         if (error !== undefined) return failed(error);
         if (--open > 0) return;
         conclude(context, configuration);
-        runtime.log.log('warn', 'unsafe recovery carried out: this member goes on alone', { branch: order.branch });
+        runtime.log.log('warn', 'unsafe recovery carried out: this member continues alone', { branch: order.branch });
         finish(undefined);
       });
     }
@@ -184,6 +184,6 @@ const cannot = (path: string, error: Error): StartError =>
   new StartError(
     'data-directory-damaged',
     `the unsafe recovery of ${path} cannot be carried out: ${error.message}`,
-    'mend its disk and start again: what was done will not be done twice; or recover from another survivor',
+    'repair its disk and start it again to continue, or recover from another survivor',
     { cause: error },
   );

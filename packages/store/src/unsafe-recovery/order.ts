@@ -62,7 +62,7 @@ export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder):
   const uncovered = whyNoUnsafeRecovery(member.directory.configuration);
   if (uncovered !== undefined) return refuse(409, `${uncovered}; ${UNSAFE_RECOVERY_CURE}`);
   if (report.fingerprint !== order.fingerprint)
-    return refuse(409, 'what this member holds has changed since the report: look again');
+    return refuse(409, 'the data of this member have changed since the report: request a new report');
   const others = report.members.filter(({ id }) => id !== report.id);
   if (
     others
@@ -72,7 +72,7 @@ export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder):
   )
     return refuse(
       409,
-      `the order must name all others, who are given up for good: ${others.map(({ id, name }) => `${id} ${name}`).join(', ')}`,
+      `the order must name all other members, which are removed permanently: ${others.map(({ id, name }) => `${id} ${name}`).join(', ')}`,
     );
   const branch = toHex(member.runtime.random.bytes(8));
   member.directory.orderUnsafeRecovery({ branch, abandoned: order.abandon, fingerprint: order.fingerprint });
@@ -84,7 +84,7 @@ export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder):
     member.fail(
       new StartError(
         'unsafe-recovery',
-        'this member was ordered to go on alone',
+        'this member was ordered to continue alone',
         'start it again: the order is carried out then',
       ),
     ),
@@ -99,7 +99,7 @@ function parse(body: Uint8Array): Readonly<Record<string, unknown>> {
   try {
     return Object(JSON.parse(utf8Decode(body)));
   } catch {
-    throw new MalformedBytesError('an order is JSON');
+    throw new MalformedBytesError('the order must be JSON');
   }
 }
 

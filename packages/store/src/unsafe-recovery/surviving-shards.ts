@@ -23,7 +23,7 @@ export const heldShards = (table: ShardTable, self: NodeId): readonly HeldShards
   });
 
 export function describeShardLoss({ keyspace, kept, lacking }: HeldShards, survivor: string): string {
-  const held = `${keyspace}: ${kept.length} of ${kept.length + lacking.length} shards go on from ${survivor}, and lose what only others held`;
+  const held = `${keyspace}: ${kept.length} of ${kept.length + lacking.length} shards continue from ${survivor}, and lose what only others held`;
   if (lacking.length === 0) return held;
   return `${held}; the others (${lacking.join(', ')}) lose all their data, and stay down until  reknit keyspace recover ${keyspace} --from backup`;
 }

@@ -181,7 +181,7 @@ it('An order needs the secret, the present state, all names and no quorum, and r
     expect.stringContaining('secret'),
     expect.stringContaining('expired'),
     expect.stringContaining('changed'),
-    expect.stringContaining('must name all others'),
+    expect.stringContaining('must name all other members'),
   ]);
   expect(survivor.post(PATH, { fingerprint: 7 }).status).toBe(400);
   for (const member of cluster.members) if (!member.up) member.start();

@@ -87,7 +87,7 @@ function readHeader(file: DiskFile, name: string, sequence: number, incarnation:
   }
   if (read.header.incarnation !== incarnation) {
     const detail = `written by incarnation ${read.header.incarnation}, this data directory is ${incarnation}`;
-    return refuse(name, 'suspect', detail, `${name} belongs to another data directory: put the right log in its place.`);
+    return refuse(name, 'suspect', detail, `${name} belongs to another data directory: replace it with the log of this one.`);
   }
   return { ok: true, header: read.header };
 }

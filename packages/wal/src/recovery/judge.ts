@@ -129,7 +129,7 @@ class Judge implements Verdict {
     const expected = this.#previous === undefined ? undefined : this.#previous + 1;
     const sequence = item.kind === 'batch' ? item.header.sequence : (expected ?? 0);
     if (expected !== undefined && sequence !== expected) {
-      this.fatal.push(damageOf(extent, 'rot', `batch ${sequence} stands where ${expected} should`));
+      this.fatal.push(damageOf(extent, 'rot', `batch ${sequence} was found where ${expected} was expected`));
     }
     return sequence;
   }

@@ -50,7 +50,7 @@ describe('a lease', () => {
   test('that somebody else revokes is lost with the next renewal', async () => {
     const lease = await client.lease({ ttl: 1 });
     await client.leases.revoke(lease.id);
-    expect((await lease.lost).message).toContain('the server knows it no longer');
+    expect((await lease.lost).message).toContain('the server no longer knows it');
   });
 
   test('is lost in silence, before any server could have expired it', async () => {

@@ -77,5 +77,5 @@ export function forgetGapsBefore(layout: Layout, time: Millis): void {
 export const gapProblems = (layout: Layout): readonly string[] =>
   gapsOf(layout).map(
     ({ first }) =>
-      `the backup has a gap, because Reknit dropped the WAL from ${first} on to keep the disk from filling: repair the backup's place, and a new backup follows`,
+      `the backup has a gap, because Reknit dropped the WAL from ${first} on to keep the disk from filling: repair the destination, and a new backup follows`,
   );

@@ -33,7 +33,7 @@ export async function pgBackRest(job: PlaceJob, words: readonly string[], option
       const refused = place;
       place = await withFreshCredentials(place);
       if (isDeepStrictEqual(place.options, refused.options)) throw error;
-      job.call.onProgress('going on with renewed credentials');
+      job.call.onProgress('continuing with renewed credentials');
     }
   }
 }
@@ -88,20 +88,20 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
     'bad-setting',
     'install pgBackRest 2.41 or later, in a version that supports this PostgreSQL',
   ],
-  [/\[045\]/, 'competing', 'another server archives there, so stop it, and name a new place in  to:'],
-  [/\[0(44|51)\]/, 'other-cluster', 'give each database a place of its own'],
-  [/\.info exists but|directory not empty/, 'missing', 'put its files back, or empty it, or name a new place in  to:'],
-  [/missing file .*\.info'/, 'storage-away', 'mount the place, or put its files back'],
+  [/\[045\]/, 'competing', 'another server archives there, so stop it, and name a new destination in  to:'],
+  [/\[0(44|51)\]/, 'other-cluster', 'give each database a destination of its own'],
+  [/\.info exists but|directory not empty/, 'missing', 'put its files back, or empty it, or name a new destination in  to:'],
+  [/missing file .*\.info'/, 'storage-away', 'mount the destination, or put its files back'],
   [/missing file|\[055\]/, 'missing', 'put the file back, or take a new backup'],
   [
     /\[0(26|29|95)\]|(Checksum|Format|Crypto)Error|zst error|unexpected eof/i,
     'damaged',
-    'put intact files back, or take a new backup, if need be in a new place',
+    'put intact files back, or take a new backup, if necessary in a new destination',
   ],
   [
     /\[0(39|4[129]|64|82)\]|\[10[13]\]|no answer|time(d )?out|unable to connect to '(?!dbname)/,
     'storage-away',
-    'check that the place can be reached',
+    'check that the destination can be reached',
   ],
 ];
 

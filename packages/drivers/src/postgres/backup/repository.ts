@@ -83,7 +83,7 @@ export const stampOf = ({ path, size, time }: StoredFile): string => `${path} ${
 export const otherDatabase = ({ to }: Place, what: string): BackupError =>
   new BackupError(
     'other-cluster',
-    `${to} holds the backup of another database (${what}), and nothing is written there: name a place of its own in  to:`,
+    `${to} holds the backup of another database (${what}), and nothing is written there: name a destination of its own in  to:`,
   );
 
 export const listNames = async (job: PlaceJob, ...path: readonly string[]): Promise<readonly string[]> =>
@@ -124,7 +124,7 @@ export async function identify(job: PlaceJob): Promise<PlaceIdentity> {
     keyOfPlace === NO_KEY
       ? ['is not encrypted', 'remove  keyFile: ']
       : [`has another key (${keyOfPlace}, not ${key})`, 'put that key back'];
-  throw new BackupError('wrong-key', `the backup in ${to} ${cause}: ${cure}, or give the new key a new place in  to:`);
+  throw new BackupError('wrong-key', `the backup in ${to} ${cause}: ${cure}, or use the new key with a new destination in  to:`);
 }
 
 export class RepositoryReader {
@@ -145,7 +145,7 @@ export class RepositoryReader {
     if (message.startsWith('missing stanza'))
       throw new BackupError(
         'missing',
-        `${job.place.to} lacks backup/${stanza}/backup.info: put it back, or name a new place in  to:`,
+        `${job.place.to} lacks backup/${stanza}/backup.info: put it back, or name a new destination in  to:`,
       );
     if (!READABLE.includes(code)) throw explainFailure(job.place, message);
     const { id, version } = info.db.at(-1)!;

@@ -31,7 +31,7 @@ export function rivalError({ place }: PlaceJob, { lineage }: Archiver, repositor
   if (rival === undefined) return undefined;
   return new BackupError(
     'competing',
-    `another server, such as a restored copy, has archived timeline ${rival} to ${place.to}: stop it, and name a new place in  to:`,
+    `another server, such as a restored copy, has archived timeline ${rival} to ${place.to}: stop it, and name a new destination in  to:`,
   );
 }
 

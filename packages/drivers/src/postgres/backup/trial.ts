@@ -28,7 +28,7 @@ export async function runTrial(
   if (chain === undefined || backup === undefined)
     throw new BackupError(
       'missing',
-      `${instance.self.subject} finds no backup in ${job.place.to} that leads to the primary's latest write: check that all hosts share that place, and take a new backup`,
+      `${instance.self.subject} finds no backup in ${job.place.to} that leads to the primary's latest write: check that all hosts share that destination, and take a new backup`,
     );
   if (backup.damage !== undefined) throw new BackupError('damaged', backup.damage);
   createScratch(layout);

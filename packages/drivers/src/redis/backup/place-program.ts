@@ -70,11 +70,14 @@ async function fetchDump(repository: Repository, { dump, directory }: Extract<Pl
 /** The engine has looked at the place too, but that may have changed since. */
 function requireOwn(to: string, { place, origin, dumps }: DumpListing, task: Extract<PlaceTask, { origin: string }>): void {
   if ((origin ?? task.origin) !== task.origin)
-    throw new BackupError('other-cluster', `${to} holds the backup of another database. Choose another place.`);
+    throw new BackupError('other-cluster', `${to} holds the backup of another database. Choose another destination.`);
   if (place === undefined && (task.kind === 'store' || task.kind === 'expire'))
     throw new BackupError('other-place', `${to} was unmounted or emptied. Mount it, or put its files back.`);
   if (dumps.some(({ generation }) => generation > task.generation))
-    throw new BackupError('competing', `A restored copy of this database writes to ${to}. Give one of the two a new place.`);
+    throw new BackupError(
+      'competing',
+      `A restored copy of this database writes to ${to}. Give one of the two a new destination.`,
+    );
 }
 
 async function change(repository: Repository, listing: DumpListing, task: Extract<PlaceTask, { origin: string }>): Promise<void> {

@@ -67,7 +67,7 @@ const ROLE = v.object({
 });
 
 const BACKUP_FIGURES = v.object({
-  to: text('the place of the backup of a database'),
+  to: text('the destination of the backup of a database'),
   encrypted: flag(),
   lostSeconds: v.nullable(number('the writes at risk; null unless a restore is known to work')),
   backedUpAt: v.nullable(UNTIL),
@@ -88,7 +88,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   nextOn: v.optional(text('the host on which to type it, if that is another one')),
   outage: mark('the store or a service serves nobody'),
   refusesWrites: mark('the store, a keyspace or a database serves reads, but refuses writes'),
-  expected: mark('nobody is paged: a maintenance, an orderly stop, a start, or an older agent'),
+  expected: mark('nobody is paged: a maintenance, a graceful stop, a start, or an older agent'),
   causedBy: v.optional(text('the id of the condition that explains this one')),
   rootCause: v.optional(ROOT_CAUSE),
   notices: v.optional(NOTICES),
@@ -119,7 +119,7 @@ export const WHY = objectOf<Why>()({
       v.object({
         subject: text(),
         rootCause: v.optional(ROOT_CAUSE),
-        newErrors: v.optional(list(text(), 'what it has logged lately although it is well')),
+        newErrors: v.optional(list(text(), 'what it has logged lately although it is healthy')),
         unavailable: UNAVAILABLE,
       }),
       'the named instances of this host, examined for this answer',
@@ -171,7 +171,7 @@ export const STATUS = objectOf<AgentStatus>()({
   observer: text(),
   since: number(),
   subjects: list(v.object({ subject: text(), state: text() })),
-  pauses: list(PAUSE, 'those that hold now: the agent only observes'),
+  pauses: list(PAUSE, 'the active pauses: the agent only observes'),
   modes: list(MODE, 'how much the agent may do, as operators have set it'),
   declaration: v.optional(ROLLOUT_REPORT),
 });

@@ -100,7 +100,7 @@ export class DashboardListener implements Dashboard {
   logIn(user: string, access: 'act' | 'read'): DashboardLogin {
     if (this.url === undefined) throw new AgentError('refused', 'the dashboard has no port; see  reknit logs agent');
     const { token, expiresAt } = this.#tokens.issue({ user, canAct: access === 'act' });
-    this.#sources.runtime.log.log('info', `${user} has got a dashboard link that can ${access}`);
+    this.#sources.runtime.log.log('info', `${user} has received a dashboard link that can ${access}`);
     return { url: this.url, token, expiresAt };
   }
 

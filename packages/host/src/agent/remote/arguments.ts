@@ -35,7 +35,7 @@ const isForDatabase = (words: readonly string[]): boolean =>
 
 /** Starts `reknit` for an older host, as if its command were typed here. */
 export function startWithArguments(words: readonly string[], origin: Origin, { dataDir, host, reknit }: JobOptions): Job {
-  if (!SERVED.has(words[0] ?? '') && !isForDatabase(words)) throw new Error('it is not run for another host; type it there');
+  if (!SERVED.has(words[0] ?? '') && !isForDatabase(words)) throw new Error('it cannot be run from another host; type it there');
   const env = { ...process.env, REKNIT_ORIGIN: JSON.stringify(origin) };
   const args = [...reknit.slice(1), ...words, `--data=${dataDir}`, `--host=${host}`];
   const child = spawn(reknit[0], args, { env, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -66,7 +66,7 @@ function diallerOf({ secretFile, tls, runtime }: FleetAccess): Dialler {
   }
 }
 
-const lost = (): AgentError => new AgentError('lost', 'the connection ended, and its agent may go on with the command');
+const lost = (): AgentError => new AgentError('lost', 'the connection ended, and its agent may still be running the command');
 
 export function peerOver(caller: Dialler, address: string): Peer {
   return {

@@ -135,7 +135,7 @@ class PeerSession implements SessionHandlers {
 
   async #runJob(start: () => Job): Promise<number> {
     if (this.#running.size >= RUNNING_MAX || this.#job !== undefined)
-      throw new Error('too many commands run already; try again later');
+      throw new Error('too many commands are already running; try again later');
     const job = start();
     this.#job = job;
     this.#running.add(job);

@@ -23,7 +23,7 @@ export function createFaultyDisk(disk: Disk, clock: Clock): FaultyDisk {
   let torn: (() => void) | undefined;
   const full = (): boolean => clock.now() < faults.fullUntil;
   const refuseIfFull = (path: string): void => {
-    if (full()) throw new DiskError('no-space', path, `${path}: no space left on device (a fault switch says so)`);
+    if (full()) throw new DiskError('no-space', path, `${path}: no space left on device (injected by a fault switch)`);
   };
   const withFaults = (file: DiskFile): DiskFile => ({
     path: file.path,
@@ -44,7 +44,7 @@ export function createFaultyDisk(disk: Disk, clock: Clock): FaultyDisk {
       faults.failsNext = false;
       file.writeAndSync(offset, chunks, (error) => {
         const outcome = fails
-          ? new DiskError('io', file.path, `${file.path}: input/output error (a fault switch says so)`)
+          ? new DiskError('io', file.path, `${file.path}: input/output error (injected by a fault switch)`)
           : error;
         if (clock.now() < faults.slowUntil) clock.after(faults.delayMs, () => done(outcome));
         else done(outcome);

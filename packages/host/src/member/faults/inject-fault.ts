@@ -31,7 +31,7 @@ async function ask(url: string, method: 'GET' | 'POST'): Promise<Readonly<Record
   const { status, text } = await answerTo(url, method);
   const answer = parse(text);
   if (status === 200) return answer;
-  throw new Error(`the fault switch was not thrown: ${typeof answer.error === 'string' ? answer.error : `${status} ${text}`}`);
+  throw new Error(`the fault switch was not set: ${typeof answer.error === 'string' ? answer.error : `${status} ${text}`}`);
 }
 
 function answerTo(url: string, method: 'GET' | 'POST'): Promise<{ readonly status: number; readonly text: string }> {

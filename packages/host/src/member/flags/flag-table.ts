@@ -46,7 +46,7 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
   protocol: choice('the consensus protocol of a new cluster; the same on all its members', PROTOCOL_NAMES),
   'secret-file': text('file with the secret that members and agents share; by default it is derived from the token'),
   insecure: toggle('allow listening beyond loopback without TLS'),
-  join: toggle('with an empty directory, join the running cluster, in the place of an unreachable member of this name'),
+  join: toggle('with an empty directory, join the running cluster, replacing any unreachable member of this name'),
   'continuous-backup': text('a folder, s3://BUCKET/PREFIX, or "backup" of reknit.yaml: {to: DIR, keyFile: FILE, keep: 7d}'),
   'move-to-tls': toggle('for a cluster that began without TLS: change to https, and accept plain peers until all have'),
   'listen-keyspace': list('serve sharded keyspaces on URLs of their own: NAME=URL,NAME=URL,…'),

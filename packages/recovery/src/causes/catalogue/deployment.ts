@@ -156,7 +156,7 @@ export const missingVariable: CauseEntry = {
   name: 'missing-variable',
   location: 'deployment',
   meaning: 'An environment variable that the program needs is not set.',
-  confirmedBy: 'it exits over an environment variable that it is indeed not given',
+  confirmedBy: 'it exits with an error about an environment variable that is not set',
   nextStep: 'set it under  env:  or in an  envFile:',
   clue: /KeyError|key not found|unbound variable|\b(?:not (?:set|defined|provided)|unset|undefined|missing|required|must be (?:set|defined|provided)|is empty)\b|resolve placeholder|getenv/i,
   fromError(error, facts) {
@@ -192,7 +192,7 @@ export const missingFile: CauseEntry = {
   name: 'missing-file',
   location: 'deployment',
   meaning: 'A file or directory that the program needs does not exist.',
-  confirmedBy: 'it exits, or fails its probe, over one of its own paths that does not exist',
+  confirmedBy: 'it exits, or fails its probe, because of one of its own paths that does not exist',
   nextStep: 'restore it, or correct the path',
   clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
   fromError(error, facts) {
@@ -232,7 +232,7 @@ export const badConfiguration: CauseEntry = {
   name: 'bad-configuration',
   location: 'deployment',
   meaning: 'The program rejects a configuration file, a setting or an argument.',
-  confirmedBy: 'it exits over a configuration file that was just changed',
+  confirmedBy: 'it exits because of a configuration file that was just changed',
   nextStep: 'correct the setting, or undo the last change',
   clue: anyOf(SETTING, PARSING),
   fromState({ hasDaemonised }) {
@@ -272,7 +272,7 @@ export function nameOfError({ headline, place }: LoggedError): string {
 export const newError: CauseEntry = {
   name: 'new-error',
   location: 'process',
-  meaning: 'No other cause fits, but the program logs an error that it did not log while it was well.',
+  meaning: 'No other cause fits, but the program logs an error that it did not log while it was healthy.',
   nextStep: 'read the whole error with  reknit logs  and correct the code, or undo the last change',
   clue: /./,
   fromError(error, { changes: [change] }) {

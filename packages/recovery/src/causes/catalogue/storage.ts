@@ -153,7 +153,7 @@ export const mountLost: CauseEntry = {
     return {
       summary: `${disk.mount} is no longer mounted`,
       support: isMissed ? 'confirmed' : 'guessed',
-      evidence: [system(`${disk.mount} was a mount point while it was well`)],
+      evidence: [system(`${disk.mount} was a mount point while it was healthy`)],
     };
   },
 };
@@ -206,7 +206,8 @@ export const lockHeld: CauseEntry = {
   name: 'lock-held',
   location: 'host',
   meaning: 'Another process holds a file lock that the program needs.',
-  confirmedBy: 'the kernel lists the program as waiting for that lock, or it exits over a file that a living process holds',
+  confirmedBy:
+    'the kernel lists the program as waiting for that lock, or it exits because of a file that a running process holds',
   nextStep: 'let the other process finish, or stop it',
   clue: LOCK_CLUE,
   fromError(error, facts) {

@@ -51,7 +51,7 @@ const isAcceptable = (order: SwitchoverOrder, from: RoleReport, next: RoleReport
 
 const whyUnverified = (next: RoleReport | undefined, waitedMs: Millis): string =>
   next?.problem === undefined
-    ? `no new primary was verified within ${Math.round(waitedMs / 1000)} s, and the switchover may still go on`
+    ? `no new primary was verified within ${Math.round(waitedMs / 1000)} s, and the switchover may still be running`
     : `${next.subject} is the primary now, but ${next.problem}`;
 
 /** It succeeds only once the new primary has verified a write, unless the order accepts less. */
@@ -83,7 +83,7 @@ export async function switchOver(order: SwitchoverOrder, { clock, id, instance, 
       if (!isAcceptable(order, from, next)) continue;
       if (next.name === from.name || next.name !== (target?.name ?? next.name))
         return {
-          refusal: `the switchover went otherwise than asked, and ${next.subject} is the primary now`,
+          refusal: `the switchover did not go as requested, and ${next.subject} is the primary now`,
         };
       const host = peers.find(({ name }) => name === next?.name)?.host;
       return {

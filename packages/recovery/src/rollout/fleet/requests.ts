@@ -90,7 +90,7 @@ export function decideRestart(fleet: Fleet, request: { readonly component: strin
 
 function whyBusy(hosts: readonly HostSurvey[]): string | undefined {
   const host = hosts.find(({ busyWith }) => busyWith !== undefined)?.host;
-  return host && `a change of host ${host} is still under way; try again when  reknit status --host ${host}  shows it no more`;
+  return host && `a change of host ${host} is still under way; try again when  reknit status --host ${host}  no longer shows it`;
 }
 
 /** A job whose hosts are all down gets no step, so its dependants may change only if it has not. */

@@ -12,11 +12,12 @@ import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
 
 const REFUSALS = {
-  absent: 'reknit: while users are on, this needs the proof of the cluster secret, and no user may do it; use the reknit command',
+  absent:
+    'reknit: while authentication is enabled, this needs the proof of the cluster secret, whatever the user; use the reknit command',
   unsure:
-    'reknit: this member cannot tell whether users are on until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
+    'reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
   wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
-  derived: `reknit: while users are on, a secret that was derived from the cluster token does not open this; ${DERIVED_CURE}`,
+  derived: `reknit: while authentication is enabled, a secret that was derived from the cluster token is not accepted; ${DERIVED_CURE}`,
 } as const;
 
 const checkers = new WeakMap<ApiMember, ProofChecker>();
@@ -94,7 +95,7 @@ function whyAgentsWouldBeLockedOut({ options }: ApiMember, system: Group): strin
   const agents = agentsIn(system);
   const old = agents.filter(({ level }) => !speaks(level ?? 0, 'users')).map(({ name }) => name);
   if (old.length > 0)
-    return `these agents cannot prove the cluster secret, because they speak a level below ${FEATURES.users}: ${old.join(', ')}; start the new version there, or stop them`;
+    return `these agents cannot prove the cluster secret, because they support only levels below ${FEATURES.users}: ${old.join(', ')}; start the new version there, or stop them`;
   // An agent that is restarting, or keeps its records in another etcd, has no record here.
   const isHealed = agents.length > 0 || options.supervised === true;
   return isHealed && isDerivedSecret(currentSecret(options.secret))

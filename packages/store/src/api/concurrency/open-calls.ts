@@ -33,5 +33,5 @@ export class OpenCalls {
 
 const tooMany = (max: number): Failure => ({
   code: Status.resourceExhausted,
-  message: `reknit: ${max} calls of Lock, Campaign and Observe wait at this member, the most that it takes; ask another member`,
+  message: `reknit: ${max} calls of Lock, Campaign and Observe wait at this member, which is its limit; ask another member`,
 });

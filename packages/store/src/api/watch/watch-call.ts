@@ -100,7 +100,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   ended(cause: 'closed' | 'damaged'): void {
     if (cause === 'damaged') {
       const { log } = this.#service.member.runtime;
-      log.log('error', 'a stored record is damaged; who watches it is sent to another member', { keyspace: this.#group.name });
+      log.log('error', 'a stored record is damaged; its watchers are sent to another member', { keyspace: this.#group.name });
       this.#group.damage.note(`keyspace ${this.#group.name}: a watch met a damaged record`);
     }
     this.#fail(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);

@@ -45,9 +45,9 @@ class WatchService implements WatchCallOwner {
   watcherRefusal(ofStream: number): string | undefined {
     const { watchersPerStream, watchers } = this.#limits;
     if (ofStream >= watchersPerStream)
-      return `reknit: this stream has ${ofStream} watchers, the most that one may have; cancel some, or watch a range instead of single keys`;
+      return `reknit: this stream has ${ofStream} watchers, which is the limit; cancel some, or watch a range instead of single keys`;
     if (this.#watchers >= watchers)
-      return `reknit: this member has ${watchers} watchers, the most that it takes; watch ranges instead of single keys, or ask another member`;
+      return `reknit: this member has ${watchers} watchers, which is its limit; watch ranges instead of single keys, or ask another member`;
     return undefined;
   }
 
@@ -72,9 +72,9 @@ class WatchService implements WatchCallOwner {
     const { streams, streamsPerConnection } = this.#limits;
     const exceeded = this.#streams.exceeded(peer);
     if (exceeded === 'streamsPerConnection')
-      return `reknit: this connection has ${streamsPerConnection} watch streams, the most that one may have; use one stream for many watchers`;
+      return `reknit: this connection has ${streamsPerConnection} watch streams, which is the limit; use one stream for many watchers`;
     if (exceeded === 'streams')
-      return `reknit: this member has ${streams} watch streams, the most that it takes; use one stream for many watchers, or ask another member`;
+      return `reknit: this member has ${streams} watch streams, which is its limit; use one stream for many watchers, or ask another member`;
     return undefined;
   }
 }

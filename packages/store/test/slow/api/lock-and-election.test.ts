@@ -369,7 +369,7 @@ describe('a member', () => {
     settle();
     expect(lock(4n).failure).toEqual({
       code: 8,
-      message: 'reknit: 2 calls of Lock, Campaign and Observe wait at this member, the most that it takes; ask another member',
+      message: 'reknit: 2 calls of Lock, Campaign and Observe wait at this member, which is its limit; ask another member',
     });
     waiting[0]!.goAway();
     settle();
