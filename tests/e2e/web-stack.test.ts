@@ -96,9 +96,9 @@ test.concurrent('a restart with a broken file fails with the reason, and the pro
     const sound = readFileSync(file);
     appendFileSync(file, 'no such setting {\n');
     const { code, output, errors } = await stack.bench.command('restart', subject);
-    context
-      .expect({ code, said: output + errors })
-      .toEqual({ code: 1, said: context.expect.stringMatching(component.complaint) });
+    const said = output + errors;
+    context.expect(said, JSON.stringify(said.slice(-250))).toMatch(component.complaint);
+    context.expect(code, said).toBe(1);
     writeFileSync(file, sound);
     if (component.name !== 'nginx') return;
     // Its check has kept it running, and a reload is enough.

@@ -159,3 +159,10 @@ test.each([
   [['nginx: [emerg] bind() failed (98: Address already in use)', 'nginx: [emerg] still could not bind()'], 0],
   [['starting', 'no licence', '}', 'Node.js v20.0.0'], 1],
 ])('the quoted line gives the reason (%#)', (lines, at) => expect(tellingLine(lines)).toBe(lines[at]));
+
+test('a banner is quoted with the reason that follows it', () => {
+  const banner = '*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***';
+  const lines = [banner, 'Reading the configuration file, at line 4', ">>> 'a b'", 'Bad directive or wrong number of arguments'];
+  expect(tellingLine(lines)).toBe(`${banner} ${lines[3]}`);
+  expect(tellingLine([banner])).toBe(banner);
+});

@@ -13,6 +13,8 @@ const TOO_LONG = `(a line of more than ${LAST_BYTES_MAX / 1024} KiB, which  rekn
 const STACK_FRAME = /^\s+at /;
 /** Matches the line in which a runtime says what went wrong. The lines after it only say where. */
 const TELLS_WHY = /^\s*(?:[\w.]*(?:Error|Exception)\b|error\b|fatal\b|panic\b)/i;
+/** Such as `*** FATAL CONFIG FILE ERROR ***`, which leaves the reason to the last line. */
+const BANNER = /^\*{3} .* \*{3}$/;
 
 /** @param bytes the size of the whole output, of which `end` is the end */
 export function linesOf(end: string, bytes: number, redact: (text: string) => string): readonly string[] {
@@ -42,8 +44,9 @@ export function tellingLine(lines: readonly string[]): string | undefined {
   const hasClue = ({ headline }: ErrorBlock): boolean =>
     CAUSES.some(({ name, clue }) => name !== 'new-error' && clue?.test(headline));
   const error = errors.find((each) => each.severity === 'trace' || hasClue(each) || TELLS_WHY.test(each.headline)) ?? errors[0];
-  const line =
-    error?.headline ?? lines.findLast((each) => /[\p{L}\d]/u.test(each) && !each.startsWith('Node.js v')) ?? lines.at(-1);
+  const last = lines.findLast((each) => /[\p{L}\d]/u.test(each) && !each.startsWith('Node.js v')) ?? lines.at(-1);
+  const needsLast = error !== undefined && error.linesAfter > 0 && BANNER.test(error.headline);
+  const line = needsLast ? `${error.headline} ${last}` : (error?.headline ?? last);
   return line?.slice(0, LINE_CHARACTERS_MAX);
 }
 
