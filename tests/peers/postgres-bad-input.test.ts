@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
 import { ACCOUNT, call, eventually, isRoot, PASSWORDS, useServers } from '../support/postgres-servers.js';
@@ -112,6 +112,19 @@ test('a lock file whose pid belongs to another server now does not prevent the s
   const lock = join(replica.data, 'postmaster.pid');
   fs.writeFileSync(lock, fs.readFileSync(lock, 'utf8').replace(/^\d+/, `${primary.pid}`));
   expect((await replica.observe()).role).toBe('stopped');
+  await replica.catchUp(primary);
+});
+
+test('a server that is slow to start is waited for, although a killed one has left its lock file and its socket', async () => {
+  await replica.stop('SIGKILL');
+  const lock = join(replica.data, 'postmaster.pid');
+  const stale = fs.readFileSync(lock);
+  const spawn = replica.spawn.bind(replica);
+  vi.spyOn(replica, 'spawn').mockImplementationOnce((command) => {
+    // The file stays if a process of the old server is still exiting.
+    fs.writeFileSync(lock, stale);
+    spawn(['sh', '-c', 'sleep 0.3; rm -f "$0"; exec "$@"', lock, ...command]);
+  });
   await replica.catchUp(primary);
 });
 

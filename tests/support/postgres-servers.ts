@@ -1,7 +1,7 @@
 // Real PostgreSQL servers whose driver is called directly. `Instance` stands in for the process driver and the role machine.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { chmodSync, closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -132,12 +132,12 @@ export class Instance {
   async stop(signal: 'SIGINT' | 'SIGKILL' = 'SIGINT'): Promise<void> {
     if (!this.isRunning) return;
     const exited = once(this.#child!, 'exit');
-    if (signal === 'SIGKILL') {
-      process.kill(this.pid, 'SIGSTOP');
-      for (const pid of this.children()) process.kill(pid, signal);
-    }
-    process.kill(this.pid, signal);
+    if (signal === 'SIGKILL') process.kill(this.pid, 'SIGSTOP');
+    const children = signal === 'SIGKILL' ? this.children() : [];
+    for (const pid of [...children, this.pid]) process.kill(pid, signal);
     await exited;
+    // A child that is still exiting keeps the next server from starting. An agent would try again, but a test does not.
+    await vi.waitUntil(() => !children.some((pid) => existsSync(`/proc/${pid}/cwd`)), POLLING);
   }
 
   async promote(synchronous: readonly Instance[] = []): Promise<void> {

@@ -110,8 +110,8 @@ export class LocalServer {
   /** Resolves once every process of the server has been sent the signal. Each loads the files when it next looks. */
   async reload(call: Call): Promise<void> {
     const layout = this.#layout;
-    const socketName = (): string => `.s.PGSQL.${readPostmaster(layout)?.port}`;
-    // A process that has just started is no postmaster yet.
+    const socketName = (): string => `.s.PGSQL.${runningPostmaster(layout)?.port}`;
+    // A process that has just started is no postmaster yet, and the lock file and the socket may be those of a killed one.
     await until(() => fs.existsSync(layout.inOwn(socketName())), { signal: call.signal, withinMs: ANSWER_MS });
     const postmaster = runningPostmaster(layout);
     if (postmaster === undefined) throw new NotUp('PostgreSQL does not run');
