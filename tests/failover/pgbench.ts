@@ -1,6 +1,8 @@
 // pgbench on a site: to saturate the cores, and to measure what the proxy costs.
 import { availableParallelism, cpus } from 'node:os';
 import { PASSWORD } from './databases.js';
+import { HAPROXY_PORT, startHaproxy, writeThroughHaproxy } from './haproxy.js';
+import { measure } from './measure.js';
 import type { Report } from './round.js';
 import type { Site } from './site.js';
 import { PROXY_PORT } from './systems/reknit.js';
@@ -57,6 +59,7 @@ export interface ProxySample {
   /** Transactions per second. */
   readonly direct: number;
   readonly proxied: number;
+  readonly haproxy: number;
 }
 
 const PROXY_LOADS = {
@@ -65,14 +68,20 @@ const PROXY_LOADS = {
   'TPC-B, 8 clients': ['-c', '8'],
 };
 
-/** The two paths take turns, so that other work on the machine hits both. */
+/** The paths take turns, so that other work on the machine hits all. HAProxy must then follow a switchover. */
 export async function measureProxy(site: Site, { rounds, seconds }: { rounds: number; seconds: number }): Promise<ProxySample[]> {
   await initialize(site);
+  const host = site.primary;
+  startHaproxy(site, host);
+  await writeThroughHaproxy(site, host);
   const samples: ProxySample[] = [];
   for (let round = 0; round < rounds; round++)
     for (const [load, words] of Object.entries(PROXY_LOADS)) {
       const direct = await rateOf(site, site.database.port, seconds, words);
-      samples.push({ load, direct, proxied: await rateOf(site, PROXY_PORT, seconds, words) });
+      const proxied = await rateOf(site, PROXY_PORT, seconds, words);
+      samples.push({ load, direct, proxied, haproxy: await rateOf(site, HAPROXY_PORT, seconds, words) });
     }
+  await measure(site, 'switchover');
+  await writeThroughHaproxy(site, host);
   return samples;
 }
