@@ -22,7 +22,6 @@ import type {
   RestoreOutlook,
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
-import { answerTimeout } from '../answer-timeout.js';
 import { isListening } from '../is-listening.js';
 import { hasHomeFile, settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
@@ -40,7 +39,7 @@ import {
 } from './connection.js';
 import { DataDirectory } from './data-directory.js';
 import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
-import { isComputing } from './main-thread.js';
+import { type Changes, LimitedCalls } from './limited-calls.js';
 import {
   hasJoined,
   hasKeys,
@@ -73,20 +72,12 @@ const READY_PAUSES_MS: readonly Millis[] = [0, 20, 40, 80, 160];
 
 const EVENTS = 'notify-keyspace-events';
 
-/** The only way in which a call changes anything. Both throw once the call was cancelled or has timed out. */
-interface Changes {
-  send(...commands: readonly Command[]): Promise<unknown>;
-  write(action: () => Promise<void>): Promise<void>;
-}
-
 export class RedisDriver implements DatabaseDriver<RedisSettings> {
   readonly #instance: ReplicatedInstance<RedisSettings>;
   readonly #server: Connection;
+  readonly #calls: LimitedCalls;
   readonly #strays: StrayClients | undefined;
   #knownDirectory: DataDirectory | undefined;
-  /** A change of files cannot be cancelled halfway, so the next call waits for it. */
-  #writing: Promise<unknown> = Promise.resolve();
-  #pid = 0;
   #lastInfo: Info = {};
   #isUpgraded = false;
   /** The settings of a reload that has not succeeded. */
@@ -97,12 +88,13 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     this.#instance = instance;
     this.#server = new Connection(instance.self, () => this.#logins(), 'reknit-agent');
+    this.#calls = new LimitedCalls(instance.self.subject, this.#server, () => Number(this.#lastInfo.process_id ?? 0));
     this.#strays = instance.hasSentinel ? new StrayClients() : undefined;
   }
 
   observe(isRunning: boolean, call: Call): Promise<Observation> {
     // Without a process it searches all others, which takes long on a busy machine, and a start depends on it.
-    return this.#within(isRunning ? OBSERVE_MS_MAX : FILES_MS_MAX, call, async () => {
+    return this.#calls.within(isRunning ? OBSERVE_MS_MAX : FILES_MS_MAX, call, async () => {
       if (!isRunning)
         return { ...(await this.#directory.observe()), role: (await this.#isUsedByOther()) ? 'unmanaged' : 'stopped' };
       const { info, isLast = false } = (await this.#info().catch(unlessUnreachable)) ?? {};
@@ -117,7 +109,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   initialize(call: Call): Promise<void> {
-    return this.#within(FILES_MS_MAX, call, async (changes) => {
+    return this.#calls.within(FILES_MS_MAX, call, async (changes) => {
       const directory = this.#directory;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
       if ((await (info === undefined ? this.#directory.observe() : this.#dataOf(info))).dataset !== undefined)
@@ -170,7 +162,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   /** Redis itself takes a full copy when the histories have diverged. */
   follow(primary: Peer, dataset: string, call: Call): Promise<'ok'> {
-    return this.#within<'ok'>(FILES_MS_MAX, call, async (changes) => {
+    return this.#calls.within<'ok'>(FILES_MS_MAX, call, async (changes) => {
       const info = await this.#infoOnceReady();
       if (info === undefined) return 'ok';
       if (isPrimary(info)) throw new Error(`${this.#instance.self.subject} is a primary, and cannot follow ${primary.name}`);
@@ -190,7 +182,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   detach(call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       const detach: Command = ['REPLICAOF', ...NO_UPSTREAM];
       if (isPrimary(info))
@@ -207,7 +199,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
   setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const user = replicationUser(await this.#datasetOf(await this.#ownInfo()));
       const password = this.#password();
       const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
@@ -216,7 +208,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   promote(call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       await this.#datasetOf(info);
       if (!isPrimary(info)) await changes.send(['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS);
@@ -225,7 +217,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   drain(call: Call): Promise<Position> {
-    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       if (!isPrimary(await this.#ownInfo())) throw new Error(`${this.#instance.self.subject} is not a primary`);
       await changes.send(['CLIENT', 'PAUSE', `${PAUSE_MS}`, 'WRITE']);
       const position = positionOf(await this.#ownInfo());
@@ -245,7 +237,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   /** After a short write to a full disk, Redis 7.0 goes on with an append-only file that it cannot read back. */
   repairFiles(call: Call): Promise<void> {
-    return this.#within(CHANGE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       if (info.aof_enabled === '1' && info.aof_rewrite_in_progress !== '1') await changes.send(['BGREWRITEAOF']);
       // A server that could not save for its shutdown does not try again, and is killed when its grace period ends.
@@ -262,15 +254,17 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     const removals = previous === this.#unapplied ? [] : removedUsers.map((name): Command => ['ACL', 'DELUSER', name]);
     this.#unapplied = previous === this.#unapplied ? undefined : settings;
     if (this.#unapplied !== undefined) await this.backup?.checkChange(previous.backup, call);
-    return await this.#within<'done' | 'needs-restart'>(CHANGE_MS_MAX, call, async (changes) => {
-      await this.#ownInfo();
-      for (const command of [...commands, ...removals]) await changes.send(command);
-      if (needsRestart) return 'needs-restart';
-      this.#unapplied = undefined;
-      return 'done';
-    }).catch((error: unknown) =>
-      /(immutable|protected) config/.test(messageOf(error)) ? 'needs-restart' : Promise.reject(error),
-    );
+    return await this.#calls
+      .within<'done' | 'needs-restart'>(CHANGE_MS_MAX, call, async (changes) => {
+        await this.#ownInfo();
+        for (const command of [...commands, ...removals]) await changes.send(command);
+        if (needsRestart) return 'needs-restart';
+        this.#unapplied = undefined;
+        return 'done';
+      })
+      .catch((error: unknown) =>
+        /(immutable|protected) config/.test(messageOf(error)) ? 'needs-restart' : Promise.reject(error),
+      );
   }
 
   /** The server is observed all the time, so this sends nothing that could get between the commands of a failover. */
@@ -279,7 +273,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   inspect(call: Call): Promise<Inspection> {
-    return this.#within(OBSERVE_MS_MAX, call, async (changes) => {
+    return this.#calls.within(OBSERVE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
       if (info.slave_read_only === '0') await changes.send(['CONFIG', 'SET', 'replica-read-only', 'yes']);
       await changes.send(...(this.#strays?.atInspection(info) ?? []));
@@ -301,22 +295,25 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     const client = new Connection(through, () => this.#logins());
     const value = randomUUID();
     const key = `reknit:verify:${value}`;
-    await this.#within(CHANGE_MS_MAX, call, async () => {
-      const own = await this.#ownInfo();
-      const hasEvents = async (): Promise<boolean> => (await this.#inForce(EVENTS))[EVENTS] !== '';
-      const writesKey = this.#verifiedHistory !== own.master_replid || (own.aof_enabled === '1' && !(await hasEvents()));
-      const write: readonly Command[] = writesKey
-        ? [
-            ['SET', key, value],
-            ['GETDEL', key],
-          ]
-        : [['SET', key, value, 'XX']];
-      const replies = await client.transact([...write, ['INFO', 'server']]);
-      if (writesKey && replies[1] !== value) throw new Error(`a write through ${textOfEndpoint(through)} could not be read back`);
-      if (parseInfo(replies.at(-1)).run_id !== own.run_id)
-        throw new Error(`${textOfEndpoint(through)} leads to another server than ${this.#instance.self.subject}`);
-      this.#verifiedHistory = own.master_replid;
-    }).finally(() => client.close());
+    await this.#calls
+      .within(CHANGE_MS_MAX, call, async () => {
+        const own = await this.#ownInfo();
+        const hasEvents = async (): Promise<boolean> => (await this.#inForce(EVENTS))[EVENTS] !== '';
+        const writesKey = this.#verifiedHistory !== own.master_replid || (own.aof_enabled === '1' && !(await hasEvents()));
+        const write: readonly Command[] = writesKey
+          ? [
+              ['SET', key, value],
+              ['GETDEL', key],
+            ]
+          : [['SET', key, value, 'XX']];
+        const replies = await client.transact([...write, ['INFO', 'server']]);
+        if (writesKey && replies[1] !== value)
+          throw new Error(`a write through ${textOfEndpoint(through)} could not be read back`);
+        if (parseInfo(replies.at(-1)).run_id !== own.run_id)
+          throw new Error(`${textOfEndpoint(through)} leads to another server than ${this.#instance.self.subject}`);
+        this.#verifiedHistory = own.master_replid;
+      })
+      .finally(() => client.close());
   }
 
   close(): void {
@@ -332,7 +329,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   #whileStopped(call: Call, change: () => Promise<void>, limitMs: Millis = FILES_MS_MAX): Promise<void> {
-    return this.#within(limitMs, call, async (changes) => {
+    return this.#calls.within(limitMs, call, async (changes) => {
       await this.#refuseOtherServer();
       await changes.write(change);
     });
@@ -411,7 +408,6 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       failedWith(error, 'closed') ? ask() : Promise.reject(error),
     );
     const info = parseInfo(reply);
-    this.#pid = Number(info.process_id);
     this.#lastInfo = info;
     return { info, isLast };
   }
@@ -462,43 +458,14 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   /** A replica only logs that its primary refuses it. Any other failure passes, and shows as a missing stream. */
   async #explainRefusal(primary: Peer, login: Login, call: Call): Promise<void> {
     const connection = new Connection(primary, () => [login]);
-    const failure = await this.#within(EXPLAIN_MS_MAX, call, () => connection.send(['PING'])).catch((error: unknown) => error);
+    const failure = await this.#calls
+      .within(EXPLAIN_MS_MAX, call, () => connection.send(['PING']))
+      .catch((error: unknown) => error);
     connection.close();
     if (!failedWith(failure, 'password')) return;
     throw new Error(
       `the server at ${textOfEndpoint(primary)} refuses this replica: it has another password or is not the primary of this dataset; ` +
         `give all hosts the same ${PASSWORD_VARIABLE}`,
     );
-  }
-
-  #within<Result>(limitMs: Millis, { signal }: Call, work: (changes: Changes) => Promise<Result>): Promise<Result> {
-    const { subject } = this.#instance.self;
-    let ending: Error | undefined;
-    const changes: Changes = {
-      send: (...commands) => (ending === undefined ? this.#server.sendNow(commands) : Promise.reject(ending)),
-      write: (action) => {
-        if (ending !== undefined) return Promise.reject(ending);
-        const written = action();
-        this.#writing = written.catch(() => undefined);
-        return written;
-      },
-    };
-    return new Promise((resolve, reject) => {
-      const end = (why: string): void => {
-        ending = new Error(why);
-        reject(ending);
-      };
-      const cancel = (): void => end(`the call to ${subject} was cancelled`);
-      if (signal.aborted) return cancel();
-      signal.addEventListener('abort', cancel);
-      const timer = answerTimeout(limitMs, () => {
-        const cause = isComputing(this.#pid) ? `: it is busy with a long command or script; wait, or kill -9 ${this.#pid}` : '';
-        end(`${subject} did not answer within ${limitMs} ms${cause}`);
-      });
-      this.#writing
-        .then(() => work(changes))
-        .finally(() => timer.cancel())
-        .then(resolve, reject);
-    });
   }
 }

@@ -1,0 +1,59 @@
+// Gives each call of the driver a time limit, after which it changes nothing more.
+import type { Millis } from '@reknit/base';
+import type { Call } from '@reknit/recovery';
+import { answerTimeout } from '../answer-timeout.js';
+import type { Command, Connection } from './connection.js';
+import { isComputing } from './main-thread.js';
+
+/** The only way in which a call changes anything. Both throw once the call was cancelled or has timed out. */
+export interface Changes {
+  send(...commands: readonly Command[]): Promise<unknown>;
+  write(action: () => Promise<void>): Promise<void>;
+}
+
+export class LimitedCalls {
+  readonly #subject: string;
+  readonly #server: Connection;
+  readonly #pid: () => number;
+  /** A change of files cannot be cancelled halfway, so the next call waits for it. */
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(subject: string, server: Connection, pid: () => number) {
+    this.#subject = subject;
+    this.#server = server;
+    this.#pid = pid;
+  }
+
+  within<Result>(limitMs: Millis, { signal }: Call, work: (changes: Changes) => Promise<Result>): Promise<Result> {
+    const subject = this.#subject;
+    let ending: Error | undefined;
+    const changes: Changes = {
+      send: (...commands) => (ending === undefined ? this.#server.sendNow(commands) : Promise.reject(ending)),
+      write: (action) => {
+        if (ending !== undefined) return Promise.reject(ending);
+        const written = action();
+        this.#writing = written.catch(() => undefined);
+        return written;
+      },
+    };
+    return new Promise((resolve, reject) => {
+      const end = (why: string): void => {
+        ending = new Error(why);
+        reject(ending);
+      };
+      const cancel = (): void => end(`the call to ${subject} was cancelled`);
+      if (signal.aborted) return cancel();
+      signal.addEventListener('abort', cancel);
+      const timer = answerTimeout(limitMs, () => {
+        const cause = isComputing(this.#pid())
+          ? `: it is busy with a long command or script; wait, or kill -9 ${this.#pid()}`
+          : '';
+        end(`${subject} did not answer within ${limitMs} ms${cause}`);
+      });
+      this.#writing
+        .then(() => work(changes))
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+  }
+}
