@@ -129,6 +129,13 @@ describe('a lock', () => {
   });
 });
 
+test('a missing name is refused, so that unrelated callers do not share a lock', async () => {
+  const { client } = new Scene();
+  await expect(client.withLock(undefined, () => 1)).rejects.toThrow('must be a string, not undefined');
+  await expect(client.tryLock(undefined)).rejects.toThrow(TypeError);
+  expect(() => client.semaphore(undefined, 2)).toThrow(TypeError);
+});
+
 test('comparisons say what they compare', () => {
   expect(compare.value('k', '=', 'v')).toEqual({ key: 'k', value: 'v', target: 3, result: 0 });
   expect(compare.version('k', '>', 1)).toEqual({ key: 'k', version: 1, target: 0, result: 1 });

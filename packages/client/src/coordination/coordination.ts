@@ -48,9 +48,13 @@ export interface Coordination {
 
 /** @param wholeName adds a prefix or a tag */
 export function coordinationOf(context: ClientContext, wholeName: (name: string) => string): Coordination {
-  const semaphore = (name: string, permits: number): Semaphore => semaphoreOf(context, wholeName(name), permits);
+  const semaphore = (name: string, permits: number): Semaphore => {
+    if (typeof name !== 'string') throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
+    return semaphoreOf(context, wholeName(name), permits);
+  };
   return {
-    lock: async (name, options) => semaphore(name, 1).acquire(options),
+    // Released programs may pass a number.
+    lock: async (name, options) => semaphoreOf(context, wholeName(name), 1).acquire(options),
     tryLock: async (name, options) => semaphore(name, 1).tryAcquire(options),
     withLock: async (name, work, options) => semaphore(name, 1).withPermit(work, options),
     semaphore,
