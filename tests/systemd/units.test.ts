@@ -4,15 +4,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { newestLevel } from '@reknit/base';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE, levelOfRelease } from '../support/releases.js';
 import { buildImage } from './image.js';
 import { buildTarball, releasedTarball } from './tarballs.js';
 import { VirtualMachine } from './virtual-machine.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
-const RELEASE = RELEASES['0.2.0'];
 const SLOWLY = { interval: 2000, timeout: 400_000 };
 const LIMIT = `${64 * 2 ** 20}`;
 
@@ -73,7 +73,9 @@ async function startsAndStores(): Promise<void> {
 }
 
 beforeAll(async () => {
-  machine = new VirtualMachine(buildImage(scratch, [buildTarball(ROOT, join(scratch, 'new.tar.gz')), releasedTarball(RELEASE)]));
+  machine = new VirtualMachine(
+    buildImage(scratch, [buildTarball(ROOT, join(scratch, 'new.tar.gz')), releasedTarball(LAST_RELEASE)]),
+  );
   await machine.run(`
     touch /root/stops && ln -s /opt/reknit/bin/reknit /usr/local/bin/
     echo '${SLOW_MOUNT}' >> /etc/fstab
@@ -171,10 +173,10 @@ test('init, install and apply --fleet take an empty machine to a deployed progra
 
 test('reknit install upgrades the last release and goes back, under a program that keeps running with its limit', async () => {
   await machine.run(UNINSTALL);
-  await install(`reknit-${RELEASE}.tar.gz`);
+  await install(`reknit-${LAST_RELEASE}.tar.gz`);
   await startsAndStores();
   const worker = await machine.run('cat /run/worker.pid');
-  for (const [flag, level] of Object.entries({ '--tarball new.tar.gz': 6, '--back': 5 })) {
+  for (const [flag, level] of Object.entries({ '--tarball new.tar.gz': newestLevel(), '--back': levelOfRelease(LAST_RELEASE) })) {
     await machine.run(`cd /root && reknit/bin/reknit install --timeout 6m ${flag}`);
     expect(await machine.run(VERSION)).toContain(`"knows":${level}`);
     expect([await machine.run('cat /run/worker.pid'), await workerLimit()]).toEqual([worker, LIMIT]);
@@ -186,7 +188,7 @@ test('the upgrade by hand leaves no old process, also if systemd has lost the ma
   await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/new.tar.gz`);
   await servesItsData();
   expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
-  expect(await machine.run(VERSION)).toContain('"knows":7');
+  expect(await machine.run(VERSION)).toContain(`"knows":${newestLevel()}`);
   await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
   await replacesMain('KILL');
   await machine.run('systemctl disable --now reknit');
