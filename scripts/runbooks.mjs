@@ -22,10 +22,9 @@ const actionName = (action) => `\`${action}\`${action === 'throttle' ? ' (if the
 /** Renders the generated part of a runbook, with both marks. @param {FaultClass} fault */
 export function renderClass(fault) {
   const ladder = fault.ladder.map((rung) => rung.map(actionName).join(' and ')).join(', then ');
-  const source = `../../packages/recovery/src/faults/${fault.name}.ts`;
   return [
     BEGIN,
-    `[Evidence](${source}) distinguishes it from ${links(fault.neighbours)}.`,
+    `[Evidence](../concepts/diagnosis-by-evidence.md) distinguishes it from ${links(fault.neighbours)}.`,
     `**Ladder:** ${ladder}.${fault.mode === 'passive' ? ' The repair needs approval.' : ''} Cooldown: ${duration(fault.cooldownMs)}.`,
     END,
   ].join('\n');
