@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { deadLinksOf } from '../support/links.js';
 import { allPages, conceptPages, root } from './snippets.js';
 
 const rootPages = readdirSync(root).filter((name) => name.endsWith('.md'));
@@ -19,7 +20,7 @@ const linksOf = (page: string): readonly string[] =>
   [...read(page).matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)].map((found) => found[1]!).filter((target) => !/^[a-z]+:/.test(target));
 
 test.each(pages)('the links of %s lead somewhere', (page) => {
-  expect(linksOf(page).filter((target) => !existsSync(join(root, page, '..', target)))).toEqual([]);
+  expect(deadLinksOf(join(root, page))).toEqual([]);
 });
 
 test('the index of the manual names every page', () => {

@@ -15,6 +15,7 @@ import {
   tool,
 } from '../scenarios/installed-package.js';
 import { launchBrowser, openPage } from '../support/browser.js';
+import { deadLinksOf } from '../support/links.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
@@ -169,6 +170,14 @@ describe('the manual in the tarball', () => {
   test('a user who is not root follows the tutorial, and sees what it shows', async () => {
     chmodSync(scratch, 0o755);
     await followTutorial(project);
+  });
+
+  test('no page has a dead link', () => {
+    const pages = readdirSync(installed('.'), { recursive: true, encoding: 'utf8' }).filter(
+      (path) => path.endsWith('.md') && !path.includes('node_modules'),
+    );
+    expect(pages).toContain('docs/runbooks/crash.md');
+    expect(pages.flatMap((page) => deadLinksOf(installed(page)).map((link) => `${page}: ${link}`))).toEqual([]);
   });
 
   test('every page and schema that a help text names is there', () => {

@@ -1,0 +1,24 @@
+// Follows the relative links of Markdown pages, in the repository or in an installed package.
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const proseOf = (file: string): string => readFileSync(file, 'utf8').replace(/^```.*?^```$/gms, '');
+
+/** Derives the anchors of the headings as GitHub does. */
+const anchorsOf = (file: string): readonly string[] =>
+  [...proseOf(file).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+
+/** Returns the links of a page whose file or heading does not exist. */
+export function deadLinksOf(page: string): readonly string[] {
+  const links = proseOf(page).match(/(?<=\]\()(?![a-z]+:)[^)\s]+(?=\))/g) ?? [];
+  return links.filter((link) => {
+    const [path, anchor] = link.split('#');
+    const target = path ? join(page, '..', path) : page;
+    return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
+  });
+}
