@@ -103,7 +103,7 @@ export async function readLog(repository: Repository, log: LogEntry, signal?: Ab
     let revision = log.after;
     for (const record of records)
       if (record.revision !== (record.kind === 'revision' ? ++revision : revision))
-        throw new MalformedBytesError(`revision ${revision} is lacking`);
+        throw new MalformedBytesError(`revision ${revision} is missing`);
     if (revision !== log.revision) throw new MalformedBytesError(`it ends at revision ${revision}`);
     return records;
   } catch (error) {

@@ -96,13 +96,13 @@ export class UnsafeRecovery {
     // The member's own note quotes what the order rests on.
     const notes = (file: string): boolean =>
       readEnd(this.#options.disk, `${dataDir}/${file}`, NOTE_BYTES_MAX)?.includes(grounds) === true;
-    if (notes('unsafe-recovery.json.done')) return { kind: 'done', detail: `${name} goes on alone` };
+    if (notes('unsafe-recovery.json.done')) return { kind: 'done', detail: `${name} continues alone` };
     const isOrdered = notes('unsafe-recovery.json');
     if (isOrdered && isGone)
       return { kind: 'done', detail: `${name} has accepted the order, and carries it out at its next start` };
     if (isOrdered) return { kind: 'unknown', detail: `${name} has accepted the order, but has not exited yet` };
     const { report, instead } = await this.#ask(node);
-    if (report === undefined) return { kind: 'retry', detail: `${name} takes no order: ${instead}` };
+    if (report === undefined) return { kind: 'retry', detail: `${name} accepts no order: ${instead}` };
     if (grounds !== report.fingerprint)
       return { kind: 'not-here', detail: `the data of ${name} has changed since the plan was approved: review the loss again` };
     const abandon = report.members.filter(({ id }) => id !== report.id).map(({ id }) => id);

@@ -181,7 +181,7 @@ export async function uploadAndTry(
   const problems: Problem[] = [];
   const upload = (host: RemoteHost): Promise<void> =>
     host.upload(tarballs.get(host.machine.facts.arch)!).then(
-      () => onStep('done', `${host.name}: the upload runs`),
+      () => onStep('done', `${host.name}: the uploaded version works`),
       (error: unknown) => void problems.push(problemOf(host.name, error)),
     );
   if (lacking.length > 0) onStep('begun', `uploading to ${lacking.map(({ name }) => name).join(', ')}`);

@@ -269,7 +269,7 @@ function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHisto
     return `the store has no record of its primary yet${whyNotPromoted === undefined ? '' : ` (${whyNotPromoted})`}`;
   if (restraint?.kind === 'off') return restraint.text;
   if (heardOthers(ports).some(({ name }) => name === record?.restoring?.on))
-    return `${record?.restoring?.on} restores it already`;
+    return `${record?.restoring?.on} is already restoring it`;
   if (!mayBePrimary(ports.replication(), ports.name)) return `${subject} is listed in replication.neverPromote: use another host`;
   if (ports.isParked()) return `an operator has stopped ${subject}: run  reknit start ${subject}`;
   if (observation === undefined) return `${subject} cannot be observed: ${problem}`;
