@@ -1,16 +1,18 @@
 // A client of an agent, whatever carries its commands. `call` takes every entry of commands/table.ts, which also documents them. The
 // other methods are shorthands that programs know from earlier versions, and a new command needs none.
+
+import { deferred } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { EngineEvent, MemberAnswers } from '@reknit/recovery';
 import { AgentError } from './agent-error.js';
 import type { Caller } from './commands/entry.js';
 import { type CommandTarget, openSession } from './commands/session.js';
-import type { Command, CommandKind, InputOf, ResultOf } from './commands/table.js';
+import type { CommandKind, InputOf, ResultOf } from './commands/table.js';
 import { type FromAgent, UNKNOWN_COMMAND } from './control-protocol.js';
 
-export interface Transport {
-  send(request: { readonly id: number; readonly command: Command }): void;
+interface Transport {
+  send(request: { readonly id: number; readonly command: { readonly kind: string } }): void;
   close(): void;
 }
 
@@ -20,59 +22,44 @@ const OF_FIRST_VERSION: ReadonlySet<string> = new Set([
   ...['approve', 'reject', 'acknowledge', 'mode', 'pause', 'resume', 'stop-all'],
 ]);
 
-/** Matches answers with calls. Its transport tells it of each message and of the end. */
+/** Matches answers with requests. Its transport tells it of each message and of the end. */
 export class AgentClient {
-  readonly closed: Promise<void>;
-  onEvent: (event: EngineEvent) => void = () => undefined;
-  readonly #transport: Transport;
-  readonly #name: string;
+  readonly ended = deferred();
+  readonly transport: Transport;
+  onEvent: ((event: EngineEvent) => void) | undefined;
   readonly #pending: Map<number, (answer: FromAgent | undefined) => void> = new Map();
   #nextId = 1;
   #isOpen = true;
-  #resolveClosed: () => void = () => undefined;
 
-  constructor(transport: Transport, name: string) {
-    this.#transport = transport;
-    this.#name = name;
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+  constructor(transport: Transport) {
+    this.transport = transport;
   }
 
-  /** @throws AgentError 'refused', 'outdated' or 'lost' */
-  readonly call = async <Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> => {
+  /** @throws AgentError 'refused' or 'lost' */
+  async request<Result>(kind: string, input: object): Promise<Result> {
     if (!this.#isOpen) throw new AgentError('lost', 'the connection to the agent has ended');
     const id = this.#nextId++;
     const answer = await new Promise<FromAgent | undefined>((resolve) => {
       this.#pending.set(id, resolve);
-      this.#transport.send({ id, command: { ...input, kind } as Command });
+      this.transport.send({ id, command: { ...input, kind } });
     });
     this.#pending.delete(id);
-    if (answer === undefined) throw new AgentError('lost', 'the connection to the agent ended before its answer');
-    if (answer.error === UNKNOWN_COMMAND && !OF_FIRST_VERSION.has(kind)) throw this.outdated('this command');
+    if (answer === undefined) throw new AgentError('lost', 'the connection to the agent ended, so the outcome is unknown');
     if (answer.error !== undefined) throw new AgentError('refused', answer.error);
     // The agent has proved the secret, so what it sends has the shape that the table gives it.
-    return answer.result as ResultOf<Kind>;
-  };
-
-  outdated(unknown: string): AgentError {
-    return new AgentError('outdated', `the agent (${this.#name}) is of an older version, which does not know ${unknown}`);
-  }
-
-  close(): void {
-    this.#transport.close();
+    return answer.result as Result;
   }
 
   onMessage(message: FromAgent): void {
     if (!this.#isOpen) return;
-    if (message.event !== undefined) this.onEvent(message.event);
+    if (message.event !== undefined) this.onEvent?.(message.event);
     else if (message.id !== undefined) this.#pending.get(message.id)?.(message);
   }
 
   onClose(): void {
     this.#isOpen = false;
     for (const settle of this.#pending.values()) settle(undefined);
-    this.#resolveClosed();
+    this.ended.resolve();
   }
 }
 
@@ -87,19 +74,26 @@ export interface AgentConnection extends ReturnType<typeof connectionOf> {}
 const OPERATOR = 'operator';
 const hasFormat = (spec: PageSpec): boolean => 'format' in spec;
 
-export function connectionOf(client: AgentClient) {
-  const { call, closed } = client;
+export function connectionOf(client: AgentClient, name: string) {
+  const outdated = (unknown: string): AgentError =>
+    new AgentError('outdated', `the agent (${name}) is of an older version, which does not know ${unknown}`);
+  /** @throws AgentError 'refused', 'outdated' or 'lost' */
+  const call = <Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> =>
+    client.request<ResultOf<Kind>>(kind, input).catch((error: Error) => {
+      throw error.message === UNKNOWN_COMMAND && !OF_FIRST_VERSION.has(kind) ? outdated('this command') : error;
+    });
   async function checkPages(pages: readonly PageSpec[]): Promise<readonly string[]> {
     const { problems, knowsFormats } = await call('check-pages', { pages });
     // An older agent would accept the field and send its own JSON.
-    if (knowsFormats !== true && pages.some(hasFormat)) throw client.outdated('page formats');
+    if (knowsFormats !== true && pages.some(hasFormat)) throw outdated('page formats');
     return problems;
   }
   return {
     call,
     /** Resolves once the connection has ended, whoever ended it. */
-    closed,
-    close: () => client.close(),
+    closed: client.ended.promise,
+    close: client.transport.close,
+    [Symbol.dispose]: client.transport.close,
     async subscribe(onEvent: (event: EngineEvent) => void, after = 0): Promise<void> {
       client.onEvent = onEvent;
       await call('subscribe', { after });
@@ -150,9 +144,6 @@ export function connectInProcess(agent: CommandTarget & { readonly pid: number }
     session.end();
     client.onClose();
   };
-  const client: AgentClient = new AgentClient(
-    { send: ({ id, command }) => void session.answer(id, copy(command)), close },
-    `pid ${agent.pid}`,
-  );
-  return connectionOf(client);
+  const client: AgentClient = new AgentClient({ send: ({ id, command }) => void session.answer(id, copy(command)), close });
+  return connectionOf(client, `pid ${agent.pid}`);
 }

@@ -9,18 +9,17 @@ import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
 import { secureNetwork } from './agent-tls.js';
-import type { AgentParts } from './commands/entry.js';
 import type { CommandTarget } from './commands/session.js';
 import type { KnownNames } from './desired/instance-names.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import type { AgentPlatform } from './platform.js';
-import { forward } from './remote/run-on-host.js';
-import { type CommandServer, type CommandServerOptions, commandServer } from './remote/serve-commands.js';
+import { addressesIn, type Peers, peerOver } from './remote/run-on-host.js';
+import { type CommandServer, commandServer } from './remote/serve-commands.js';
 import { RosterKeeper } from './roster/roster-keeper.js';
 
-export interface AgentDriver {
+export interface AgentDriver extends Peers {
   readonly driver: Driver;
   /** The part of `driver` that runs components. */
   readonly processDriver: () => ProcessDriver;
@@ -28,7 +27,6 @@ export interface AgentDriver {
   readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
-  readonly forward: AgentParts['forward'];
   /** This is undefined without `fleet.remoteCommands`. */
   readonly roster: RosterKeeper | undefined;
   /** Takes up the hosts and the members that the configuration names now. */
@@ -89,7 +87,17 @@ export async function createAgentDriver(
   const surplus = leavingSubjects(config.rollout);
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
-  const commands = serveCommands(config, { runtime, secret, host, ...target, names: () => names(host) });
+  const commands = commandServer({
+    ...target,
+    runtime,
+    secret,
+    host,
+    dataDir,
+    // The agent is `reknit agent`, so its script is the command's.
+    reknit: [process.execPath, ...process.argv.slice(1, 2)],
+    names: () => names(host),
+    takesNoCommands: config.gossip?.remoteCommands !== true,
+  });
   const roster =
     config.gossip?.remoteCommands === true && configFile !== undefined
       ? new RosterKeeper(config, configFile, runtime)
@@ -97,7 +105,7 @@ export async function createAgentDriver(
   const network = tls === undefined ? runtime.network : secureNetwork(tls, runtime.log);
   const gossip = createGossip(config, {
     roster,
-    onCommand: commands?.accept,
+    onCommand: commands.accept,
     runtime: { ...runtime, network },
     instruments: { ...instruments, ask: askAsWitness ?? instruments.ask },
     secret,
@@ -117,8 +125,12 @@ export async function createAgentDriver(
       gossip?.changeHosts(config.gossip!);
       nodeDrivers[0]?.changeMembers(config.nodes, otherUrlsOf(config));
     },
-    forward: (to, command) => forward({ ...runtime, network, secret }, config, to, command),
-    afterDown: commands?.afterDown ?? ((exit) => exit()),
+    peerOf: (name) => {
+      const address = addressesIn(config).get(name);
+      if (address === undefined) throw new AgentError('not-running', 'it is not in the fleet');
+      return peerOver({ ...runtime, network, secret }, address);
+    },
+    afterDown: commands.afterDown,
     fencingWatchdog: createFencingWatchdog({
       runtime,
       directory,
@@ -146,16 +158,6 @@ function createGossip({ gossip, observer }: AgentConfig, context: GossipContext)
   if (gossip === undefined) return undefined;
   const { listen, seeds, names } = gossip;
   return new Gossip({ ...context, name: observer ?? `agent of ${context.host}`, address: listen, seeds, names });
-}
-
-function serveCommands(
-  { gossip, dataDir }: AgentConfig,
-  context: Omit<CommandServerOptions, 'dataDir' | 'reknit'>,
-): CommandServer | undefined {
-  if (gossip === undefined) return undefined;
-  // The agent is `reknit agent`, so its script is the command's.
-  const reknit = [process.execPath, ...process.argv.slice(1, 2)] as const;
-  return commandServer({ ...context, dataDir, reknit, takesNoCommands: gossip.remoteCommands !== true });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

@@ -20,7 +20,7 @@ export function connectAgent(dataDir: string, network: Network = createNodeNetwo
   const challenge = newChallenge();
   return new Promise((resolve, reject) => {
     const send = (message: ToAgent): void => session.send([encodeFrame(message)]);
-    const client = new AgentClient({ send, close: () => session.close() }, `pid ${file.process.pid}`);
+    const client = new AgentClient({ send, close: () => session.close() });
     const onChallenge = (message: FromAgent): void => {
       if (typeof message.challenge !== 'string') return session.close();
       onMessage = onProof;
@@ -33,7 +33,7 @@ export function connectAgent(dataDir: string, network: Network = createNodeNetwo
       }
       session.frameBytesMax = MAX_FRAME_BYTES;
       onMessage = (message) => client.onMessage(message);
-      resolve(connectionOf(client));
+      resolve(connectionOf(client, `pid ${file.process.pid}`));
     };
     let onMessage = onChallenge;
     const session = network.connect(file.address, {

@@ -64,7 +64,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const { store, existing, ...clients } = openStores(config, platform);
   const specification = new Specification(config, platform.configFile, clock);
   let components = componentsInEffect(COMPONENT_RULES, specification.record);
-  const { driver, processDriver, gossip, fencingWatchdog, ...drivers } = await createAgentDriver(
+  const { driver, processDriver, gossip, fencingWatchdog, peerOf, ...drivers } = await createAgentDriver(
     { config, components },
     platform,
     () => running.engine,
@@ -130,7 +130,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     },
   });
   const fleetRollouts: FleetRollouts | undefined =
-    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver });
+    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver, peerOf });
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
@@ -170,7 +170,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const address = controlAddress(config.dataDir);
   running.dispatch = createDispatch({
     config,
-    forward: drivers.forward,
+    peerOf,
     engine,
     runtime,
     rollouts,

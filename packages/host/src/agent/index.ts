@@ -50,7 +50,7 @@ export type { RolloutReport } from './desired/specification.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
 export { OlderHost, type Origin, originIn, type RemoteCommand } from './remote/arguments.js';
-export { askForNames, declarationOf, type Peer, peerAt } from './remote/run-on-host.js';
+export { addressesIn, askForNames, declarationOf, type Peer, peerAt } from './remote/run-on-host.js';
 export {
   addressIn,
   clientUrl,

@@ -42,7 +42,7 @@ async function startAgent(config: object = { dataDir: scratchDirectory() }) {
     runtime: { clock: host.clock, random, log },
     config: { nodes: [{ name: 'web-1' }], ...config },
     specification: { declaration: { components: [] } },
-    forward: async (to: string) => `sent to ${to}`,
+    peerOf: (to: string) => ({ call: async () => `sent to ${to}` }),
     hasStopped: () => false,
   } as unknown as AgentParts;
   const dispatch = createDispatch(parts, { ...COMMANDS, 'restart-later': restartLater });

@@ -3,13 +3,14 @@
 import * as v from 'valibot';
 import { AgentError } from '../agent-error.js';
 import { STILL_STARTING, UNKNOWN_COMMAND } from '../control-protocol.js';
+import type { Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry, Dispatch } from './entry.js';
-import { type Named, otherHostOf } from './forward.js';
+import { forward, type Named, otherHostOf } from './forward.js';
 import { LongOperations } from './long-operations.js';
 import { findIncident, requireSubject } from './lookup.js';
 import { COMMANDS } from './table.js';
 
-export function createDispatch(parts: AgentParts, table: Readonly<Record<string, CommandEntry>> = COMMANDS): Dispatch {
+export function createDispatch(parts: AgentParts & Peers, table: Record<string, CommandEntry> = COMMANDS): Dispatch {
   const operations = new LongOperations(parts.runtime, parts.config, parts.hasStopped);
   operations.resume((checkpoint) => table[checkpoint.kind]!.resume!(checkpoint as never, parts));
   const known = v.object({ kind: v.picklist(Object.keys(table)) });
@@ -18,11 +19,11 @@ export function createDispatch(parts: AgentParts, table: Readonly<Record<string,
     const entry = table[kind]!;
     if (!entry.callers.includes(caller))
       throw new AgentError('refused', `"${kind}" is not open to the caller "${caller}", only to ${entry.callers.join(', ')}`);
-    const input: Named & { by?: string } = parse(entry.input, command);
+    const input: Named = parse(entry.input, command);
     // What a peer has sent is never sent on, so no loop can form. An action is routed as a whole, and events tell only of this host.
     const mayForward = caller === 'socket' && entry.callers.includes('peer') && connection?.isSubscribed !== true;
-    const host = mayForward && parts.config.gossip?.remoteCommands === true ? otherHostOf(entry.runsOn, input, parts) : undefined;
-    if (host !== undefined) return await parts.forward(host, { ...input, kind });
+    const host = mayForward && parts.config.gossip?.remoteCommands === true ? otherHostOf(entry, input, parts) : undefined;
+    if (host !== undefined) return await forward(host, kind, input, parts);
     if (entry.runsOn !== 'any-host' && input.subject !== undefined) requireSubject(parts.engine, input.subject);
     if (entry.runsOn === 'incident-host') input.id = findIncident(parts.engine.incidents(), input.id!).id;
     const level = caller === 'peer' && input.by !== undefined ? 'info' : 'debug';

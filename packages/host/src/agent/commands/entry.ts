@@ -71,8 +71,6 @@ export interface FleetCommands {
 /** Handlers reach the machine only through these, so they also run in virtual time. */
 export interface AgentParts {
   readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip'>;
-  /** Sends a command to the agent of another host. */
-  readonly forward: (host: string, command: { readonly kind: string }) => Promise<unknown>;
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;

@@ -1,17 +1,17 @@
-// Finds the host on which a command runs.
+// Finds the host on which a command runs, and sends it there.
+
+import { messageOf } from '@reknit/base';
 import { FRESH_MS, type HealthEvidence } from '@reknit/recovery';
+import { AgentError } from '../agent-error.js';
+import { declarationOf, type Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry } from './entry.js';
 
-export type Named = Partial<Record<'subject' | 'component' | 'id', string>>;
+export type Named = Partial<Record<'subject' | 'component' | 'id' | 'by', string>>;
 
 /** Returns undefined if the command is for this host, or if no host that reports has what it names. */
-export function otherHostOf(
-  runsOn: CommandEntry['runsOn'],
-  { subject, component, id }: Named,
-  parts: AgentParts,
-): string | undefined {
+export function otherHostOf({ runsOn }: CommandEntry, input: Named, parts: AgentParts): string | undefined {
   const { engine, specification, config } = parts;
-  const name = subject ?? component ?? id;
+  const name = input.subject ?? input.component ?? input.id;
   if (runsOn === 'any-host' || name === undefined) return undefined;
   const stateHere = () => engine.status().subjects.find((each) => each.subject === name)?.state;
   const isHere = {
@@ -25,6 +25,21 @@ export function otherHostOf(
   const hosts = engine.evidence()?.hosts ?? [];
   const found = hostsIn(hosts, name);
   return hosts.find((host) => host.isLocal !== true && (host.ageMs ?? Number.NaN) <= FRESH_MS && found.includes(host.name))?.name;
+}
+
+/** Sends a command that `dispatch` has checked. @throws AgentError */
+export async function forward(
+  host: string,
+  kind: string,
+  input: Named,
+  { peerOf, config }: AgentParts & Peers,
+): Promise<unknown> {
+  try {
+    if ((await declarationOf(peerOf(host))) === undefined) throw new Error('its agent is older; send the command there');
+    return await peerOf(host).call(kind as never, { ...input, by: `${input.by}@${config.gossip?.host}` } as never);
+  } catch (error) {
+    throw new AgentError('refused', `host ${host}: ${messageOf(error)}`);
+  }
 }
 
 /** A host that has never reported is found by what the others say of the places. */

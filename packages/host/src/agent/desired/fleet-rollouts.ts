@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto';
 import { acceptedSecrets, type Millis, speaks } from '@reknit/base';
 import { type ProcessDriver, withReleases } from '@reknit/drivers';
-import { type DeclarationReport, type Engine, FRESH_MS, markOf, type StoreClient } from '@reknit/recovery';
+import { type DeclarationReport, isReporting, markOf, type StoreClient } from '@reknit/recovery';
 import {
   FleetController,
   FleetFollower,
@@ -13,23 +13,18 @@ import {
   isUnderWay,
   type KnownHost,
   NO_STAMP,
-  type RolloutExecutor,
 } from '@reknit/recovery/rollout';
-import { type Network, sleep } from '@reknit/runtime';
+import { sleep } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
-import { secureNetwork } from '../agent-tls.js';
+import type { AgentParts } from '../commands/entry.js';
 import type { Gossip } from '../gossip/gossip.js';
 import type { AgentPlatform } from '../platform.js';
-import { type Peer, peerOver } from '../remote/run-on-host.js';
+import { addressesIn, type Peer, type Peers } from '../remote/run-on-host.js';
 import type { FleetReply } from './fleet-messages.js';
 import { COMPONENT_RULES, type Declaration } from './rollout.js';
-import type { Specification } from './specification.js';
 
-interface Parts {
-  readonly engine: Engine;
-  readonly rollouts: RolloutExecutor;
-  readonly specification: Specification;
+interface Parts extends Pick<AgentParts, 'engine' | 'rollouts' | 'specification'>, Peers {
   readonly store: StoreClient;
   readonly gossip: Gossip;
   readonly processDriver: () => ProcessDriver;
@@ -47,21 +42,19 @@ export class FleetRollouts {
   readonly #parts: Parts;
   readonly #host: string;
   readonly #config: AgentConfig;
-  readonly #network: Network;
   readonly #isOn: boolean;
   readonly #follower: FleetFollower;
   readonly #controller: FleetController;
 
   constructor(config: AgentConfig, platform: AgentPlatform, parts: Parts) {
     const { gossip, dataDir } = config;
-    const { runtime, secret, tls } = platform;
+    const { runtime, secret } = platform;
     const { engine, rollouts, specification, store, processDriver } = parts;
     const host = gossip?.host ?? platform.hostName;
     this.#platform = platform;
     this.#parts = parts;
     this.#host = host;
     this.#config = config;
-    this.#network = tls === undefined ? runtime.network : secureNetwork(tls, runtime.log);
     this.#isOn = gossip?.remoteCommands === true && specification.path !== undefined;
     this.#follower = new FleetFollower({
       ...{ clock: runtime.clock, host, dataDir, rollouts, journal: specification, driver: processDriver },
@@ -153,7 +146,7 @@ export class FleetRollouts {
     const { engine, gossip } = this.#parts;
     const { controller } = engine.status();
     const host = gossip.members.find(({ name }) => name === controller?.observer)?.host;
-    if (host === undefined || !this.#addresses.has(host)) return undefined;
+    if (host === undefined) return undefined;
     try {
       return (await this.#call(host, (peer) => peer.call('fleet-change', { request })))?.reply;
     } catch (error) {
@@ -172,33 +165,26 @@ export class FleetRollouts {
   }
 
   #call<Answer>(host: string, ask: (peer: Peer) => Promise<Answer>): Promise<Answer> {
-    const { runtime, secret } = this.#platform;
-    const { clock, random } = runtime;
-    const address = this.#addresses.get(host);
-    if (address === undefined) return Promise.reject(new AgentError('not-running', 'it was removed from the fleet'));
+    const { clock } = this.#platform.runtime;
+    const peer = this.#parts.peerOf(host);
     return new Promise((resolve, reject) => {
       const check = (): void => {
         if (this.#hosts().some(({ name, isHeard }) => name === host && isHeard)) timer = clock.after(CHECK_CALL_EVERY_MS, check);
         else reject(new AgentError('not-running', 'its agent does not answer'));
       };
       let timer = clock.after(CHECK_CALL_EVERY_MS, check);
-      ask(peerOver({ clock, random, secret, network: this.#network }, address))
+      ask(peer)
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
   }
 
-  /** The addresses of all agents by host, in the order of the file. */
-  get #addresses(): ReadonlyMap<string, string> {
-    return new Map(Object.entries(this.#config.gossip?.names ?? {}).map(([address, name]) => [name, address]));
-  }
-
   #hosts(): readonly KnownHost[] {
     const others = this.#parts.gossip.hosts();
-    return [...this.#addresses.keys()].map((name) => {
+    return [...addressesIn(this.#config).keys()].map((name) => {
       if (name === this.#host) return { name, isHeard: true, report: this.report() };
-      const { ageMs = Number.POSITIVE_INFINITY, hasLeft, report } = others.find((each) => each.name === name) ?? {};
-      return { name, isHeard: ageMs <= FRESH_MS && hasLeft !== true && report !== undefined, report: report?.declaration };
+      const host = others.find((each) => each.name === name);
+      return { name, isHeard: host !== undefined && isReporting(host), report: host?.report?.declaration };
     });
   }
 

@@ -22,17 +22,18 @@ export const opensCommand = (frame: Uint8Array): boolean =>
 
 export type Message = v.InferOutput<typeof MESSAGE>;
 
-const ID = v.optional(v.number());
+/** Version 0.3.0 has one request in each session, and names no id. */
+export const ONLY_REQUEST = 1;
+const ID = v.optional(v.number(), ONLY_REQUEST);
 const MESSAGE = v.variant('kind', [
   // Older agents take only arguments, and leave `takesCalls` out.
   v.object({ kind: v.literal('ready'), takesCalls: v.optional(v.boolean()) }),
   v.object({ kind: v.literal('alive') }),
-  // An agent of 0.3.0 answers one call in each session, and names no id.
   v.object({ kind: v.literal('call'), id: ID, command: v.unknown() }),
   v.object({ kind: v.literal('result'), id: ID, result: v.unknown() }),
   v.object({ kind: v.literal('error'), id: ID, text: v.string() }),
   v.object({ kind: v.literal('event'), event: v.any() }),
-  v.object({ kind: v.literal('run'), words: v.pipe(v.array(v.string()), v.readonly()), origin: ORIGIN }),
+  v.object({ kind: v.literal('run'), words: v.array(v.string()), origin: ORIGIN }),
   v.object({ kind: v.literal('output'), stream: v.picklist(['stdout', 'stderr']), text: v.string() }),
   v.object({ kind: v.literal('exit'), code: v.number() }),
 ]);
@@ -61,7 +62,7 @@ export class Channel {
     this.#receiving = new Sealer(secret, nonces, own === 'dialler' ? 'listener' : 'dialler');
   }
 
-  send(message: Message): void {
+  send(message: v.InferInput<typeof MESSAGE>): void {
     this.#session.send(this.#sending.seal(utf8Encode(JSON.stringify(message))));
   }
 

@@ -1,8 +1,8 @@
 // Serves the other hosts, if the fleet has `remoteCommands`. Their commands go to `dispatch`, as those of the control socket do.
 import type { Readable } from 'node:stream';
 import { type ClusterSecret, messageOf } from '@reknit/base';
-import type { Runtime, Session, SessionHandlers, Timer } from '@reknit/runtime';
-import { type CommandSession, type CommandTarget, openSession } from '../commands/session.js';
+import type { Runtime, Session, SessionHandlers } from '@reknit/runtime';
+import { type CommandTarget, openSession } from '../commands/session.js';
 import type { FromAgent } from '../control-protocol.js';
 import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
@@ -10,7 +10,7 @@ import { startWithArguments } from './arguments.js';
 import { Channel, type Message, NAMES_MARK } from './channel.js';
 import { type Job, type JobOptions, startTask } from './jobs.js';
 
-export interface CommandServerOptions extends CommandTarget, JobOptions {
+interface CommandServerOptions extends CommandTarget, JobOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'random' | 'log'>;
   readonly secret: ClusterSecret;
   /** With this it refuses all sessions but those that ask for `names`. */
@@ -37,7 +37,7 @@ const NO_EVENTS: CommandTarget['events'] = { follow: () => () => undefined };
 
 export function commandServer(options: CommandServerOptions): CommandServer {
   const { clock } = options.runtime;
-  const running = new Set<Job>();
+  const running = new Set<Session>();
   const downs = new Set<Session>();
   const afterDown = (exit: () => void, deadline: number): void => {
     if (downs.size === 0 || clock.now() >= deadline) exit();
@@ -48,110 +48,84 @@ export function commandServer(options: CommandServerOptions): CommandServer {
       const asksForNames = opening[NONCE_BYTES] === NAMES_MARK;
       if (!asksForNames && options.takesNoCommands === true) return undefined;
       const served = asksForNames ? { ...options, takesNoCommands: true, dispatch: options.names, events: NO_EVENTS } : options;
-      return new PeerSession(served, { running, downs }, session, opening.slice(0, NONCE_BYTES));
+      return servePeer(served, { running, downs }, session, opening.slice(0, NONCE_BYTES));
     },
     afterDown: (exit) => afterDown(exit, clock.now() + DOWN_TOLD_WITHIN_MS),
   };
 }
 
-interface UnderWay {
-  readonly running: Set<Job>;
-  /** The open sessions whose command is `down`. */
-  readonly downs: Set<Session>;
-}
+/** The sessions whose job runs, and the open ones whose command is `down`. */
+type UnderWay = Readonly<Record<'running' | 'downs', Set<Session>>>;
 
-class PeerSession implements SessionHandlers {
-  readonly #options: CommandServerOptions;
-  readonly #running: Set<Job>;
-  readonly #downs: Set<Session>;
-  readonly #session: Session;
-  readonly #channel: Channel;
-  readonly #deadline: Timer;
-  readonly #commands: CommandSession;
-  #job: Job | undefined;
-  #isClosed = false;
+function servePeer(options: CommandServerOptions, underWay: UnderWay, session: Session, dialler: Uint8Array): SessionHandlers {
+  const { running, downs } = underWay;
+  const { clock, random, log } = options.runtime;
+  const listener = random.bytes(NONCE_BYTES);
+  const channel = new Channel(session, { clock, secret: options.secret }, { dialler, listener }, 'listener');
+  const deadline = clock.after(REQUEST_WITHIN_MS, () => session.close());
+  const commands = openSession(options, 'peer', answer, (task) => runJob(() => startTask(task, options)));
+  let job: Job | undefined;
+  let isClosed = false;
 
-  constructor(options: CommandServerOptions, { running, downs }: UnderWay, session: Session, dialler: Uint8Array) {
-    const { clock, random } = options.runtime;
-    const listener = random.bytes(NONCE_BYTES);
-    this.#options = options;
-    this.#running = running;
-    this.#downs = downs;
-    this.#session = session;
-    this.#channel = new Channel(session, { clock, secret: options.secret }, { dialler, listener }, 'listener');
-    this.#deadline = clock.after(REQUEST_WITHIN_MS, () => session.close());
-    this.#commands = openSession(
-      options,
-      'peer',
-      (answer) => this.#answer(answer),
-      (task) => this.#runJob(() => startTask(task, options)),
-    );
-    session.send([listener]);
-    this.#channel.send({ kind: 'ready', takesCalls: true });
-  }
-
-  onFrame(frame: Uint8Array): void {
-    const message = this.#channel.open(frame);
-    if (message?.kind === 'alive') return;
-    this.#deadline.cancel();
-    if (message?.kind === 'run' && this.#options.takesNoCommands !== true) return void this.#run(message);
-    if (message?.kind !== 'call') return this.#session.close();
-    if (Object(message.command).kind === 'stop-all' && this.#options.takesNoCommands !== true) this.#downs.add(this.#session);
-    void this.#commands.answer(message.id ?? 1, message.command);
-  }
-
-  /** Like Ctrl-C, this ends only the command. The agent goes on with what it was asked to do. */
-  onClose(): void {
-    this.#isClosed = true;
-    this.#downs.delete(this.#session);
-    this.#deadline.cancel();
-    this.#channel.end();
-    this.#commands.end();
-    this.#job?.kill();
-  }
-
-  #answer({ id, result, error, event }: FromAgent): void {
+  function answer({ id, result, error, event }: FromAgent): void {
     if (event === undefined)
-      this.#channel.send(error === undefined ? { kind: 'result', id, result } : { kind: 'error', id, text: error });
-    else if (this.#session.bufferedBytes > BUFFERED_BYTES_MAX) this.#session.close();
-    else this.#channel.send({ kind: 'event', event });
+      channel.send(error === undefined ? { kind: 'result', id, result } : { kind: 'error', id, text: error });
+    else if (session.bufferedBytes > BUFFERED_BYTES_MAX) session.close();
+    else channel.send({ kind: 'event', event });
   }
 
   /** The caller closes the session. Closing it here could reset the connection before the last frames are read. */
-  async #run({ words, origin }: Extract<Message, { readonly kind: 'run' }>): Promise<void> {
-    const { runtime, host } = this.#options;
-    runtime.log.log('info', `runs "reknit ${words[0]}" for ${origin.by}`, { from: this.#session.remoteAddress });
-    if (words[0] === 'down') this.#downs.add(this.#session);
-    const code = await this.#runJob(() => startWithArguments(words, origin, this.#options)).catch((error: unknown) => {
-      this.#channel.send({
-        kind: 'output',
-        stream: 'stderr',
-        text: `reknit: ${host} cannot run the command: ${messageOf(error)}\n`,
-      });
+  async function run({ words, origin }: Extract<Message, { readonly kind: 'run' }>): Promise<void> {
+    log.log('info', `runs "reknit ${words[0]}" for ${origin.by}`, { from: session.remoteAddress });
+    if (words[0] === 'down') downs.add(session);
+    const code = await runJob(() => startWithArguments(words, origin, options)).catch((error: unknown) => {
+      const text = `reknit: ${options.host} cannot run the command: ${messageOf(error)}\n`;
+      channel.send({ kind: 'output', stream: 'stderr', text });
       return 1;
     });
-    this.#channel.send({ kind: 'exit', code });
+    channel.send({ kind: 'exit', code });
   }
 
-  async #runJob(start: () => Job): Promise<number> {
-    if (this.#running.size >= RUNNING_MAX || this.#job !== undefined)
-      throw new Error('too many commands are already running; try again later');
-    const job = start();
-    this.#job = job;
-    this.#running.add(job);
-    for (const name of ['stdout', 'stderr'] as const) if (job[name]) this.#relay(name, job[name]);
-    return await job.ended.finally(() => this.#running.delete(job));
+  async function runJob(start: () => Job): Promise<number> {
+    if (running.size >= RUNNING_MAX || job !== undefined) throw new Error('too many commands are running; try again later');
+    job = start();
+    running.add(session);
+    for (const name of ['stdout', 'stderr'] as const) if (job[name]) relay(name, job[name]);
+    return await job.ended.finally(() => running.delete(session));
   }
 
-  #relay(name: 'stdout' | 'stderr', stream: Readable): void {
+  function relay(name: 'stdout' | 'stderr', stream: Readable): void {
     const resumeOnceSent = (): void => {
-      if (this.#isClosed || this.#session.bufferedBytes <= BUFFERED_BYTES_MAX) return void stream.resume();
+      if (isClosed || session.bufferedBytes <= BUFFERED_BYTES_MAX) return void stream.resume();
       stream.pause();
-      this.#options.runtime.clock.after(DRAIN_POLL_MS, resumeOnceSent);
+      clock.after(DRAIN_POLL_MS, resumeOnceSent);
     };
     stream.setEncoding('utf8').on('data', (text: string) => {
-      this.#channel.send({ kind: 'output', stream: name, text });
+      channel.send({ kind: 'output', stream: name, text });
       resumeOnceSent();
     });
   }
+
+  session.send([listener]);
+  channel.send({ kind: 'ready', takesCalls: true });
+  return {
+    onFrame(frame) {
+      const message = channel.open(frame);
+      if (message?.kind === 'alive') return;
+      deadline.cancel();
+      if (message?.kind === 'run' && options.takesNoCommands !== true) return void run(message);
+      if (message?.kind !== 'call') return session.close();
+      if (Object(message.command).kind === 'stop-all' && options.takesNoCommands !== true) downs.add(session);
+      void commands.answer(message.id, message.command);
+    },
+    /** Like Ctrl-C, this ends only the command. The agent goes on with what it was asked to do. */
+    onClose() {
+      isClosed = true;
+      downs.delete(session);
+      deadline.cancel();
+      channel.end();
+      commands.end();
+      job?.kill();
+    },
+  };
 }
