@@ -23,7 +23,6 @@ const restartLater = command({
   result: OPERATION,
   callers: ['socket', 'peer'],
   runsOn: 'subject-host',
-  changes: true,
   handle: ({ subject, inMs, isRefused }, { operations, engine, runtime }) =>
     operations.start('the restart', async (report) => {
       if (!isRefused) report({ message: 'waiting', checkpoint: inMs === LONG_MS ? { kind: 'restart-later' } : undefined });

@@ -1,7 +1,7 @@
 // The entries of the command table for the backup of a database. Each starts a long operation, whose `result` is the engine's.
 import type { Engine } from '@reknit/recovery';
 import * as v from 'valibot';
-import { command } from './entry.js';
+import { command, query } from './entry.js';
 import { flag, number, oneOf, text } from './fields.js';
 import { OPERATION, type Work } from './long-operations.js';
 
@@ -46,19 +46,17 @@ const RESTORE = command({
   result: OPERATION,
   callers: ['socket', 'peer'],
   runsOn: 'component-host',
-  changes: true,
   handle: (request, { engine, operations }) =>
     operations.start(`the restore of ${request.component}`, restoring(engine, request)),
   resume: (request: Request, { engine }) => restoring(engine, request),
 });
 
 export const DATABASE_BACKUP_COMMANDS = {
-  'database-backup': command({
+  'database-backup': query({
     input: v.object({ component: text(), job: oneOf(['now', 'new-place', 'verify', 'list']) }),
     result: OPERATION,
     callers: ['socket', 'peer'],
     runsOn: 'component-host',
-    changes: false,
     handle: ({ component, job }, { engine, operations }) =>
       operations.start(`the backup job of ${component}`, async (report) => ({
         result: await engine.backupOf(component).order(job, (message) => report({ message })),

@@ -62,7 +62,7 @@ export interface Dashboard {
   readonly readLogs: ReadLogs;
 }
 
-export interface FleetCommands {
+interface FleetCommands {
   request(request: FleetRequest): Promise<FleetReply>;
   lead(request: FleetRequest): Promise<FleetReply | undefined>;
   answer(order: HostOrder): Promise<object>;
@@ -116,6 +116,17 @@ export interface CommandEntry<Input = object, Result extends v.GenericSchema = v
   resume?(checkpoint: never, context: AgentParts): Work;
 }
 
-/** Infers the types of the handler from the schemas. */
-export const command = <Input, Result extends v.GenericSchema>(entry: CommandEntry<Input, Result>): CommandEntry<Input, Result> =>
-  entry;
+type Definition<Input, Result extends v.GenericSchema> = Omit<CommandEntry<Input, Result>, 'runsOn' | 'changes'> &
+  Partial<Pick<CommandEntry, 'runsOn'>>;
+
+/** Infers the types of the handler from the schemas. Without `runsOn` it runs on the host that is asked. */
+export const command = <Input, Result extends v.GenericSchema>(
+  entry: Definition<Input, Result>,
+): CommandEntry<Input, Result> => ({
+  runsOn: 'any-host',
+  changes: true,
+  ...entry,
+});
+
+/** A command that changes nothing. */
+export const query: typeof command = (entry) => ({ ...command(entry), changes: false });

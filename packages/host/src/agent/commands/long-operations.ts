@@ -71,7 +71,9 @@ export class LongOperations {
       const { name, latest, checkpoint } = record;
       const tracked: Tracked = { ...record, readers: new Set() };
       const interrupted: Work = () =>
-        Promise.reject(new Error(`the agent has exited during ${name}; if it is still needed, ask for it again`));
+        Promise.reject(
+          new Error(`the agent has exited during ${name}; check its effect with  reknit status  before you repeat it`),
+        );
       this.#kept.set(latest.id, tracked);
       if (latest.state === 'running')
         void this.#run(checkpoint ? (report) => workAfter(checkpoint)(report) : interrupted, tracked);

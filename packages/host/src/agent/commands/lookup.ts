@@ -22,3 +22,16 @@ export function requireSubject(engine: Engine, subject: string | undefined): voi
   if (subject === undefined || names.includes(subject)) return;
   throw new AgentError('refused', `no component "${subject}" is known here; there are ${names.join(', ')}`);
 }
+
+const WHY_ABSENT = {
+  dashboard: 'this agent serves no dashboard',
+  fleetRollouts: 'this host is in no fleet',
+  moves: 'this host is in no fleet, so its instances have nowhere to move',
+  roster: 'this agent was started without  fleet.remoteCommands: true',
+};
+
+/** Returns a part that not every agent has. */
+export function partOf<Parts, Name extends keyof Parts & keyof typeof WHY_ABSENT>(parts: Parts, name: Name) {
+  if (parts[name] === undefined) throw new AgentError('refused', WHY_ABSENT[name]);
+  return parts[name]!;
+}

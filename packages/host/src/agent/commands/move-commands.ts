@@ -1,9 +1,7 @@
-// The entries of the command table that move instances between hosts, or stop them for `down --fleet`.
-import type { Engine, MoveRequests } from '@reknit/recovery';
 import * as v from 'valibot';
-import { AgentError } from '../agent-error.js';
-import { command } from './entry.js';
+import { command, query } from './entry.js';
 import { flag, list, oneOf, text, texts } from './fields.js';
+import { partOf } from './lookup.js';
 
 export const MOVE_STEP = v.object({
   subject: text(),
@@ -32,43 +30,33 @@ export const MOVE_COMMANDS = {
     input: HOST_ORDER,
     result: REPORT,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: true,
-    handle: (order, { engine }) => movesOf(engine).drain(order),
+    handle: (order, { engine }) => partOf(engine, 'moves').drain(order),
   }),
   'undrain-host': command({
     input: HOST_ORDER,
     result: v.object({ host: text(), wasDrained: flag() }),
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: true,
-    handle: (order, { engine }) => movesOf(engine).undrain(order),
+    handle: (order, { engine }) => partOf(engine, 'moves').undrain(order),
   }),
   /** Answers once the store has each move. Follow them with `moves`. */
   rebalance: command({
     input: v.object(ORDER),
     result: REPORT,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: true,
-    handle: (order, { engine }) => movesOf(engine).rebalance(order),
+    handle: (order, { engine }) => partOf(engine, 'moves').rebalance(order),
   }),
   /** Brings a report up to date. Any agent can, also after a restart. */
-  moves: command({
+  moves: query({
     input: REPORT,
     result: REPORT,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: false,
-    handle: (report, { engine }) => movesOf(engine).follow(report),
+    handle: (report, { engine }) => partOf(engine, 'moves').follow(report),
   }),
   /** Says what `stop-all` would hand over. */
-  'plan-stop': command({
+  'plan-stop': query({
     input: v.object({}),
     result: list(MOVE_STEP),
     callers: ['socket', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
     handle: async (_, { engine }) => (await engine.moves?.planStop()) ?? [],
   }),
   /** Stops the instances of a component on this host until an agent starts again. `stop-all` is expected to follow. */
@@ -76,8 +64,6 @@ export const MOVE_COMMANDS = {
     input: v.object({ component: NAME, by: NAME }),
     result: v.object({ remaining: texts() }),
     callers: ['socket', 'peer'],
-    runsOn: 'any-host',
-    changes: true,
     async handle({ component, by }, { engine, rollouts }) {
       rollouts.interrupt();
       const subjects = (engine.hostReport()?.subjects ?? []).flatMap((each) =>
@@ -88,8 +74,3 @@ export const MOVE_COMMANDS = {
     },
   }),
 };
-
-function movesOf({ moves }: Engine): MoveRequests {
-  if (moves === undefined) throw new AgentError('refused', 'this host is in no fleet, so its instances have nowhere to move');
-  return moves;
-}

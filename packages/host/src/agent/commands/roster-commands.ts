@@ -2,17 +2,16 @@
 import * as v from 'valibot';
 import { AgentError } from '../agent-error.js';
 import { ROSTER } from '../roster/roster.js';
-import { type Context, command } from './entry.js';
+import { command, query } from './entry.js';
 import { number, oneOf, text } from './fields.js';
+import { partOf } from './lookup.js';
 
 export const ROSTER_COMMANDS = {
-  roster: command({
+  roster: query({
     input: v.object({}),
     result: ROSTER,
     callers: ['socket', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
-    handle: (_, context) => keeperOf(context).current,
+    handle: (_, context) => partOf(context, 'roster').current,
   }),
   /** Answers once this host has the change. `forget` deletes what the store has about a host that is no longer in the roster. */
   'change-roster': command({
@@ -24,10 +23,8 @@ export const ROSTER_COMMANDS = {
     }),
     result: ROSTER,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: true,
     async handle({ change, ...order }, context) {
-      const [keeper, { name }] = [keeperOf(context), order.host];
+      const [keeper, { name }] = [partOf(context, 'roster'), order.host];
       if (change !== 'forget') return keeper.change({ change, ...order });
       if (keeper.current.hosts.some((each) => each.name === name))
         throw new AgentError('refused', `host ${name} is in the fleet`);
@@ -36,8 +33,3 @@ export const ROSTER_COMMANDS = {
     },
   }),
 };
-
-function keeperOf({ roster }: Context): NonNullable<Context['roster']> {
-  if (roster === undefined) throw new AgentError('refused', 'this agent was started without  fleet.remoteCommands: true');
-  return roster;
-}

@@ -14,12 +14,12 @@ import { areMemberAnswers } from '../gossip/health-message.js';
 import { stopHost } from '../stop-host.js';
 import { markStopping } from '../stop-mark.js';
 import { DATABASE_BACKUP_COMMANDS } from './database-backup.js';
-import { type ActionRequest, type AgentParts, type Context, command, type Dashboard, type FleetCommands } from './entry.js';
+import { type ActionRequest, command, query } from './entry.js';
 import { anyObject, flag, list, number, oneOf, texts } from './fields.js';
 import { INCIDENT } from './incident-schema.js';
 import { LOG_LINES, LOG_QUERY } from './log-lines.js';
 import { OPERATION } from './long-operations.js';
-import { findIncident, requireSubject } from './lookup.js';
+import { findIncident, partOf, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
 import {
   APPLY_ANSWER,
@@ -54,24 +54,20 @@ const STOP_AFTER_ANSWER_MS = 50;
 
 export const COMMANDS = {
   /** `withEvidence` adds all that the conditions are derived from, and makes the agent read from the store once more. */
-  status: command({
+  status: query({
     input: v.object({ withEvidence: v.exactOptional(flag()) }),
     result: STATUS,
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
     async handle({ withEvidence }, { engine, runtime, specification, describe }) {
       const evidence = withEvidence === true ? await engine.freshEvidence() : undefined;
       return { ...engine.status(), process: runtime.processes.self, declaration: specification.report, evidence, ...describe() };
     },
   }),
   /** Another host checks a command against this, as a command on this host does against the agent's file. */
-  declaration: command({
+  declaration: query({
     input: v.object({}),
     result: anyObject() as v.GenericSchema<Declared>,
     callers: ['peer'],
-    runsOn: 'any-host',
-    changes: false,
     handle: (_, { config: { dataDir, nodes }, specification: { declaration } }) => ({
       dataDir,
       nodes: nodes.map(({ name }) => ({ name })),
@@ -83,34 +79,27 @@ export const COMMANDS = {
     input: v.object({ name: TEXT, input: v.unknown(), by: TEXT }),
     result: v.object({ code: number() }),
     callers: ['peer'],
-    runsOn: 'any-host',
-    changes: true,
     handle: async (request, { runTask }) => ({ code: await runTask!(request) }),
   }),
   /** The oldest comes first. */
-  incidents: command({
+  incidents: query({
     input: v.object({}),
     result: list(INCIDENT),
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
     handle: (_, { engine }) => engine.incidents(),
   }),
-  incident: command({
+  incident: query({
     input: v.object({ id: TEXT }),
     result: INCIDENT,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
-    changes: false,
     handle: ({ id }, { engine }) => findIncident(engine.incidents(), id),
   }),
   /** With the members' answers its conditions are those of `reknit status`. */
-  why: command({
+  why: query({
     input: v.object({ subject: v.optional(TEXT), answers: v.optional(v.custom<MemberAnswers>(areMemberAnswers)) }),
     result: WHY,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: false,
     async handle({ subject, answers }, { engine, withVotes }) {
       await engine.freshEvidence();
       if (subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(answers), subject ?? '').length === 0)
@@ -125,7 +114,6 @@ export const COMMANDS = {
     result: v.object({ outcome: STOP_OUTCOME }),
     callers: ['socket', 'peer'],
     runsOn: 'subject-host',
-    changes: true,
     async handle({ subject, forMs, by }, { engine, caller, config }) {
       if (caller === 'peer' && config.nodes.some(({ name }) => name === subject))
         throw new AgentError('refused', `${subject} is a member of the store, which only its own host can stop`);
@@ -138,7 +126,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'subject-host',
-    changes: true,
     handle: async (order, { engine }) => ({ incident: await engine.restart(order.subject, order) }),
   }),
   /** `repair` fetches its data again from its peers. `replace` lets a spare take its place. */
@@ -147,7 +134,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'peer'],
     runsOn: 'subject-host',
-    changes: true,
     handle: async (order, { engine }) => ({ incident: await engine.mend(order.subject, order) }),
   }),
   /** The subject reads its configuration again and is verified. */
@@ -156,7 +142,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'peer'],
     runsOn: 'subject-host',
-    changes: true,
     handle: async ({ subject, by }, { engine }) => ({
       incident: await engine.mend(subject, { action: 'reload', by, force: false }),
     }),
@@ -167,7 +152,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
-    changes: true,
     handle: async (answer, { engine }) => ({ incident: await engine.approve(answer.id, answer) }),
   }),
   reject: command({
@@ -175,7 +159,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
-    changes: true,
     handle: ({ id, by, reason }, { engine }) => ({ incident: engine.reject(id, { by }, reason) }),
   }),
   /** Stops the pages for this incident. */
@@ -184,7 +167,6 @@ export const COMMANDS = {
     result: WITH_INCIDENT,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'incident-host',
-    changes: true,
     handle: ({ id, by }, { engine }) => ({ incident: engine.acknowledge(id, by) }),
   }),
   /** `declared` returns to the mode in the component's file. `until` ends a maintenance, in wall-clock milliseconds. */
@@ -193,7 +175,6 @@ export const COMMANDS = {
     result: v.object({ modes: list(MODE) }),
     callers: ['socket', 'peer'],
     runsOn: 'component-host',
-    changes: true,
     handle: (input, { engine }) =>
       onceShared(engine, { modes: engine.setMode({ ...input, mode: modeOf(input.mode, input.until) }) }),
   }),
@@ -203,7 +184,6 @@ export const COMMANDS = {
     result: PAUSES,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',
-    changes: true,
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.pause(input) }),
   }),
   resume: command({
@@ -211,7 +191,6 @@ export const COMMANDS = {
     result: PAUSES,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',
-    changes: true,
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.resume(input) }),
   }),
   /** Answers once the declaration is durable. The agent then works towards it. */
@@ -225,8 +204,6 @@ export const COMMANDS = {
     }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    runsOn: 'any-host',
-    changes: true,
     async handle(request, { specification, rollouts }) {
       const declaration = parseDeclaration(request.declaration);
       specification.requireWritable();
@@ -238,12 +215,10 @@ export const COMMANDS = {
     input: v.object({ by: TEXT }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    runsOn: 'any-host',
-    changes: true,
     async handle({ by }, context) {
       const { rollout } = context.specification.record;
       if (rollout?.isOfFleet !== true || !isUnderWay(rollout)) return await context.rollouts.cancel(by);
-      const reply = await fleetOf(context).request({ kind: 'cancel', by });
+      const reply = await partOf(context, 'fleetRollouts').request({ kind: 'cancel', by });
       if ('loop' in reply) throw new AgentError('refused', reply.loop);
       return { revision: reply.revision, changes: reply.changes, newPorts: [], rollout: reply.rollout ?? rollout };
     },
@@ -253,10 +228,8 @@ export const COMMANDS = {
     input: v.object({ request: FLEET_REQUEST }),
     result: v.object({ reply: v.optional(anyObject() as v.GenericSchema<FleetReply>) }),
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'any-host',
-    changes: true,
     handle: async ({ request }, context) => ({
-      reply: await (context.caller === 'peer' ? fleetOf(context).lead(request) : fleetOf(context).request(request)),
+      reply: await partOf(context, 'fleetRollouts')[context.caller === 'peer' ? 'lead' : 'request'](request),
     }),
   }),
   /** What the controller asks of each host in such a rollout. */
@@ -264,26 +237,20 @@ export const COMMANDS = {
     input: v.object({ order: HOST_ORDER }),
     result: anyObject(),
     callers: ['peer'],
-    runsOn: 'any-host',
-    changes: true,
-    handle: ({ order }, context) => fleetOf(context).answer(order),
+    handle: ({ order }, context) => partOf(context, 'fleetRollouts').answer(order),
   }),
   /** Restarts its instances on this host one by one, as a rollout. */
   'restart-component': command({
     input: v.object({ component: TEXT, by: TEXT }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    runsOn: 'any-host',
-    changes: true,
     handle: ({ component, by }, { rollouts }) => rollouts.restart(component, by),
   }),
   /** Answers as soon as the report's sequence differs from `after`, so at once for 0. */
-  rollout: command({
+  rollout: query({
     input: v.object({ after: number() }),
     result: ROLLOUT_REPORT,
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
     handle: ({ after }, { specification }) => specification.reportAfter(after),
   }),
   /** `to` is a host or an instance. The answer comes once the new primary has verified a write. */
@@ -292,7 +259,6 @@ export const COMMANDS = {
     result: SWITCHOVER,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',
-    changes: true,
     handle: (order, { engine }) => engine.switchover(order),
   }),
   ...DATABASE_BACKUP_COMMANDS,
@@ -301,29 +267,23 @@ export const COMMANDS = {
     input: v.object({ store: parsedByHandler<ExistingEtcd>() }),
     result: v.object({ isInUse: flag() }),
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: true,
     handle({ store }, { useStore }) {
       useStore(parseStore(store));
       return { isInUse: true };
     },
   }),
   /** Returns a sentence for each variable or file of these entries that the agent cannot use. It sends nothing. */
-  'check-pages': command({
+  'check-pages': query({
     input: v.object({ pages: PAGES }),
     result: v.object({ problems: texts(), knowsFormats: v.optional(flag()) }),
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: false,
     handle: async (input, { pages }) => ({ problems: await pages.findProblems(parsePages(input.pages)), knowsFormats: true }),
   }),
   /** Sends a test page through these channels, or else through the declared ones. */
-  'test-pages': command({
+  'test-pages': query({
     input: v.object({ by: TEXT, pages: v.optional(PAGES) }),
     result: PAGES_TEST,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: false,
     async handle(input, { specification, pages }) {
       const declared = specification.declaration.pages;
       const tested = parsePages(input.pages ?? declared);
@@ -331,43 +291,36 @@ export const COMMANDS = {
     },
   }),
   /** Issues a token for the dashboard. */
-  dashboard: command({
+  dashboard: query({
     input: v.object({ by: TEXT, access: oneOf(['act', 'read']) }),
     result: DASHBOARD_LOGIN,
     callers: ['socket'],
-    runsOn: 'any-host',
-    changes: false,
-    handle: ({ by, access }, context) => dashboardOf(context).logIn(by, access),
+    handle: ({ by, access }, context) => partOf(context, 'dashboard').logIn(by, access),
   }),
-  'log-lines': command({
+  'log-lines': query({
     input: v.object({ query: LOG_QUERY }),
     result: LOG_LINES,
     callers: ['peer'],
-    runsOn: 'any-host',
-    changes: false,
-    handle: ({ query }, context) => dashboardOf(context).readLogs(query),
+    handle: (input, context) => partOf(context, 'dashboard').readLogs(input.query),
   }),
   /** Starts an action of the dashboard as a long operation. */
   act: command({
     input: v.object({ action: v.unknown(), by: TEXT, isFollowed: v.exactOptional(flag()) }),
     result: OPERATION,
     callers: ['page', 'peer'],
-    runsOn: 'any-host',
-    changes: true,
     async handle(request, context) {
-      const { name, work } = await dashboardOf(context).prepareAction(request, context.caller);
+      const { name, work } = await partOf(context, 'dashboard').prepareAction(request, context.caller);
       return await context.operations.start(name, work);
     },
     resume: (request: ActionRequest, parts) => async (report) =>
-      (await dashboardOf(parts).prepareAction(request, 'page')).work(report),
+      (await partOf(parts, 'dashboard').prepareAction(request, 'page')).work(report),
   }),
   /** Answers as soon as the operation's sequence differs from `after`, or else after a few seconds. */
-  operation: command({
+  operation: query({
     input: v.object({ id: TEXT, after: number() }),
     result: OPERATION,
     callers: ['socket', 'page', 'viewer', 'peer', 'action'],
     runsOn: 'operation-host',
-    changes: false,
     handle: ({ id, after }, { operations }) => operations.read(id, after),
   }),
   ...MOVE_COMMANDS,
@@ -377,8 +330,6 @@ export const COMMANDS = {
     input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),
     result: v.object({ outcomes: v.record(v.string(), STOP_OUTCOME), moves: v.optional(list(MOVE_STEP)) }),
     callers: ['socket', 'peer'],
-    runsOn: 'any-host',
-    changes: true,
     async handle(request, { rollouts, engine, runtime, stop, caller, config }) {
       rollouts.interrupt();
       const result = await stopHost(engine, request);
@@ -390,12 +341,10 @@ export const COMMANDS = {
     },
   }),
   /** After this answer the transport sends the remembered events after this sequence, and then each new one. */
-  subscribe: command({
+  subscribe: query({
     input: v.object({ after: number() }),
     result: v.object({ subscribed: flag() }),
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'any-host',
-    changes: false,
     handle: () => ({ subscribed: true }),
   }),
 };
@@ -416,14 +365,4 @@ function modeOf(name: v.InferOutput<typeof MODE_NAME>, until: number | undefined
   if (name !== 'maintenance') return name;
   if (until === undefined) throw new AgentError('refused', 'a maintenance needs an end time');
   return { kind: name, until };
-}
-
-function fleetOf({ fleetRollouts }: Context): FleetCommands {
-  if (fleetRollouts === undefined) throw new AgentError('refused', 'this host is in no fleet');
-  return fleetRollouts;
-}
-
-function dashboardOf({ dashboard }: AgentParts): Dashboard {
-  if (dashboard === undefined) throw new AgentError('refused', 'this agent serves no dashboard');
-  return dashboard;
 }
