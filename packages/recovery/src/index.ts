@@ -257,6 +257,7 @@ export {
 } from './replication/generation.js';
 export { isShortLease } from './replication/lease.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
+export { isServing } from './serving.js';
 export {
   lacksMajority,
   type PlacedShard,

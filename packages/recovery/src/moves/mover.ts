@@ -4,9 +4,8 @@ import { type Millis, messageOf } from '@reknit/base';
 import type { SwitchoverOrder } from '../engine/replication/switchover-order.js';
 import { processOf } from '../engine/supervisor/contract.js';
 import type { HealthEvidence } from '../health/evidence.js';
-import { availabilitiesAmong, availabilityKey, drainKey, drainsAmong } from '../placement/closed-hosts.js';
 import type { Availability, Decisions, Drain, Move } from '../placement/move-record.js';
-import { activeMove, ownerOf, type Place } from '../placement/place.js';
+import { activeMove, availabilityKey, drainKey, ownerOf, type Place } from '../placement/place.js';
 import type { PlannedMoves } from '../placement/placement-control.js';
 import type { KnownPlace } from '../placement/placement-store.js';
 import type { Records } from '../placement/read-records.js';
@@ -91,14 +90,14 @@ export class Mover implements PlannedMoves {
     const { book, host, context } = this.parts;
     const { stage } = this.handover;
     const places = (): readonly Place[] => book.subjects.flatMap((subject) => book.get(subject)?.place ?? []);
-    const drain = drainsAmong(book.records).get(host);
+    const drain = book.hosts.drains.get(host);
     await this.#stateAvailability();
     const due = places().filter((place) => this.#isDue(place, drain !== undefined || stage !== undefined));
     for (const subject of this.#memories.keys())
       if (!due.some((each) => each.subject === subject)) this.#memories.delete(subject);
     this.isBusy = stage !== undefined && due.every((place) => activeMove(place) === undefined);
     if (due.length === 0 && drain === undefined) return this.handover.noteRound(stage, false);
-    const fleet = this.viewOf(book.records, places);
+    const fleet = this.viewOf(book.hosts.records, places);
     let isUnfinished = false;
     for (const { subject } of due) {
       const known = book.get(subject);
@@ -173,7 +172,7 @@ export class Mover implements PlannedMoves {
     const { book, host, hold, isChanging } = this.parts;
     const state: Availability = this.handover.stage !== undefined ? 'stopping' : isChanging() ? 'changing' : 'open';
     const lease = hold.session;
-    if (lease === undefined || (this.#statedIn === lease && availabilitiesAmong(book.records).get(host) === state)) return;
+    if (lease === undefined || (this.#statedIn === lease && book.hosts.availabilities.get(host)?.state === state)) return;
     // A store that refuses writes must not keep the rest of the round from running.
     const put: Write = { kind: 'put', key: availabilityKey(host), value: JSON.stringify({ state }), lease };
     if (await this.#commit([], [put]).catch(() => false)) this.#statedIn = lease;

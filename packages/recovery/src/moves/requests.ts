@@ -4,12 +4,13 @@
 import { messageOf, speaks, toHex } from '@reknit/base';
 import { RequestRefused } from '../engine/requests.js';
 import { isReporting } from '../health/evidence.js';
-import { availabilityKey, drainKey, drainsAmong } from '../placement/closed-hosts.js';
 import { RESTRAINTS_PREFIX } from '../placement/host-restraint.js';
 import type { MoveRequest } from '../placement/move-record.js';
 import {
   activeMove,
+  availabilityKey,
   decodePlace,
+  drainKey,
   encodePlace,
   hostKey,
   leaseKey,
@@ -59,7 +60,7 @@ export class MoveRequests {
 
   /** Lists the drained hosts, as the store last had them. */
   status(): { readonly drainedHosts?: readonly string[] } {
-    const drainedHosts = [...drainsAmong(this.#mover.parts.book.records).keys()];
+    const drainedHosts = [...this.#mover.parts.book.hosts.drains.keys()];
     return drainedHosts.length === 0 ? {} : { drainedHosts };
   }
 

@@ -4,7 +4,7 @@
 // A host that states nothing agrees with every other. An agent of version 0.1 states nothing, and must not stop moves
 // during an upgrade.
 import type { HostView } from '../recover/why-not.js';
-import { type Declaration, decodeHost, hostKey, type Movable, type Place, type Whereabouts } from './place.js';
+import type { Declaration, Movable, Place, Whereabouts } from './place.js';
 
 /** The declarations by host. Hosts that state nothing are absent. */
 export type Declarations = ReadonlyMap<string, Declaration>;
@@ -19,16 +19,6 @@ export const declarationOf = (movables: Iterable<Movable>): Declaration =>
       ...supersedes.map((old) => [supersededKey(old), null]),
     ]),
   );
-
-export function declarationsAmong(records: ReadonlyMap<string, { readonly value: string }>): Declarations {
-  const prefix = hostKey('');
-  return new Map(
-    [...records].flatMap(([key, { value }]) => {
-      const declares = key.startsWith(prefix) ? decodeHost(value)?.declares : undefined;
-      return typeof declares === 'object' && declares !== null ? [[key.slice(prefix.length), declares] as const] : [];
-    }),
-  );
-}
 
 export const mayDeclare = (declaration: Declaration | undefined, subject: string): boolean =>
   declaration === undefined || Object.hasOwn(declaration, subject);

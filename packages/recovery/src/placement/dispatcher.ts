@@ -14,13 +14,12 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';
 import type { Policy } from '../recover/actions.js';
 import type { CallOptions, Condition, KeyValue, StoreClient, Write } from '../store-client.js';
-import { declarationsAmong, lastHostOf } from './declarations.js';
-import { hasLostLease } from './hold-promises.js';
+import { lastHostOf } from './declarations.js';
 import { incidentOfLoss, incidentOfStranding, type Loss } from './host-gone.js';
-import { restraintsAmong } from './host-restraint.js';
-import { decodeHost, decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
+import { HostRecords } from './host-records.js';
+import { decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
 import { ORDER_MS, type PlannedMove, planMoves, type Stranded, strandedAmong } from './plan-moves.js';
-import { type Records, readRecords } from './read-records.js';
+import { readRecords } from './read-records.js';
 import { isUnfit } from './unfit-hosts.js';
 
 const ROUND_EVERY_MS: Millis = 1000;
@@ -65,8 +64,8 @@ export class Dispatcher {
   readonly term: Term;
   readonly #options: DispatcherOptions;
   readonly #call: CallOptions;
-  /** The records of the last round, by key. */
-  #read: Records = new Map();
+  /** The records of the last round. */
+  #read: HostRecords = new HostRecords();
   /** The monotonic time at which a round first read each record in its current state. */
   readonly #readAt: WeakMap<KeyValue, Millis> = new WeakMap();
   /** The monotonic time at which a round first found each host's hold gone. */
@@ -83,30 +82,29 @@ export class Dispatcher {
 
   /** True if it may run on several hosts. The host that takes it then finishes its open incident. */
   hasPlace(subject: string): boolean {
-    return this.#read.has(placeKey(subject));
+    return this.#read.records.has(placeKey(subject));
   }
 
   async #work(controllerEpoch: number): Promise<void> {
     await this.#look();
-    const places = [...this.#read.values()].flatMap(({ value }) => decodePlace(value) ?? []);
+    const places = [...this.#read.records.values()].flatMap(({ value }) => decodePlace(value) ?? []);
     const hosts = new Set(places.flatMap((place) => place.hosts));
-    const held = [...hosts].filter((host) => this.#read.has(hostKey(host)));
-    const open = held.filter((host) => decodeHost(this.#read.get(hostKey(host))?.value ?? '')?.left === undefined);
+    const held = new Set([...hosts].filter((host) => this.#read.isHeld(host)));
     const { clock, objectionTo, policyOf } = this.#options;
-    this.#noteMissing(hosts, new Set(held));
+    this.#noteMissing(hosts, held);
     const missingMs = (host: string): Millis => clock.now() - (this.#missingSince.get(host) ?? clock.now());
     const ageMs = ({ subject }: Place): Millis => this.#ageOf(placeKey(subject));
     const question = {
       places,
-      held: new Set(held),
-      open: new Set(open.filter((host) => !hasLostLease(host, this.#read))),
+      held,
+      open: new Set([...held].filter((host) => this.#read.hasAgent(host))),
       epoch: controllerEpoch,
       ageMs,
       missingMs,
       isUnfit: (place: Place, host: string) =>
         isUnfit(place, host, policyOf(place.subject)?.jobs ?? [], this.#options.hosts?.() ?? []),
-      restraints: restraintsAmong(this.#read),
-      declarations: declarationsAmong(this.#read),
+      restraints: this.#read.restraints,
+      declarations: this.#read.declarations,
     };
     const isDue = async (place: Place): Promise<boolean> =>
       objectionTo(place.subject) === undefined && !(await this.#livesOn(place));
@@ -114,7 +112,7 @@ export class Dispatcher {
     for (const stranded of strandedAmong(question))
       if (await isDue(stranded.place)) await this.#report(stranded, controllerEpoch);
     for (const place of places)
-      if (place.where.kind === 'at' && held.includes(place.where.host))
+      if (place.where.kind === 'at' && held.has(place.where.host))
         await this.#closeReport(place, place.where.host, controllerEpoch);
   }
 
@@ -131,7 +129,11 @@ export class Dispatcher {
     if (incident === undefined) {
       const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));
       const writes = [putPlace({ ...place, stranded: written.incident.id }), ...written.writes];
-      if (!(await election.commit(controllerEpoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
+      if (
+        !(await election.commit(controllerEpoch, [this.#read.unchanged(placeKey(place.subject)), ...written.when], writes))
+          .committed
+      )
+        return;
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason}`);
     }
@@ -145,14 +147,10 @@ export class Dispatcher {
     const { election, stamp } = this.#options;
     const open = await this.#open(incidentKey(stranded));
     const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is assigned to ${host} again` });
-    const when = [this.#unchanged(place), ...(open ? [{ key: incidentKey(stranded), modRevision: open.modRevision }] : [])];
+    const when = [this.#read.unchanged(placeKey(place.subject))];
+    if (open) when.push({ key: incidentKey(stranded), modRevision: open.modRevision });
     await election.commit(controllerEpoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
     this.#paged.delete(place.subject);
-  }
-
-  #unchanged({ subject }: Place): Condition {
-    const key = placeKey(subject);
-    return { key, modRevision: this.#read.get(key)?.modRevision ?? 0 };
   }
 
   #noteMissing(hosts: ReadonlySet<string>, held: ReadonlySet<string>): void {
@@ -168,12 +166,12 @@ export class Dispatcher {
   async #look(): Promise<void> {
     const { store, clock } = this.#options;
     const marks = await store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
-    this.#read = await readRecords(this.#options, marks, this.#read);
-    for (const record of this.#read.values()) if (!this.#readAt.has(record)) this.#readAt.set(record, clock.now());
+    this.#read = new HostRecords(await readRecords(this.#options, marks, this.#read.records));
+    for (const record of this.#read.records.values()) if (!this.#readAt.has(record)) this.#readAt.set(record, clock.now());
   }
 
   #ageOf(key: string): Millis {
-    const record = this.#read.get(key);
+    const record = this.#read.records.get(key);
     const readAt = record === undefined ? undefined : this.#readAt.get(record);
     return readAt === undefined ? 0 : this.#options.clock.now() - readAt;
   }
@@ -185,7 +183,7 @@ export class Dispatcher {
     const where = { kind: 'ordered', to, from, epoch: controllerEpoch, expiresAt: clock.wall() + ORDER_MS } as const;
     const order = lost === undefined ? {} : { order: { incident: lost.incident.id, step: 0, attempt: 1 }, refused: [from] };
     const when: readonly Condition[] = [
-      this.#unchanged(place),
+      this.#read.unchanged(placeKey(place.subject)),
       ...(isHostGone ? [{ key: hostKey(from), createRevision: 0 }] : []),
       ...(lost?.when ?? []),
     ];

@@ -62,7 +62,7 @@ export class HostPlacement implements PlacementControl {
   readonly #callbacks: HostPlacementCallbacks;
   planned: PlannedMoves | undefined;
   #movables: ReadonlyMap<string, Movable> = new Map();
-  readonly #book: PlacementStore;
+  readonly book: PlacementStore;
   readonly #leftovers: Leftovers;
   readonly #cover: WatchdogCover;
   /** The subjects that the engine was told to run, so that it is told of changes only. */
@@ -85,10 +85,10 @@ export class HostPlacement implements PlacementControl {
     this.promises = new HoldPromises(options, this.hold, { tell: callbacks.tell, onExtended: () => this.#mindHold() });
     this.#cover = new WatchdogCover(options.clock, callbacks.tell);
     this.publisher = new RestraintPublisher(options);
-    this.#book = new PlacementStore(options, this.hold);
+    this.book = new PlacementStore(options, this.hold);
     this.#leftovers = new Leftovers({
       ...options,
-      book: this.#book,
+      book: this.book,
       now: () => options.clock.now(),
       mayLiveHere: (subject) => this.#mayLiveHere(subject),
       tell: callbacks.tell,
@@ -144,7 +144,7 @@ export class HostPlacement implements PlacementControl {
 
   /** Returns undefined for a subject that is not movable here, whatever other hosts say of it. */
   #placeOf(subject: string): Place | undefined {
-    return this.isMovable(subject) ? this.#book.get(subject)?.place : undefined;
+    return this.isMovable(subject) ? this.book.get(subject)?.place : undefined;
   }
 
   /**
@@ -160,10 +160,6 @@ export class HostPlacement implements PlacementControl {
     return await this.hold.leave(living.filter((subject) => this.isMovable(subject))).catch(() => false);
   }
 
-  get book(): PlacementStore {
-    return this.#book;
-  }
-
   isMovable(subject: string): boolean {
     return this.#movables.has(subject);
   }
@@ -173,7 +169,7 @@ export class HostPlacement implements PlacementControl {
     if (place === undefined) return undefined;
     const { where } = place;
     if (this.#isOwn(where) || this.planned?.isGuest(place)) return this.planned?.whyAway(place);
-    const text = this.#book.describe(place, this.#movables.get(subject)?.hosts ?? []);
+    const text = this.book.describe(place, this.#movables.get(subject)?.hosts ?? []);
     return this.hold.reachesStore ? text : `${text} (when a quorum last answered)`;
   }
 
@@ -185,15 +181,15 @@ export class HostPlacement implements PlacementControl {
   whyNotMoved(subject: string): readonly Reason[] {
     const place = this.#placeOf(subject);
     if (place === undefined || !this.#runsNowhere(place)) return [];
-    const all = [...whyNotLeave(place, this.#book.restraints), ...this.#whyNobodyTakes(place)];
+    const all = [...whyNotLeave(place, this.book.hosts.restraints), ...this.#whyNobodyTakes(place)];
     return [...new Map(all.map((reason) => [reason.text, reason])).values()];
   }
 
   /** The result is empty if one of the hosts would take it. */
   #whyNobodyTakes(place: Place): readonly Reason[] {
     const ofTargets = place.hosts
-      .filter((host) => this.#book.isOpen(host))
-      .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, this.#book));
+      .filter((host) => this.book.hosts.hasAgent(host))
+      .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, this.book.hosts));
     return ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat();
   }
 
@@ -219,11 +215,11 @@ export class HostPlacement implements PlacementControl {
   }
 
   #isOnLostHost({ subject, where }: Place): boolean {
-    return where.kind === 'at' && (!this.#book.isHeld(where.host) || this.#isOrphaned(subject, where.host));
+    return where.kind === 'at' && (!this.book.hosts.isHeld(where.host) || this.#isOrphaned(subject, where.host));
   }
 
   #isOrphaned(subject: string, host: string): boolean {
-    return isOrphaned(host, this.#book.records, this.#movables.get(subject)?.hosts ?? []);
+    return isOrphaned(host, this.book.hosts.records, this.#movables.get(subject)?.hosts ?? []);
   }
 
   /** This is tried again in the next round if somebody else has changed the record meanwhile. */
@@ -233,7 +229,7 @@ export class HostPlacement implements PlacementControl {
     const resumed = resumedBy !== undefined && where.kind === 'at' ? { ...place, where: { ...where, resumedBy } } : place;
     const isStranded = reasonOf(this.#whyNobodyTakes(place), 'other-declaration') !== undefined;
     const next = isStranded ? withDigest(resumed, digest) : resumed;
-    if (this.#runsNowhere(place) && !(await this.#book.write(next, modRevision))) return;
+    if (this.#runsNowhere(place) && !(await this.book.write(next, modRevision))) return;
     this.#resumed.delete(subject);
     this.#accepted.delete(subject);
   }
@@ -262,7 +258,7 @@ export class HostPlacement implements PlacementControl {
   }
 
   async shareRuns(subject: string): Promise<boolean> {
-    return !this.isMovable(subject) || (await this.#book.writeRuns(subject, recall(this.#options.journal.memory, subject).runs));
+    return !this.isMovable(subject) || (await this.book.writeRuns(subject, recall(this.#options.journal.memory, subject).runs));
   }
 
   canMove(subject: string, incident: string | undefined, asker: Asker): boolean {
@@ -272,15 +268,15 @@ export class HostPlacement implements PlacementControl {
     const place = this.#isOwn(stored.where) ? withDigest(stored, digest) : stored;
     const refused = incident !== undefined && place.order?.incident === incident ? (place.refused ?? []) : [];
     return hosts
-      .filter((host) => host !== this.#options.host && !refused.includes(host) && this.#book.isOpen(host))
-      .some((host) => whyNotTake(place, { host, asker }, this.#book).length === 0);
+      .filter((host) => host !== this.#options.host && !refused.includes(host) && this.book.hosts.hasAgent(host))
+      .some((host) => whyNotTake(place, { host, asker }, this.book.hosts).length === 0);
   }
 
   async giveUp(subject: string, order: MoveOrder, incident: Incident): Promise<ActOutcome> {
     const { clock } = this.#options;
     const deadline = clock.now() + KNOWN_WITHIN_MS;
     while (this.#state !== 'ended' && clock.now() < deadline) {
-      const known = this.#book.get(subject);
+      const known = this.book.get(subject);
       if (known?.session !== undefined && known.session === this.hold.session) {
         const outcome = await this.#giveUpOnce(known, order, incident);
         if (outcome !== undefined) return outcome;
@@ -304,7 +300,7 @@ export class HostPlacement implements PlacementControl {
     const decisions = this.planned?.decisionsOn(subject) ?? place.decisions;
     const next = withDigest({ ...place, order, refused: tried, where, decisions }, this.#movables.get(subject)?.digest);
     const record: Write = { kind: 'put', key: incidentKey(incident.id), value: encodeIncident(incident) };
-    if (!(await this.#book.write(next, modRevision, { writes: [record] }).catch(() => false))) return undefined;
+    if (!(await this.book.write(next, modRevision, { writes: [record] }).catch(() => false))) return undefined;
     this.#here.delete(subject);
     return { kind: 'done', detail: `given up by ${host}: the controller chooses another host` };
   }
@@ -313,14 +309,14 @@ export class HostPlacement implements PlacementControl {
 
   #mayRun({ subject, whenCutOff }: Movable): boolean {
     const { host, journal } = this.#options;
-    const known = this.#book.get(subject);
+    const known = this.book.get(subject);
     if (known !== undefined && this.planned?.isGuest(known.place)) return true;
     if (known === undefined)
       return (
         whenCutOff === 'run' &&
-        (recall(journal.memory, subject).isHere ?? this.#book.firstHostOf(subject, this.#movables) === host)
+        (recall(journal.memory, subject).isHere ?? this.book.firstHostOf(subject, this.#movables) === host)
       );
-    return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.#book.isConfirmed(known));
+    return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.book.isConfirmed(known));
   }
 
   #remember(subject: string, isHere: boolean): void {
@@ -330,7 +326,7 @@ export class HostPlacement implements PlacementControl {
 
   #afterRound(): void {
     this.#mindHold();
-    this.publisher.review(this.#book.records);
+    this.publisher.review(this.book.hosts.records);
   }
 
   /** This needs its own timer, because a round may be waiting for the store when the hold runs out. */
@@ -353,16 +349,16 @@ export class HostPlacement implements PlacementControl {
   async #look(): Promise<void> {
     await this.hold.renew();
     if (this.hold.session === undefined) return;
-    await this.#book.look();
-    await this.promises.expire(this.#book.records);
+    await this.book.look();
+    await this.promises.expire(this.book.hosts.records);
     await this.#followAll();
     await this.planned?.round();
     if (this.planned?.isBusy === true) await this.#followAll();
   }
 
   async #followAll(): Promise<void> {
-    for (const subject of new Set([...this.#movables.keys(), ...this.#book.subjects])) {
-      const known = await this.#book.refresh(subject);
+    for (const subject of new Set([...this.#movables.keys(), ...this.book.subjects])) {
+      const known = await this.book.refresh(subject);
       const movable = this.#movables.get(subject);
       if (movable !== undefined) await (known === undefined ? this.#settle(movable) : this.#follow(known, movable));
       else if (known !== undefined) await this.#clear(known);
@@ -372,7 +368,7 @@ export class HostPlacement implements PlacementControl {
   async #clear(known: KnownPlace): Promise<void> {
     const { subject } = known.place;
     await this.#leftovers.clear(known);
-    const where = this.#book.get(subject)?.place.where;
+    const where = this.book.get(subject)?.place.where;
     const wasHere = recall(this.#options.journal.memory, subject).isHere === true;
     if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
   }
@@ -382,10 +378,10 @@ export class HostPlacement implements PlacementControl {
     const { host, stamp, journal } = this.#options;
     const { subject, hosts } = movable;
     const home =
-      recall(journal.memory, subject).process === undefined ? (this.#book.firstHostOf(subject, this.#movables) ?? host) : host;
+      recall(journal.memory, subject).process === undefined ? (this.book.firstHostOf(subject, this.#movables) ?? host) : host;
     const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
     const place = this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable);
-    if ((await this.#book.write(place, 0)) && home === host) this.#arrive(subject);
+    if ((await this.book.write(place, 0)) && home === host) this.#arrive(subject);
   }
 
   /** Acts on this host according to the record in the store. */
@@ -399,16 +395,16 @@ export class HostPlacement implements PlacementControl {
       if (this.planned?.isGuest(place)) return this.#arrive(subject);
       this.#leave(subject);
       const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
-      if (isOutdated) return void (await this.#book.write(withDigest(place, movable.digest), modRevision));
+      if (isOutdated) return void (await this.book.write(withDigest(place, movable.digest), modRevision));
       // A lost host cannot record that this one was added since.
       if (this.#runsNowhere(place) && !place.hosts.includes(host))
-        return void (await this.#book.write({ ...place, hosts: withHost(place.hosts, host) }, modRevision));
+        return void (await this.book.write({ ...place, hosts: withHost(place.hosts, host) }, modRevision));
       return where.kind === 'at' && !movable.hosts.includes(where.host) ? this.#takeBack(known, movable, where.host) : undefined;
     }
     // The host that runs it states its current declaration.
     const isNews = where.kind === 'at' && (where.expected === true || where.resumedBy !== undefined);
     const next = this.#declared(isNews ? { ...place, where: { kind: 'at', host, since: stamp() } } : place, movable);
-    if (encodePlace(next) !== encodePlace(place)) await this.#book.write(next, modRevision);
+    if (encodePlace(next) !== encodePlace(place)) await this.book.write(next, modRevision);
     this.#arrive(subject);
     await this.shareRuns(subject);
   }
@@ -416,14 +412,14 @@ export class HostPlacement implements PlacementControl {
   /** Its host is no longer declared, so another one is found once no process of it lives there. */
   async #takeBack({ place, modRevision }: KnownPlace, movable: Movable, from: string): Promise<void> {
     if ('resumedBy' in place.where && this.#isOrphaned(place.subject, from))
-      await this.promises.abandon(from, this.#book.records);
-    const { record, unchanged } = await this.#book.hostRecord(from);
-    const mayLive = record !== undefined && record.left?.includes(place.subject) !== false;
+      await this.promises.abandon(from, this.book.hosts.records);
+    const latest = await this.book.readHost(from);
+    const mayLive = latest.isHeld(from) && latest.leftOn(from)?.includes(place.subject) !== false;
     if (mayLive) return;
     // Only the controller's replacement of a lost member announces its successor to the store.
-    if (movable.moveAfterMs !== undefined) return await this.promises.abandon(from, this.#book.records);
+    if (movable.moveAfterMs !== undefined) return await this.promises.abandon(from, this.book.hosts.records);
     const where: Whereabouts = { kind: 'given-up', from, since: this.#options.stamp() };
-    await this.#book.write(this.#declared({ ...place, where }, movable), modRevision, { when: [unchanged] });
+    await this.book.write(this.#declared({ ...place, where }, movable), modRevision, { when: [latest.unchanged(hostKey(from))] });
   }
 
   /** Adds this host's declaration to the record. Only the host that runs the instance sets its endpoint and digest. */
@@ -450,7 +446,7 @@ export class HostPlacement implements PlacementControl {
     const isSingleton = (subject: string): boolean => this.#movables.get(subject)?.whenCutOff === 'stop';
     const lives = (subject: string): boolean => recall(this.#options.journal.memory, subject).process !== undefined;
     if (session !== undefined) this.#adopted ??= [...this.#movables.keys()];
-    this.#adopted &&= this.#adopted.filter((each) => isSingleton(each) && lives(each) && this.#book.get(each) === undefined);
+    this.#adopted &&= this.#adopted.filter((each) => isSingleton(each) && lives(each) && this.book.get(each) === undefined);
     const once = [...this.#here, ...(this.#adopted ?? [])].filter(isSingleton);
     if (isValid) this.#cover.update(once, endsAt, () => this.#callbacks.onHold(once, watchdogFencesAt));
   }
@@ -481,14 +477,14 @@ export class HostPlacement implements PlacementControl {
     if (why !== undefined) {
       this.#callbacks.tell(subject, `${subject} is assigned to this host, and ${why}`);
       const next: Place = { ...place, refused: withHost(refused, host), where: { kind: 'given-up', from, since: stamp() } };
-      return void (await this.#book.write(next, modRevision));
+      return void (await this.book.write(next, modRevision));
     }
     const when = [
       { key: CONTROLLER_KEY, createRevision: epoch },
       { key: hostKey(host), modRevision: this.hold.modRevision },
     ];
     const next = this.#declared({ ...place, where: { kind: 'at', host, since: stamp() } }, movable);
-    if (!(await this.#book.write(next, modRevision, { when })) || this.objectionTo(subject) !== undefined) return;
+    if (!(await this.book.write(next, modRevision, { when })) || this.objectionTo(subject) !== undefined) return;
     this.#callbacks.tell(subject, `${subject} is taken over from ${from}, by the order of the controller of epoch ${epoch}`);
     this.#arrive(subject);
   }

@@ -1,15 +1,8 @@
-// The store's copy of the restraints on one host, which binds the controller even if that host is lost. Nobody compares
-// times in these records: one that ends is under a lease of its length.
-//
-// It does not matter which agent is the controller. A restraint on everything concerns moves from and to its own host.
-// One that names an instance keeps that instance in place, on whichever host it was set.
-import { parseJson } from '@reknit/base';
 import { EVERYTHING } from '../journal/entries.js';
 import { DEFAULT_POLICY } from '../recover/brakes.js';
 import type { SwitchReading } from '../recover/kill-switch.js';
 import type { Restraint } from '../recover/restraint.js';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../recover/why-not.js';
-import { type Closure, closuresAmong } from './closed-hosts.js';
 import { type Declarations, mismatchOf } from './declarations.js';
 import { PLACEMENT_PREFIX, type Place } from './place.js';
 
@@ -23,7 +16,7 @@ export interface HostRestraint {
   readonly killSwitch?: SwitchReading;
   readonly plannedStop?: { readonly by: string };
   /** The host takes no instances. This comes from a record of another kind. */
-  readonly closure?: Closure;
+  readonly closure?: Readonly<Record<'host' | 'text' | 'next', string>>;
 }
 
 /** Agents of version 0.1 list these keys too, find no place in them, and pass over them. */
@@ -32,18 +25,6 @@ export const RESTRAINTS_PREFIX: string = `${PLACEMENT_PREFIX}restraints/`;
 export function restraintKey({ host, scope, restraint, killSwitch }: HostRestraint): string {
   const kind = restraint?.command ?? (killSwitch === undefined ? 'planned-stop' : 'kill-switch');
   return `${RESTRAINTS_PREFIX}${host}/${kind}/${scope}`;
-}
-
-export function restraintsAmong(records: ReadonlyMap<string, { readonly value: string }>): readonly HostRestraint[] {
-  return [
-    ...[...records].flatMap(([key, { value }]) => (key.startsWith(RESTRAINTS_PREFIX) ? (decode(value) ?? []) : [])),
-    ...closuresAmong(records).map((closure) => ({ host: closure.host, scope: EVERYTHING, closure })),
-  ];
-}
-
-function decode(text: string): HostRestraint | undefined {
-  const record: HostRestraint = Object(parseJson(text));
-  return typeof record.host === 'string' && typeof record.scope === 'string' ? record : undefined;
 }
 
 interface Question {

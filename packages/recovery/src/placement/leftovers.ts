@@ -32,7 +32,7 @@ export class Leftovers {
     const isOrderedHere = where.kind === 'ordered' && where.to === host;
     if (isHere ? mayLiveHere(subject) : !isOrderedHere && where.kind !== 'given-up') return;
     const isWanted = hosts.some(
-      (other) => other !== host && book.isHeld(other) && mayDeclare(book.declarations.get(other), subject),
+      (other) => other !== host && book.hosts.isHeld(other) && mayDeclare(book.hosts.declarations.get(other), subject),
     );
     if (!isWanted) return book.remove(subject, modRevision);
     if (where.kind === 'ordered') {

@@ -19,6 +19,8 @@ export const placeKey = (subject: string): string => `${PLACEMENT_PREFIX}places/
 export const hostKey = (host: string): string => `${PLACEMENT_PREFIX}hosts/${host}`;
 /** If the host's record names guarantors, this key carries the lease in its place. */
 export const leaseKey = (host: string): string => `${PLACEMENT_PREFIX}leases/${host}`;
+export const drainKey = (host: string): string => `${PLACEMENT_PREFIX}drains/${host}`;
+export const availabilityKey = (host: string): string => `${PLACEMENT_PREFIX}availability/${host}`;
 
 /** The step of an incident that a move belongs to. The same step moves an instance only once. */
 export interface MoveOrder {

@@ -5,23 +5,12 @@ import { isNewer } from '../jobs/run-record.js';
 import { componentOf } from '../rollout/record.js';
 import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
 import { chooseHost, type Layout, nextHostOf } from './choose-host.js';
-import { drainKey } from './closed-hosts.js';
-import { type Declarations, declarationsAmong, mayDeclare } from './declarations.js';
-import { hasLostLease, isOrphaned } from './hold-promises.js';
+import { mayDeclare } from './declarations.js';
+import { isOrphaned } from './hold-promises.js';
 import type { HostHold } from './host-hold.js';
-import { type HostRestraint, restraintsAmong } from './host-restraint.js';
-import {
-  decodeHost,
-  decodePlace,
-  encodePlace,
-  type HostRecord,
-  hostKey,
-  type Movable,
-  PLACEMENT_PREFIX,
-  type Place,
-  placeKey,
-} from './place.js';
-import { type Records, readRecords } from './read-records.js';
+import { HostRecords } from './host-records.js';
+import { decodePlace, encodePlace, hostKey, type Movable, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
+import { readRecords } from './read-records.js';
 
 export interface KnownPlace {
   readonly place: Place;
@@ -45,10 +34,7 @@ export class PlacementStore {
   /** The revisions of the keys at the last poll. */
   #revisions: ReadonlyMap<string, number> = new Map();
   /** The records of hosts and their restraints at the last poll. */
-  records: Records = new Map();
-  restraints: readonly HostRestraint[] = [];
-  declarations: Declarations = new Map();
-  #left: ReadonlyMap<string, HostRecord['left']> = new Map();
+  hosts: HostRecords = new HostRecords();
   /** The session in which each host was last seen open. After the store has lost its records, none counts as gone. */
   readonly #seenIn: Map<string, LeaseId | undefined> = new Map();
 
@@ -67,27 +53,12 @@ export class PlacementStore {
     return session === this.#hold.session && this.#hold.isValid && this.#inDoubt.get(place.subject) !== modRevision;
   }
 
-  /** True if the host has its hold, or its agent has shut down gracefully. */
-  isHeld(host: string): boolean {
-    return this.#revisions.has(hostKey(host));
-  }
-
-  /** Returns the instances that its agent left running when it shut down, or undefined if it has not. */
-  leftOn(host: string): HostRecord['left'] {
-    return this.#left.get(hostKey(host));
-  }
-
-  /** True if its agent is running and could take an instance. */
-  isOpen(host: string): boolean {
-    return this.isHeld(host) && this.leftOn(host) === undefined && !hasLostLease(host, this.records);
-  }
-
   /** Only the earlier instances of its component count, so that all hosts choose alike. A host that is still to start is awaited. */
   firstHostOf(subject: string, movables: ReadonlyMap<string, Movable>): string | undefined {
     const layout: Layout = new Map();
-    const isDrained = (host: string): boolean => this.records.has(drainKey(host));
+    const isDrained = (host: string): boolean => this.hosts.drains.has(host);
     const isGone = (host: string): boolean =>
-      this.#seenIn.has(host) && this.#seenIn.get(host) === this.#hold.session && !this.isOpen(host);
+      this.#seenIn.has(host) && this.#seenIn.get(host) === this.#hold.session && !this.hosts.hasAgent(host);
     for (const [each, { hosts }] of movables) {
       if (componentOf(each) !== componentOf(subject) || layout.has(subject)) continue;
       const known = this.get(each);
@@ -101,24 +72,21 @@ export class PlacementStore {
     if (where.kind === 'ordered') return `is to run on ${where.to}`;
     if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
     if (where.expected === true) return `is to run on ${where.host}`;
-    if (!this.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
-    if (isOrphaned(where.host, this.records, declaredHosts))
+    if (!this.hosts.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
+    if (isOrphaned(where.host, this.hosts.records, declaredHosts))
       return `was last on ${where.host}, which no declared host can prove lost; if it is off, run  reknit resume ${subject}`;
-    if (!mayDeclare(this.declarations.get(where.host), subject))
+    if (!mayDeclare(this.hosts.declarations.get(where.host), subject))
       return `was last on ${where.host}, whose file no longer lets it move`;
-    return this.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
+    return this.hosts.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
   }
 
   async look(): Promise<void> {
     const before = [...this.#known];
     const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
     const ofHosts = marks.filter(({ key }) => !key.startsWith(placeKey('')));
-    this.records = await readRecords(this.#options, ofHosts, this.records);
-    this.restraints = restraintsAmong(this.records);
-    this.declarations = declarationsAmong(this.records);
-    this.#left = new Map([...this.records].map(([key, { value }]) => [key, decodeHost(value)?.left]));
+    this.hosts = new HostRecords(await readRecords(this.#options, ofHosts, this.hosts.records));
     this.#revisions = new Map(marks.map(({ key, modRevision }) => [key, modRevision]));
-    for (const host of this.declarations.keys()) if (this.isOpen(host)) this.#seenIn.set(host, this.#hold.session);
+    for (const host of this.hosts.declarations.keys()) if (this.hosts.hasAgent(host)) this.#seenIn.set(host, this.#hold.session);
     for (const subject of this.#known.keys()) if (!this.#revisions.has(placeKey(subject))) this.#known.delete(subject);
     // A store that was restored lists lower revisions than were known before the call. Those records are read again.
     for (const [subject, known] of before)
@@ -151,13 +119,9 @@ export class PlacementStore {
       : this.#keep({ place, modRevision: found.modRevision, session });
   }
 
-  async hostRecord(host: string): Promise<{ readonly record: HostRecord | undefined; readonly unchanged: Condition }> {
-    const key = hostKey(host);
-    const found = await this.#options.store.get('_system', key, this.#call);
-    return {
-      record: found === undefined ? undefined : decodeHost(found.value),
-      unchanged: { key, modRevision: found?.modRevision ?? 0 },
-    };
+  /** Reads the record of one host again. */
+  async readHost(host: string): Promise<HostRecords> {
+    return new HostRecords(await readRecords(this.#options, [{ key: hostKey(host), modRevision: 0 }], new Map()));
   }
 
   /** Returns false if another writer was faster. The next poll reads its result. */

@@ -1,5 +1,5 @@
 // Feeds the rollout machine and carries out its effects through the engine, the driver and the journal. It decides nothing.
-import { assert, type Millis, unreachable } from '@reknit/base';
+import { assert, type Millis, messageOf, unreachable } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
 import type { HookOutcome } from '../driver.js';
 import type { Engine } from '../engine/engine.js';
@@ -57,8 +57,6 @@ export interface RolloutOptions {
 }
 
 const PROBE_TIMEOUT_MS: Millis = 5000;
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 const failureOf = ({ ok, detail }: HookOutcome): Results['check'] => (ok ? undefined : { failure: detail });
 

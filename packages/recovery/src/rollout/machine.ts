@@ -46,7 +46,8 @@ const ASK_GUARD_AGAIN: Command = { kind: 'wait', for: 'instance', forMs: 500 };
 export interface MachineStanding {
   readonly hasEnded: boolean;
   readonly isAttempting: boolean;
-  readonly finished: Step | undefined;
+  /** The current step, if this host has finished it. */
+  readonly finished?: Step | undefined;
   readonly backAgoMs: Readonly<Record<string, Millis>>;
 }
 

@@ -3,8 +3,9 @@
 import type { Millis } from '@reknit/base';
 import type { SubjectStatus } from '../../engine/status.js';
 import type { Declaration, InstanceDrift, Share } from '../components.js';
-import type { ApplyAnswer, ApplyRequest, Progress } from '../contract.js';
-import type { Change, FleetRecord, Stamp, Step } from '../record.js';
+import type { ApplyAnswer, ApplyRequest, Input, Progress } from '../contract.js';
+import type { MachineStanding } from '../machine.js';
+import type { Change, FleetRecord, Stamp } from '../record.js';
 import type { Restraints } from '../restraint.js';
 
 export type WantedShare<Declared extends Declaration = Declaration> = Declared & Pick<Share, 'host' | 'isPartial'>;
@@ -16,11 +17,7 @@ export interface FleetApply extends Omit<ApplyRequest, 'declaration'> {
   readonly readsLinks: boolean;
 }
 
-export type FleetRequest =
-  | FleetApply
-  | { readonly kind: 'restart'; readonly component: string; readonly by: string }
-  | { readonly kind: 'cancel'; readonly by: string }
-  | { readonly kind: 'read' };
+export type FleetRequest = FleetApply | Extract<Input, { readonly kind: 'restart' | 'cancel' }> | { readonly kind: 'read' };
 
 export interface FleetAnswer extends Omit<ApplyAnswer, 'newPorts'> {
   /** The hosts that have answered. */
@@ -63,7 +60,7 @@ export interface HostAnswers {
   readonly progress: object;
 }
 
-export interface HostSurvey {
+export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly host: string;
   readonly dataDir: string;
   /** Its own revision, which is above the fleet's after a change of this host alone. */
@@ -85,8 +82,4 @@ export interface HostSurvey {
   readonly subjects: readonly SubjectStatus[];
   readonly restraints: Restraints;
   readonly drained: readonly string[];
-  readonly backAgoMs: Ages;
-  readonly isAttempting: boolean;
-  /** The current step, if this host has finished it. */
-  readonly finished?: Step | undefined;
 }
