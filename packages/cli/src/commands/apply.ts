@@ -57,6 +57,7 @@ const CHANGE = v.variant('kind', [
 ]);
 const REQUEST = v.object({ ...CALLERS_FILE.entries, change: CHANGE, dryRun: v.exactOptional(v.boolean()) });
 type Request = v.InferOutput<typeof REQUEST>;
+type Planned = Parameters<Required<ChangeOptions>['onPlanned']>;
 
 export function apply(flags: ChangeFlags): Promise<number> {
   if (flags.cancel === true || flags.file !== undefined) return show({ kind: flags.cancel ? 'cancel' : 'apply' }, flags);
@@ -91,14 +92,9 @@ function changeHere({ change, ...options }: Request & ChangeOptions): Promise<Ch
   return applyFile(options.file!, options);
 }
 
-const ignore = (): void => undefined;
-
 /** The caller follows the rollout, because a task ends with its agent. */
-export const BEGIN_CHANGE = task(
-  'begin-change',
-  REQUEST,
-  (request: Request, tell: (plan: Parameters<ChangeOptions['onPlanned']>) => unknown) =>
-    changeHere({ ...request, wait: false, onPlanned: (...plan) => tell(plan), onProgress: ignore, onAgentLost: ignore }),
+export const BEGIN_CHANGE = task('begin-change', REQUEST, (request: Request, tell: (plan: Planned) => unknown) =>
+  changeHere({ ...request, wait: false, onPlanned: (...plan) => tell(plan) }),
 );
 
 async function changeOnHost(change: Request['change'], flags: ChangeFlags): Promise<ChangeResult> {
@@ -107,7 +103,7 @@ async function changeOnHost(change: Request['change'], flags: ChangeFlags): Prom
   if (mayAsk(change.kind, flags))
     await confirmReleases((await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true })).releases ?? []);
   if (remote === undefined) return await changeHere(options);
-  const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned(...plan));
+  const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned?.(...plan));
   return wait && begun.rollout ? { ...begun, rollout: await followRollout(remote, begun.rollout, options) } : begun;
 }
 
@@ -164,26 +160,14 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
 }
 
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
-  const { dataDir, revision, changes, rollout, keyspaces, store, releases } = result;
+  const { rollout, hosts: _hosts, behind: _behind, ...plan } = result;
+  const { changes, keyspaces, store } = plan;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
   const phase = rollout?.phase as Output<'apply'>['outcome'] | undefined;
   const outcome = phase ?? (changes.length === 0 && (keyspaces ?? store) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
-  if (flags.json === true)
-    jsonDocument<'apply'>({
-      format: 1,
-      dataDir,
-      outcome,
-      revision,
-      changes,
-      steps,
-      cancelledBy,
-      keyspaces,
-      store,
-      host,
-      releases,
-    });
+  if (flags.json === true) jsonDocument<'apply'>({ format: 1, ...plan, outcome, steps, cancelledBy, host });
 }
 
 async function show(change: Request['change'], flags: ChangeFlags): Promise<number> {

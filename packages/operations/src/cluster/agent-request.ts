@@ -6,29 +6,35 @@ import { invalidError, OperationError, unreachableError } from '../common/operat
 import type { ClusterChoice } from './find-cluster.js';
 import { agentAt, declaredAt, type Site, siteOf } from './site.js';
 
+type Ask<Answer> = (agent: AgentConnection) => Promise<Answer>;
+
+const REPLACE_AGENT =
+  'end it and its "reknit up" with  kill -9 , and start the new version with  reknit up -f FILE ; the programs keep running';
+
 /**
  * @param target the component that it is about; undefined: all
  * @throws OperationError when there is no such component, nobody to ask, or the agent refuses
  */
-export async function askAgent<Answer>(
-  endpoints: ClusterChoice,
-  target: string | undefined,
-  ask: (agent: AgentConnection) => Promise<Answer>,
-): Promise<Answer> {
+export async function askAgent<Answer>(endpoints: ClusterChoice, target: string | undefined, ask: Ask<Answer>): Promise<Answer> {
   const site = siteOf(endpoints);
-  requireComponent(site, target);
-  const agent = await agentAt(site);
+  if (target !== undefined) subjectsNamed(site, target);
+  const cure = `see  reknit why${target === undefined ? '' : ` ${target}`}`;
+  return await withAgent(site, ask, (cause) => new OperationError(cause.message, cure, 'failed', { cause }));
+}
+
+/** Sends a request about the declaration, which may be repeated, and whose refusal names its own cure. @throws OperationError */
+export const requestChange = <Answer>(dataDir: string, ask: Ask<Answer>): Promise<Answer> =>
+  withAgent(dataDir, ask, ({ code, message }) =>
+    code === 'lost' ? unreachableError(message, 'run the command again') : new OperationError('nothing was changed', message),
+  );
+
+async function withAgent<Answer>(site: Site | undefined, ask: Ask<Answer>, explain: (error: AgentError) => OperationError) {
+  using agent = await agentAt(site);
   if (agent === undefined) throw nobodyToAsk(site);
-  try {
-    return await ask(agent);
-  } catch (error) {
+  return await ask(agent).catch((error: unknown) => {
     if (!(error instanceof AgentError)) throw error;
-    throw new OperationError(error.message, `see  reknit why${target === undefined ? '' : ` ${target}`}`, 'failed', {
-      cause: error,
-    });
-  } finally {
-    agent.close();
-  }
+    throw error.code === 'outdated' ? new OperationError(error.message, REPLACE_AGENT) : explain(error);
+  });
 }
 
 export interface ChangedRestraints<Answer> {
@@ -55,9 +61,10 @@ export function changeRestraints<Answer>(
 
 function nobodyToAsk(site: Site | undefined): OperationError {
   if (typeof site === 'object') return unreachableError(`host ${site.name} does not answer`, `see  reknit why host/${site.name}`);
+  const file = declaredAt(site)?.components?.length ? ' -f FILE' : '';
   return site === undefined
     ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')
-    : unreachableError(`no agent answers in ${site}`, `start one with  reknit up --data ${shellWord(site)}`);
+    : unreachableError(`no agent runs in ${site}`, `start one with  reknit up${file} --data ${shellWord(site)}`);
 }
 
 /**
@@ -94,8 +101,4 @@ export function instancesNamed(site: Site | undefined, name: string): readonly s
   const subjects = subjectsNamed(site, name);
   if (subjects.length === 0) throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
   return subjects;
-}
-
-export function requireComponent(site: Site | undefined, component: string | undefined): void {
-  if (component !== undefined) subjectsNamed(site, component);
 }

@@ -6,6 +6,7 @@ import type { Declaration } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
+import { requestChange } from './agent-request.js';
 import { type ChangeOptions, type ChangePlan, type ChangeResult, change, follow } from './change.js';
 import { componentsIn, type Hosts, hostsFor, NoCommonRollout, type Share, withUnknownHosts } from './changed-hosts.js';
 import { checkBackupFiles } from './check-backup.js';
@@ -20,7 +21,6 @@ import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
 import { portsFor } from './more-ports.js';
-import { requestRollout } from './rollout-client.js';
 import { readSettingsFile } from './settings.js';
 import { isComponentAt } from './site.js';
 import { refuseUndoneJob } from './undone-job.js';
@@ -90,7 +90,7 @@ export async function checkBackupAndPages(
     await checkBackupFiles(backup);
     // An older agent would accept the declaration and leave the backup out.
     const trial = { declaration: { components: config.components ?? [], pages: [], backup }, by: options.by, dryRun: true };
-    const { changes } = await requestRollout(dataDir, (agent) => agent.apply({ ...trial, scope: 'instances' }));
+    const { changes } = await requestChange(dataDir, (agent) => agent.apply({ ...trial, scope: 'instances' }));
     if (!changes.some(({ component, causes }) => component === undefined && causes.includes('backup')))
       throw invalidError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says');
     const { tryBackupPlace } = await import('../backup/try-backup-place.js');
@@ -118,7 +118,7 @@ export async function scaleComponent(name: string, instances: number, options: C
   const present = await hosts.ask({ kind: 'read' });
   const all = componentsIn(present.shares);
   const withPorts = (each: ProcessComponent): ProcessComponent => ({ ...each, ports: portsFor(each, instances, all) });
-  requireScalable(withPorts(componentNamed(name, all, hosts, options)), instances);
+  requireScalable(withPorts(componentNamed(name, all, hosts)), instances);
   const scaled = present.shares.map((share) => ({
     ...share,
     components: share.components.map((each) => (each.name === name ? { ...withPorts(each), instances } : each)),
@@ -128,23 +128,21 @@ export async function scaleComponent(name: string, instances: number, options: C
 }
 
 /** @throws OperationError */
-function componentNamed(
-  name: string,
-  all: readonly ProcessComponent[],
-  hosts: Hosts,
-  { fleet }: ChangeOptions,
-): ProcessComponent {
+function componentNamed(name: string, all: readonly ProcessComponent[], hosts: Hosts): ProcessComponent {
   const component = all.find((each) => each.name === name);
   if (component !== undefined) return component;
   const names = all.map((each) => each.name).join(', ');
   const { gossip } = hosts.config;
-  if (gossip !== undefined && !fleet)
+  if (gossip !== undefined && !hosts.isFleet)
     throw invalidError(
       `host ${gossip.host} has ${names === '' ? 'no components' : `no component "${name}", only ${names}`}`,
       gossip.remoteCommands === true ? 'name a host that has it with  --host NAME' : 'type this on a host that has it',
     );
   const cure = names === '' ? 'the nodes of the store are changed with  reknit member' : `there are ${names}`;
-  throw invalidError(`there is no component "${name}" ${fleet ? 'on any host that answers' : `in ${hosts.dataDir}`}`, cure);
+  throw invalidError(
+    `there is no component "${name}" ${hosts.isFleet ? 'on any host that answers' : `in ${hosts.dataDir}`}`,
+    cure,
+  );
 }
 
 /** Cancels the rollout that is under way, and follows the way back. @param file serves only to find the data directory */
@@ -167,13 +165,13 @@ export async function restartComponent(directory: string, name: string, options:
   const { dataDir, ask } = hosts;
   const { shares, subjects } = await ask({ kind: 'read' });
   const running = { components: componentsIn(shares), subjects };
-  const { replication } = componentNamed(name, running.components, hosts, options);
+  const { replication } = componentNamed(name, running.components, hosts);
   if (!shares.some(({ components }) => components.some((each) => each.name === name && each.instances > 0)))
     throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
   await refuseUndoneJob(dataDir, name, options.fleet ? running : undefined);
   const warnings = warningsOfDatabases(running, [name]);
   const begun = await ask({ kind: 'restart', component: name, by: options.by });
-  options.onPlanned({ dataDir, revision: begun.revision, changes: begun.changes }, warnings);
+  options.onPlanned?.({ dataDir, revision: begun.revision, changes: begun.changes }, warnings);
   const result = await follow(hosts, begun, options);
   // A host that is down matters only if an instance has stayed on it.
   const wanted = [...(begun.changes[0]?.subjects ?? []), ...(replication?.peers.map(({ subject }) => subject) ?? [])];

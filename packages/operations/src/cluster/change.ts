@@ -21,7 +21,7 @@ export interface ChangeOptions extends RolloutCallbacks {
   /** With `false` it returns as soon as the rollout has begun. */
   readonly wait?: boolean;
   /** Gets the difference, before the rollout is followed. */
-  readonly onPlanned: (plan: ChangePlan, warnings: readonly string[]) => void;
+  readonly onPlanned?: (plan: ChangePlan, warnings: readonly string[]) => void;
 }
 
 export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
@@ -56,7 +56,7 @@ export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOption
   const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
   const { revision, changes, rollout, subjects, shares } = begun;
   if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);
-  options.onPlanned({ dataDir, revision, changes, ...prepared }, changes.length === 0 ? [] : risks);
+  options.onPlanned?.({ dataDir, revision, changes, ...prepared }, changes.length === 0 ? [] : risks);
   return { ...(await follow(hosts, begun, options)), ...prepared };
 }
 

@@ -4,9 +4,9 @@ import { type ProcessComponent, withReleases } from '@reknit/drivers';
 import { AgentError, type Declaration } from '@reknit/host/agent';
 import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
+import { requestChange } from './agent-request.js';
 import type { Deployment } from './deployment.js';
 import { queryAgent } from './query-agent.js';
-import { requestRollout } from './rollout-client.js';
 
 export type Share = WantedShare<Declaration>;
 export type Answer = Omit<FleetAnswer, 'shares'> & { readonly shares: readonly Share[] };
@@ -14,6 +14,7 @@ export type Answer = Omit<FleetAnswer, 'shares'> & { readonly shares: readonly S
 export interface Hosts extends Deployment {
   /** The name of this host. It is empty outside a fleet. */
   readonly own: string;
+  readonly isFleet: boolean;
   /** @throws OperationError */
   ask(request: FleetRequest): Promise<Answer>;
 }
@@ -28,14 +29,15 @@ export class NoCommonRollout extends OperationError {
   }
 }
 
-export function hostsFor(deployment: Deployment, { fleet }: { readonly fleet?: boolean | undefined }): Hosts {
-  const ask = fleet === true ? askController : askOwnAgent;
-  const hosts: Hosts = { ...deployment, own: deployment.config.gossip?.host ?? '', ask: (request) => ask(hosts, request) };
-  return hosts;
-}
+export const hostsFor = (deployment: Deployment, { fleet = false }: { readonly fleet?: boolean | undefined }): Hosts => ({
+  ...deployment,
+  own: deployment.config.gossip?.host ?? '',
+  isFleet: fleet,
+  ask: (request) => (fleet ? askController(deployment.dataDir, request) : askOwnAgent(deployment, request)),
+});
 
-function askController({ dataDir }: Pick<Hosts, 'dataDir'>, request: FleetRequest): Promise<Answer> {
-  return requestRollout(dataDir, async (agent) => {
+function askController(dataDir: string, request: FleetRequest): Promise<Answer> {
+  return requestChange(dataDir, async (agent) => {
     const { reply } = await agent.call('fleet-change', { request }).catch((error: unknown) => {
       const isOlder = error instanceof AgentError && error.code === 'outdated';
       throw isOlder ? new NoCommonRollout('the agent of this host is older') : error;
@@ -47,7 +49,8 @@ function askController({ dataDir }: Pick<Hosts, 'dataDir'>, request: FleetReques
 }
 
 /** It uses only commands that released agents have too. */
-async function askOwnAgent({ dataDir, config, own: host }: Hosts, request: FleetRequest): Promise<Answer> {
+async function askOwnAgent({ dataDir, config }: Deployment, request: FleetRequest): Promise<Answer> {
+  const host = config.gossip?.host ?? '';
   const { components = [], pages = [], backup } = request.kind === 'apply' ? (request.shares[0] as Share) : config;
   const readsLinks = request.kind === 'apply' && request.readsLinks;
   const declaration = { components: readsLinks ? withReleases(components) : components, pages, backup };
@@ -55,7 +58,7 @@ async function askOwnAgent({ dataDir, config, own: host }: Hosts, request: Fleet
   const answer =
     request.kind === 'read'
       ? { revision: config.revision ?? 1, changes: [] }
-      : await requestRollout(dataDir, (agent) => {
+      : await requestChange(dataDir, (agent) => {
           if (request.kind === 'cancel') return agent.cancelRollout(request.by);
           if (request.kind === 'restart') return agent.restartComponent(request.component, request.by);
           const { shares: _, ...fields } = request;
@@ -67,7 +70,7 @@ async function askOwnAgent({ dataDir, config, own: host }: Hosts, request: Fleet
 
 /** Returns each component of the fleet once. @throws OperationError */
 export async function runningComponents(dataDir: string): Promise<readonly ProcessComponent[]> {
-  const present = await askController({ dataDir }, { kind: 'read' });
+  const present = await askController(dataDir, { kind: 'read' });
   // A host that is away, or has only just started, may be behind.
   const revisionOf = (share: Share): number => present.hosts.find(({ host }) => host === share.host)?.revision ?? 0;
   return componentsIn(present.shares.toSorted((a, b) => revisionOf(a) - revisionOf(b)));

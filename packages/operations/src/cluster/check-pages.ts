@@ -1,10 +1,9 @@
 // Checks the variables and files of `pages:` for `reknit up` and `reknit apply`.
 import { isDeepStrictEqual } from 'node:util';
-import { AgentError, findPageProblems, type PageSpec } from '@reknit/host/agent';
+import { findPageProblems, type PageSpec } from '@reknit/host/agent';
 import { invalidError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
-import { outdatedAgent } from './rollout-client.js';
+import { requestChange } from './agent-request.js';
 
 /** An older agent knows only these. It would accept a webhook with headers or a format, and leave them out. */
 const isPlain = (spec: PageSpec): boolean =>
@@ -13,15 +12,8 @@ const isPlain = (spec: PageSpec): boolean =>
 /** Asks the running agent, so that working channels are not replaced by ones that it cannot use. @throws OperationError */
 export async function requireUsablePages(dataDir: string, pages: readonly PageSpec[]): Promise<void> {
   if (pages.every(isPlain)) return;
-  const agent = await findAgent(dataDir);
-  try {
-    const problems = (await agent?.checkPages(pages)) ?? [];
-    if (problems.length > 0) throw invalidError(problems.join('\n  '), 'nothing was changed');
-  } catch (error) {
-    throw error instanceof AgentError && error.code === 'outdated' ? outdatedAgent(error) : error;
-  } finally {
-    agent?.close();
-  }
+  const problems = await requestChange(dataDir, (agent) => agent.checkPages(pages));
+  if (problems.length > 0) throw invalidError(problems.join('\n  '), 'nothing was changed');
 }
 
 /** `reknit up` only warns, because a channel must not keep anything from starting. An attached agent has its own environment. */

@@ -2,12 +2,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@reknit/client';
 import { connectToEtcd, type ExistingEtcd, explainRefusal } from '@reknit/drivers';
-import { type AgentConfig, AgentError } from '@reknit/host/agent';
+import type { AgentConfig } from '@reknit/host/agent';
 import { agentKey } from '@reknit/recovery';
-import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
+import { invalidError, reasonOf } from '../common/operation-error.js';
 import { transportOption } from '../common/platform.js';
 import { etcdIn, readAgentConfig } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
+import { requestChange } from './agent-request.js';
 import type { Deployment } from './deployment.js';
 import type { FoundCluster } from './find-cluster.js';
 import { type Layout, readLayout, updateLayout } from './layout.js';
@@ -104,16 +104,7 @@ export async function prepareStoreChange(
   });
   await refuseSplit(dataDir, next, config.tls);
   return async () => {
-    const agent = await findAgent(dataDir);
-    if (agent === undefined)
-      throw new OperationError(`no agent answers in ${dataDir}`, 'start one with  reknit up -f FILE', 'unreachable');
-    try {
-      await agent.useStore(store);
-    } catch (error) {
-      throw error instanceof AgentError ? new OperationError(error.message, 'nothing was changed') : error;
-    } finally {
-      agent.close();
-    }
+    await requestChange(dataDir, (agent) => agent.useStore(store));
     updateLayout(dataDir, next);
   };
 }

@@ -1,7 +1,7 @@
 // Asks the agent for its decisions, or reads its records if it does not answer.
 import { readLastKnown } from '@reknit/host/agent';
 import { EXAMINATION_MS_MAX, type Why } from '@reknit/recovery';
-import { requireComponent, subjectsNamed } from './agent-request.js';
+import { subjectsNamed } from './agent-request.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readIncidents, type Source } from './incident-source.js';
 import { queryAgent } from './query-agent.js';
@@ -24,7 +24,7 @@ async function fromAgent(cluster: FoundCluster, component: string | undefined): 
   // Only the agent knows the names on other hosts.
   const { answer } = await queryAgent(dataDir, (agent) => agent.why(component, status?.answers), workMs).catch(
     (error: unknown) => {
-      requireComponent(dataDir, component);
+      if (component !== undefined) subjectsNamed(dataDir, component);
       throw error;
     },
   );

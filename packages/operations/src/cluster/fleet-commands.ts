@@ -6,6 +6,7 @@ import { subjectsOf } from '@reknit/drivers';
 import {
   type AgentConfig,
   AgentError,
+  addressesIn,
   declarationOf,
   hostsIn,
   OlderHost,
@@ -52,10 +53,8 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
     throw new NoDeployment('this host is in no fleet', `leave ${host === undefined ? '--fleet' : '--host'} out`, 'invalid');
   if (config === undefined || own === undefined || host === own || (!isAsked && (target === undefined || !remoteCommands)))
     return undefined;
-  const addresses = new Map(Object.entries(names).map(([address, name]) => [name, address]));
-  const all = [...addresses.keys()];
-  if (host !== undefined && !addresses.has(host))
-    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${all.join(', ')}`);
+  const all = Object.values(names);
+  requireHost(host, all);
   if (!remoteCommands)
     throw invalidError(
       'the hosts of this fleet take no commands from each other',
@@ -63,8 +62,14 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
     );
   const hosts = host !== undefined ? [host] : await hostsOf(config, isAsked ? undefined : target, all);
   if (hosts.every((each) => each === own)) return undefined;
-  const ask: Route['ask'] = (name, request) => askPeer(config, name, addresses.get(name)!, request);
+  const ask: Route['ask'] = (name, request) => askPeer(config, name, request);
   return { own, hosts, ask, run: (name, command) => ask(name, (peer) => peer.run(command)) };
+}
+
+/** @throws OperationError */
+export function requireHost(host: string | undefined, all: readonly string[]): void {
+  if (host !== undefined && !all.includes(host))
+    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${all.join(', ')}`);
 }
 
 export const addressOn = ({ ask }: Route, name: string): Pick<RemoteHost, 'name' | 'connect'> => ({
@@ -110,12 +115,8 @@ async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all
   return all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right));
 }
 
-async function askPeer<Answer>(
-  config: AgentConfig,
-  host: string,
-  address: string,
-  request: (peer: Peer) => Promise<Answer>,
-): Promise<Answer> {
+async function askPeer<Answer>(config: AgentConfig, host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer> {
+  const address = addressesIn(config).get(host)!;
   try {
     return await request(peerAt(config, address, givenPlatform()));
   } catch (error) {

@@ -13,7 +13,7 @@ const isOver = (incident: Incident): boolean => isClosed(incident) && !isSuperse
 
 const LOOK_EVERY_MS = 250;
 
-interface Subscription {
+export interface Subscription {
   readonly agent: AgentConnection;
   readonly events: AsyncIterable<[EngineEvent?]>;
   readonly onEvent: (event: EngineEvent) => void;

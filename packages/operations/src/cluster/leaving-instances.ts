@@ -5,8 +5,8 @@ import type { AgentStatus } from '@reknit/host/agent';
 import { isReporting } from '@reknit/recovery';
 import { whyNoCopyStays } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
+import { requestChange } from './agent-request.js';
 import type { Deployment } from './deployment.js';
-import { requestRollout } from './rollout-client.js';
 
 /** @param declared the components of all hosts @throws OperationError */
 export async function requireStayingPrimaries(
@@ -17,7 +17,7 @@ export async function requireStayingPrimaries(
     // A host without an instance does not know the present hosts, but its proxy must not lose the primary either.
     const old = config.components?.find(({ name }) => name === next.name);
     if (old !== undefined && hostsOf(old).every((host) => hostsOf(next).includes(host))) continue;
-    const status = await requestRollout(dataDir, (agent) => agent.call('status', { withEvidence: true }));
+    const status = await requestChange(dataDir, (agent) => agent.call('status', { withEvidence: true }));
     const obstacle = whyDataLeave(old, next, status);
     if (obstacle !== undefined) throw new OperationError('nothing was changed', obstacle);
   }

@@ -7,6 +7,7 @@ import { sleep, uptimeMs } from '../common/sleep.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent } from './agent-request.js';
 import { findCluster } from './find-cluster.js';
+import { requireHost } from './fleet-commands.js';
 import { asLost, follow } from './follow.js';
 import { agentAt, type Site, siteOf } from './site.js';
 import { isAnythingRunning } from './supervised-cluster.js';
@@ -33,11 +34,7 @@ const NO_PROGRESS_MS_MAX = 10 * 60_000;
 /** @param host is this host by default @throws OperationError */
 export async function drainHost(host: string | undefined, options: MovesOptions): Promise<MovesOutcome> {
   const { by, dryRun = false } = options;
-  requireFleet(host);
-  return await followMoves(
-    await askAgent(undefined, undefined, (agent) => agent.call('drain-host', { host, by, dryRun })),
-    options,
-  );
+  return await followMoves(await askInFleet((agent) => agent.call('drain-host', { host, by, dryRun }), host), options);
 }
 
 /** @throws OperationError */
@@ -45,16 +42,14 @@ export async function undrainHost(
   host: string | undefined,
   { by, dryRun = false }: MovesOptions,
 ): Promise<{ readonly ok: true; readonly host: string; readonly wasDrained: boolean }> {
-  // The host may have been removed from the file since its drain.
-  requireFleet(undefined);
-  return { ok: true, ...(await askAgent(undefined, undefined, (agent) => agent.call('undrain-host', { host, by, dryRun }))) };
+  // The host may have been removed from the file since its drain, so only the agent checks its name.
+  return { ok: true, ...(await askInFleet((agent) => agent.call('undrain-host', { host, by, dryRun }))) };
 }
 
 /** @throws OperationError */
 export async function rebalance(options: MovesOptions): Promise<MovesOutcome> {
   const { by, dryRun = false } = options;
-  requireFleet(undefined);
-  return await followMoves(await askAgent(undefined, undefined, (agent) => agent.call('rebalance', { by, dryRun })), options);
+  return await followMoves(await askInFleet((agent) => agent.call('rebalance', { by, dryRun })), options);
 }
 
 /** Says what a stop of this host would hand over. @throws OperationError */
@@ -62,27 +57,19 @@ export async function planStop(
   site: Site,
   { handsOver }: { readonly handsOver: boolean },
 ): Promise<{ readonly wasRunning: boolean; readonly moves: readonly MoveStep[] }> {
-  const agent = handsOver ? await agentAt(site) : undefined;
-  try {
-    return {
-      wasRunning: typeof site === 'object' || (await isAnythingRunning(site)),
-      moves: (await agent?.call('plan-stop', {})) ?? [],
-    };
-  } catch (error) {
+  using agent = handsOver ? await agentAt(site) : undefined;
+  const moves = await agent?.call('plan-stop', {}).catch((error: unknown) => {
     throw new OperationError(`a stop would hand nothing over: ${messageOf(error)}`, 'see  reknit status');
-  } finally {
-    agent?.close();
-  }
+  });
+  return { wasRunning: typeof site === 'object' || (await isAnythingRunning(site)), moves: moves ?? [] };
 }
 
-function requireFleet(host: string | undefined): void {
+function askInFleet<Answer>(ask: (agent: AgentConnection) => Promise<Answer>, host?: string): Promise<Answer> {
   const { dataDir } = findCluster(undefined);
   const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
-  if (config === undefined) return;
-  if (config.gossip === undefined) throw invalidError('this host is in no fleet', 'declare  fleet:  in reknit.yaml');
-  const names = Object.values(config.gossip.names ?? {});
-  if (host !== undefined && names.length > 0 && !names.includes(host))
-    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${names.join(', ')}`);
+  if (config && config.gossip === undefined) throw invalidError('this host is in no fleet', 'declare  fleet:  in reknit.yaml');
+  if (config?.gossip?.names !== undefined) requireHost(host, Object.values(config.gossip.names));
+  return askAgent(undefined, undefined, ask);
 }
 
 const isOver = ({ state }: MoveStep): boolean => state === 'moved' || state === 'stays' || state === 'failed';

@@ -1,16 +1,15 @@
 // Gives the agent an order or an approval, and follows the incident that carries it out.
 
 import { subjectsOf } from '@reknit/drivers';
-import { type AgentConnection, AgentError, checkCertificates } from '@reknit/host/agent';
+import { type AgentConnection, checkCertificates } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import * as v from 'valibot';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
-import { followIncident, subscribe } from './follow-incident.js';
+import { followIncident, type Subscription, subscribe } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
-import { outdatedAgent } from './rollout-client.js';
 import { declaredAt, remoteOf, siteOf } from './site.js';
 import { task } from './task.js';
 import { refuseUndoneJob } from './undone-job.js';
@@ -25,6 +24,12 @@ export interface OrderOptions {
   readonly onEvent: (event: EngineEvent) => void;
   /** The agent has accepted the order. */
   readonly onBegun?: (incident: Incident) => void;
+}
+
+export interface ApprovalOptions extends Omit<OrderOptions, 'force' | 'onBegun'> {
+  /** The fingerprint of the plan that the operator saw. */
+  readonly plan?: string;
+  readonly onApproved: (incident: Incident) => void;
 }
 
 export interface OrderResult {
@@ -45,25 +50,36 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
 }
 
 export async function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {
-  const { wait = true, force = false, endpoints, by } = options;
+  const { force = false, endpoints, by } = options;
   const component = declaredAt(siteOf(endpoints))?.components?.find((each) => subjectsOf(each).includes(target));
   if (kind !== 'reload' && !force && (component === undefined || component.policy.oneShot === true))
     await CHECK_ORDER.run({ kind, target, endpoints, remote: remoteOf(endpoints) });
-  return await askAgent(endpoints, target, async (agent) => {
-    const subscription = await subscribe(agent, options.onEvent);
-    const begun = await send(agent, kind, target, { by, force });
-    options.onBegun?.(begun);
-    if (!wait) return { incident: begun, ok: isSuccess(kind, begun, wait) };
-    return await judgeOrder(kind, begun, await followIncident(siteOf(endpoints)!, begun, subscription), endpoints);
+  return await carryOut({ ...options, kind, target }, (agent) => {
+    if (kind === 'restart') return agent.restart(target, { by, force });
+    return kind === 'reload' ? agent.reload(target, by) : agent.mend(target, { action: kind, by, force });
   });
 }
 
-export async function judgeOrder(
-  kind: OrderKind | 'approve',
-  begun: Incident,
-  ended: Incident,
-  endpoints: ClusterChoice,
-): Promise<OrderResult> {
+export const approvePlan = (id: string, { plan, onApproved, ...options }: ApprovalOptions): Promise<OrderResult> =>
+  carryOut({ ...options, kind: 'approve', onBegun: onApproved }, (agent) =>
+    agent.approve(id, { by: options.by, ...(plan !== undefined && { fingerprint: plan }) }),
+  );
+
+type Order = OrderOptions & { readonly kind: OrderKind | 'approve'; readonly target?: string };
+
+function carryOut(order: Order, send: (agent: AgentConnection) => Promise<Incident>): Promise<OrderResult> {
+  const { kind, wait = true } = order;
+  return askAgent(order.endpoints, order.target, async (agent) => {
+    const subscription = await subscribe(agent, order.onEvent);
+    const begun = await send(agent);
+    order.onBegun?.(begun);
+    if (!wait || (kind === 'approve' && isClosed(begun))) return { incident: begun, ok: isSuccess(kind, begun, wait) };
+    return await followOrder(order, begun, subscription);
+  });
+}
+
+export async function followOrder({ kind, endpoints }: Order, begun: Incident, first?: Subscription): Promise<OrderResult> {
+  const ended = await followIncident(siteOf(endpoints)!, begun, first);
   const after = kind === 'reload' ? await stateOf(endpoints, begun.subject).catch(() => undefined) : undefined;
   const unfulfilled = kind === 'approve' ? undefined : whyUnfulfilled({ kind, begun, ended, after });
   return { incident: ended, ok: isSuccess(kind, ended, true) && unfulfilled === undefined, unfulfilled };
@@ -78,37 +94,6 @@ export const CHECK_ORDER = task(
     await keepWorkingCertificate(kind, target, endpoints);
   },
 );
-
-function send(
-  agent: AgentConnection,
-  kind: OrderKind,
-  target: string,
-  request: { by: string; force: boolean },
-): Promise<Incident> {
-  if (kind === 'restart') return agent.restart(target, request);
-  if (kind !== 'reload') return agent.mend(target, { action: kind, ...request });
-  return agent.reload(target, request.by).catch((error: unknown) => {
-    throw error instanceof AgentError && error.code === 'outdated' ? outdatedAgent(error) : error;
-  });
-}
-
-export interface ApprovalOptions extends Omit<OrderOptions, 'force' | 'onBegun'> {
-  /** The fingerprint of the plan that the operator saw. */
-  readonly plan?: string;
-  readonly onApproved: (incident: Incident) => void;
-}
-
-export function approvePlan(id: string, options: ApprovalOptions): Promise<OrderResult> {
-  const { plan: fingerprint, wait = true, by } = options;
-  return askAgent(options.endpoints, undefined, async (agent) => {
-    const subscription = await subscribe(agent, options.onEvent);
-    const approved = await agent.approve(id, { by, ...(fingerprint === undefined ? {} : { fingerprint }) });
-    options.onApproved(approved);
-    const incident =
-      !wait || isClosed(approved) ? approved : await followIncident(siteOf(options.endpoints)!, approved, subscription);
-    return { incident, ok: isSuccess('approve', incident, wait) };
-  });
-}
 
 const stateOf = async (endpoints: ClusterChoice, target: string) =>
   (await askAgent(endpoints, target, (agent) => agent.status())).subjects.find(({ subject }) => subject === target);

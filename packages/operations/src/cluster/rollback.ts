@@ -42,7 +42,7 @@ export function listRevisions(data: string | undefined): History {
 
 /** Returns the revisions to which all hosts can go back together. */
 export const fleetRevisions = (dataDir: string): readonly number[] =>
-  earlierRevisions({ dataDir, own: '' }, { fleet: true }).map(({ revision }) => revision);
+  earlierRevisions({ dataDir, own: '', isFleet: true }).map(({ revision }) => revision);
 
 /** Gives each host the components that it had in an earlier revision. `pages` and `backup` stay as they are. */
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
@@ -62,7 +62,7 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
     });
   const differs = (earlier: Earlier): boolean =>
     restored(earlier).some(({ components }, at) => !areSameComponents(components, present.shares[at]!.components));
-  const target = earlierRevisions(hosts, options).findLast((each) =>
+  const target = earlierRevisions(hosts).findLast((each) =>
     wanted === undefined ? each.outcome === 'applied' && differs(each) : each.revision === wanted,
   );
   const [whose, orAlone] = options.fleet
@@ -95,12 +95,9 @@ function acrossHostChange(earlier: readonly Share[], own: Share, present: readon
 type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: readonly Share[] };
 
 /** What the hosts ran before a revision counts too, because they may have got that one by one. */
-function earlierRevisions(
-  { dataDir, own: host }: Pick<Hosts, 'dataDir' | 'own'>,
-  options: Pick<ChangeOptions, 'fleet'>,
-): readonly Earlier[] {
+function earlierRevisions({ dataDir, own: host, isFleet }: Pick<Hosts, 'dataDir' | 'own' | 'isFleet'>): readonly Earlier[] {
   return readHistory(agentConfigPath(dataDir)).flatMap(({ revision, outcome, components, fleet }) => {
-    const { shares, before } = (options.fleet ? fleet : { shares: [{ host, components, pages: [] }] }) ?? {};
+    const { shares, before } = (isFleet ? fleet : { shares: [{ host, components, pages: [] }] }) ?? {};
     return [...(before ? [{ ...before, outcome: 'applied' as const }] : []), ...(shares ? [{ revision, outcome, shares }] : [])];
   });
 }

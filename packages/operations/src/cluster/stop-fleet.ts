@@ -44,13 +44,8 @@ export async function stopFleet(stop: FleetStop): Promise<readonly HostStop[]> {
   if (answer === undefined) throw unreachableError(`no agent answers in ${dataDir}`, 'type the command on a host that runs');
   const evidence = answer.evidence?.hosts ?? [];
   const parts = await Promise.all(route.hosts.map((host) => prepare(stop, host)));
-  if (!dryRun) {
-    await stopPrograms(
-      stop,
-      parts.filter((part) => typeof part === 'object'),
-    );
-    tell('stopping the members and the agents');
-  }
+  const reached = parts.filter((part) => typeof part === 'object');
+  if (!dryRun) await stopPrograms(reached, tell);
   const stopHost = async (host: string, part: Part | string): Promise<HostStop> => {
     const { hasLeft, report } = evidence.find(({ name }) => name === host) ?? {};
     const failed = (error: unknown): HostStop => ({ host, outcome: 'failed', detail: messageOf(error) });
@@ -98,18 +93,18 @@ export const dependenciesIn = (site: Site): readonly Dependant[] =>
 
 /** One host's part in one stage of the stop. */
 export async function stopComponents(site: Site, names: readonly string[], by: string): Promise<void> {
-  const agent = await agentAt(site);
-  await Promise.all(names.map((component) => agent?.call('stop-component', { component, by }))).finally(() => agent?.close());
+  using agent = await agentAt(site);
+  await Promise.all(names.map((component) => agent?.call('stop-component', { component, by })));
 }
 
-async function stopPrograms(stop: FleetStop, parts: readonly Part[]): Promise<void> {
+async function stopPrograms(parts: readonly Part[], tell: FleetStop['tell']): Promise<void> {
   let left = parts.flatMap(({ components }) => components);
   for (;;) {
     const needed = new Set(left.flatMap(({ dependsOn }) => dependsOn));
     const names = [...new Set(left.map(({ name }) => name))].filter((name) => !needed.has(name));
     // The `down` that follows stops and reports whatever is left, also a circle of dependencies.
-    if (names.length === 0) return;
-    stop.tell(`stopping ${names.join(', ')}`);
+    if (names.length === 0) return tell('stopping the members and the agents');
+    tell(`stopping ${names.join(', ')}`);
     await Promise.allSettled(parts.map((part) => part.stopComponents(names)));
     left = left.filter(({ name }) => needed.has(name));
   }

@@ -350,21 +350,17 @@ export class SupervisedCluster {
 
   /** @returns the processes that are to end */
   async #stopAll(by: string, { handsOver, onProgress, onMoves }: StopOptions): Promise<readonly ProcessIdentity[]> {
-    const connection = await this.#launcher.lastConnection();
-    try {
-      const { process: agent, subjects, otherAgents } = await connection.status();
-      // An agent in a fleet may need a minute, so its events are shown from here on.
-      const follow = ({ text }: EngineEvent): void => onProgress?.(text);
-      if (otherAgents !== undefined && onProgress !== undefined) await connection.subscribe(follow, Number.MAX_SAFE_INTEGER);
-      const { moves = [] } = await connection.call('stop-all', { by, handsOver });
-      onMoves?.(moves);
-      markStopping(this.dataDir);
-      const own = subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])));
-      // An agent that runs this command for another host exits only after it.
-      return originIn(process.env) === undefined ? [agent, ...own] : own;
-    } finally {
-      connection.close();
-    }
+    using connection = await this.#launcher.lastConnection();
+    const { process: agent, subjects, otherAgents } = await connection.status();
+    // An agent in a fleet may need a minute, so its events are shown from here on.
+    const follow = ({ text }: EngineEvent): void => onProgress?.(text);
+    if (otherAgents !== undefined && onProgress !== undefined) await connection.subscribe(follow, Number.MAX_SAFE_INTEGER);
+    const { moves = [] } = await connection.call('stop-all', { by, handsOver });
+    onMoves?.(moves);
+    markStopping(this.dataDir);
+    const own = subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])));
+    // An agent that runs this command for another host exits only after it.
+    return originIn(process.env) === undefined ? [agent, ...own] : own;
   }
 
   /** Closes all connections and leaves the cluster running. */

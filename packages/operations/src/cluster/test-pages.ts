@@ -1,10 +1,10 @@
 // Sends a test page through every channel, from the running agent if there is one.
 import { resolve } from 'node:path';
-import { AgentError, type PagesTest, testPages } from '@reknit/host/agent';
+import { type PagesTest, testPages } from '@reknit/host/agent';
 import { unreachableError } from '../common/operation-error.js';
-import { findAgent } from './agent-launcher.js';
+import { isAgentRunning } from './agent-launcher.js';
+import { requestChange } from './agent-request.js';
 import { DATA_DEFAULT, namedDirectory, nearestDirectory } from './deployment.js';
-import { outdatedAgent } from './rollout-client.js';
 import { readSettingsFile } from './settings.js';
 
 export interface PagesOutcome extends PagesTest {
@@ -25,20 +25,11 @@ export async function sendTestPages({
   const dataDir = resolve(read === undefined ? nearestDirectory(data) : (namedDirectory(data) ?? read.data ?? DATA_DEFAULT));
   // Without a file, the agent tests the channels that it uses.
   const pages = read && (read.pages ?? []);
-  const agent = await findAgent(dataDir);
-  if (agent === undefined && pages !== undefined)
-    return { dataDir, sentBy: 'command', isApplied: false, channels: await testPages(pages, by) };
-  if (agent === undefined)
-    throw unreachableError(
-      `no agent runs in ${dataDir}`,
-      'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
-    );
-  try {
-    return { dataDir, sentBy: 'agent', ...(await agent.testPages(by, pages)) };
-  } catch (error) {
-    if (!(error instanceof AgentError)) throw error;
-    throw error.code === 'outdated' ? outdatedAgent(error) : unreachableError(error.message, 'run the command again');
-  } finally {
-    agent.close();
-  }
+  if (await isAgentRunning(dataDir))
+    return { dataDir, sentBy: 'agent', ...(await requestChange(dataDir, (agent) => agent.testPages(by, pages))) };
+  if (pages !== undefined) return { dataDir, sentBy: 'command', isApplied: false, channels: await testPages(pages, by) };
+  throw unreachableError(
+    `no agent runs in ${dataDir}`,
+    'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
+  );
 }

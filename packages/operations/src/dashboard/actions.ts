@@ -1,14 +1,15 @@
 // The actions of the page. Each calls the operation that its command calls, and puts the progress and the outcome into words.
 
 import { currentStep, type DashboardSources, isUnderWay, type Operation, type Progress, type Rollout } from '@reknit/host/agent';
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { Progress as RolloutProgress } from '@reknit/recovery/rollout';
+import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
 import { askAgent, type ChangedRestraints, changeRestraints } from '../cluster/agent-request.js';
 import {
   type ChangeOptions,
   type ChangeResult,
   cancelRollout,
-  directoryOfComponent,
   NoCommonRollout,
   restartComponent,
   rollBack,
@@ -19,9 +20,9 @@ import { databaseWarnings } from '../cluster/database-warnings.js';
 import { deploymentIn } from '../cluster/deployment.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
-import { followIncident } from '../cluster/follow-incident.js';
-import { approvePlan, giveOrder, judgeOrder, type OrderResult } from '../cluster/orders.js';
+import { approvePlan, followOrder, giveOrder, type OrderResult } from '../cluster/orders.js';
 import { isApplied, isCancelled, notRestarted } from '../cluster/rollout-client.js';
+import { isComponentAt } from '../cluster/site.js';
 import { switchOver } from '../cluster/switchover.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';
@@ -38,12 +39,12 @@ export interface Actor {
 
 /** Work that goes on without this agent. The next one follows it to its end. `left` names the hosts whose turn has not come. */
 export type Begun = { readonly left?: readonly string[] } & (
-  | { readonly order: keyof typeof DONE; readonly incident: OrderResult['incident'] }
+  | { readonly order: Order; readonly incident: Incident }
   | { readonly rollout: Rollout; readonly goal: RolloutGoal }
   | { readonly host: string; readonly operation: Operation }
 );
 
-const DONE = { approve: 'is repaired', restart: 'is restarted' };
+type Order = 'approve' | 'restart';
 
 export interface ActionEntry<Input = object> {
   readonly input: v.GenericSchema<unknown, Input>;
@@ -65,17 +66,8 @@ export const ACTIONS = {
     input: v.object({ id: NAME, fingerprint: NAME }),
     target: ({ id }) => id,
     async run({ id, fingerprint: plan }, actor) {
-      const result = await approvePlan(id, {
-        ...orderOptions(actor),
-        plan,
-        onApproved: (incident) =>
-          actor.report({
-            message: `the plan for ${incident.subject} is approved`,
-            incident: incident.id,
-            begun: { order: 'approve', incident },
-          }),
-      });
-      return outcomeOfOrder(result, DONE.approve);
+      const options = orderOptions('approve', actor);
+      return outcomeOfOrder('approve', await approvePlan(id, { ...options, plan, onApproved: options.onBegun }));
     },
   }),
   reject: action({
@@ -99,20 +91,10 @@ export const ACTIONS = {
     input: v.object({ target: NAME }),
     target: ({ target }) => target,
     async run({ target }, actor) {
-      const begun = `${target} is being restarted`;
-      const dataDir = directoryOfComponent(target, actor.cluster);
-      const { gossip } = actor.sources.config;
-      const scope = gossip === undefined || gossip.remoteCommands === true ? '' : ' on this host only';
-      if (dataDir !== undefined)
-        return await rollOut((options) => restartComponent(dataDir, target, options), actor, {
-          begun,
-          done: `${target} is restarted and verified${scope}`,
-        });
+      if (isComponentAt(actor.cluster.dataDir, target)) return await restartAsRollout(target, { fleet: false }, actor);
       // This refuses to stop a database whose writes nobody can save.
       await databaseWarnings(actor.cluster.dataDir, [target]);
-      const onBegun = (incident: OrderResult['incident']): void =>
-        actor.report({ message: begun, incident: incident.id, begun: { order: 'restart', incident } });
-      return outcomeOfOrder(await giveOrder('restart', target, { ...orderOptions(actor), onBegun }), DONE.restart);
+      return outcomeOfOrder('restart', await giveOrder('restart', target, orderOptions('restart', actor)));
     },
   }),
   pause: action({
@@ -169,16 +151,22 @@ const pauseHas =
     message: `the pause of ${target} has ${change}${shortfall === undefined ? '' : `, but ${shortfall}`}`,
   });
 
-const orderOptions = ({ cluster, by, report }: Actor) => ({
+const orderOptions = (kind: Order, { cluster, by, report }: Actor) => ({
+  kind,
   endpoints: cluster,
   by,
+  onBegun(incident: Incident): void {
+    const message =
+      kind === 'approve' ? `the plan for ${incident.subject} is approved` : `${incident.subject} is being restarted`;
+    report({ message, incident: incident.id, begun: { order: kind, incident } });
+  },
   onEvent: ({ subject, text }: EngineEvent): void =>
     report({ message: subject === undefined || text.startsWith(`${subject}: `) ? text : `${subject}: ${text}` }),
 });
 
 /** @throws OperationError */
-function outcomeOfOrder({ ok, unfulfilled, incident: { id, subject, phase } }: OrderResult, done: string): Progress {
-  if (ok) return { message: `${subject} ${done} and verified`, incident: id };
+function outcomeOfOrder(kind: Order, { ok, unfulfilled, incident: { id, subject, phase } }: OrderResult): Progress {
+  if (ok) return { message: `${subject} is ${kind === 'approve' ? 'repaired' : 'restarted'} and verified`, incident: id };
   const reason = unfulfilled ?? ('reason' in phase ? `${phase.kind}: ${phase.reason}` : phase.kind);
   throw new OperationError(`${subject}: ${reason}`, `see  reknit incident ${id}`);
 }
@@ -189,27 +177,24 @@ interface RolloutGoal {
   readonly cancels?: true;
 }
 
-const ignore = (): void => undefined;
+function describeProgress(rollout: Rollout, { restraint, waitingFor }: RolloutProgress, { begun }: RolloutGoal): string {
+  const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
+  const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
+  return step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}`;
+}
 
-function changeOptions({ sources, by, report }: Actor, goal: RolloutGoal): ChangeOptions {
-  const { begun } = goal;
-  const onProgress: ChangeOptions['onProgress'] = (rollout, { restraint, waitingFor }) => {
-    const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
-    const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
-    report({
-      message: step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}`,
-      begun: { rollout, goal },
-    });
-  };
-  return { data: sources.config.dataDir, by, onPlanned: ignore, onProgress, onAgentLost: ignore };
+function restartAsRollout(component: string, { fleet }: { readonly fleet: boolean }, actor: Actor): Promise<Progress> {
+  const { dataDir, gossip } = actor.sources.config;
+  const scope = gossip === undefined || gossip.remoteCommands === true ? '' : ' on this host only';
+  const goal = { begun: `${component} is being restarted`, done: `${component} is restarted and verified${scope}` };
+  return rollOut((options) => restartComponent(dataDir, component, { ...options, fleet }), actor, goal);
 }
 
 /** Returns undefined if the hosts have to restart the component one after the other. @throws OperationError */
 export const restartOnAllHosts = (component: string, actor: Actor): Promise<Progress | undefined> =>
-  rollOut((options) => restartComponent(actor.sources.config.dataDir, component, { ...options, fleet: true }), actor, {
-    begun: `${component} is being restarted`,
-    done: `${component} is restarted and verified`,
-  }).catch((error: unknown) => (error instanceof NoCommonRollout ? undefined : Promise.reject(error)));
+  restartAsRollout(component, { fleet: true }, actor).catch((error: unknown) =>
+    error instanceof NoCommonRollout ? undefined : Promise.reject(error),
+  );
 
 /** Follows a rollout to its end. @throws OperationError */
 async function rollOut(
@@ -218,23 +203,22 @@ async function rollOut(
   goal: RolloutGoal,
 ): Promise<Progress> {
   const { config, runtime } = actor.sources;
-  const { rollout, behind } = await change(changeOptions(actor, goal));
+  const onProgress = (rollout: Rollout, progress: RolloutProgress): void =>
+    actor.report({ message: describeProgress(rollout, progress, goal), begun: { rollout, goal } });
+  const { rollout, behind } = await change({ data: config.dataDir, by: actor.by, onProgress });
   if (rollout !== undefined && !(goal.cancels ? isCancelled : isApplied)(rollout)) throw failureOf(rollout);
   if (behind[0]) throw new OperationError(`host ${behind[0].host} is left out: ${behind[0].reason}`, 'see  reknit status');
   if (rollout === undefined) return { message: 'nothing had to change' };
   const [skipped] = notRestarted(rollout);
   if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
-  if (actor.isFollowed) await new Promise<void>((resolve) => runtime.clock.after(pauseAfter(config.dataDir, rollout), resolve));
+  if (actor.isFollowed) await sleep(runtime.clock, pauseAfter(config.dataDir, rollout));
   return { message: goal.done };
 }
 
 /** Follows what an earlier agent of this host has begun. @throws OperationError */
 export async function resumeHere(begun: Exclude<Begun, { host: string }>, actor: Actor): Promise<Progress> {
   const { dataDir } = actor.sources.config;
-  if ('order' in begun) {
-    const ended = await followIncident(dataDir, begun.incident);
-    return outcomeOfOrder(await judgeOrder(begun.order, begun.incident, ended, actor.cluster), DONE[begun.order]);
-  }
+  if ('order' in begun) return outcomeOfOrder(begun.order, await followOrder(orderOptions(begun.order, actor), begun.incident));
   const { rollout, goal } = begun;
   const hosts = hostsFor(deploymentIn(dataDir), { fleet: rollout.isOfFleet && !goal.cancels });
   const answer = { ...rollout, rollout, hosts: [], behind: [], shares: [], subjects: [] };

@@ -1,15 +1,11 @@
 // Lists each member and instance under the host that has it. It appears twice only if two processes of it serve.
-import { FRESH_MS, type HostEvidence, type SubjectReport, type SubjectStatus } from '@reknit/recovery';
+import { type HostEvidence, isReporting, isServing, type SubjectReport, type SubjectStatus } from '@reknit/recovery';
 import type { HostView } from './api.js';
 
 /** The time that is left of one pause differs by less within a report. */
 const SAME_PAUSE_MS = 1000;
 
-const isReporting = ({ report, ageMs, hasLeft }: HostEvidence): boolean =>
-  report !== undefined && ageMs !== undefined && ageMs <= FRESH_MS && hasLeft !== true;
-
-const serves = (host: HostEvidence, { activity }: SubjectReport): boolean =>
-  isReporting(host) && (activity === 'serving' || activity === 'impaired');
+const serves = (host: HostEvidence, report: SubjectReport): boolean => isReporting(host) && isServing(report);
 
 /** The lowest rank has the subject. The last report of a lost host still claims what has moved since. */
 function rankOf(host: HostEvidence, report: SubjectReport): number {
