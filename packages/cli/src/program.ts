@@ -305,7 +305,7 @@ function addPause(program: ReknitCommand): void {
     .queries('pauses')
     .examples('pause --for 10m', 'pause n2 --for 1h30m')
     .routes({ fleet: true })
-    .runs(async (target, options) => (await import('./commands/pause.js')).pause(target, options));
+    .runs(async (target, options) => (await import('./commands/restraints.js')).pause(target, options));
   program
     .command('resume')
     .summary('Resume automatic repairs')
@@ -316,7 +316,7 @@ function addPause(program: ReknitCommand): void {
     .queries('pauses')
     .examples('resume', 'resume n2')
     .routes({ fleet: true })
-    .runs(async (target, options) => (await import('./commands/pause.js')).resume(target, options));
+    .runs(async (target, options) => (await import('./commands/restraints.js')).resume(target, options));
 }
 
 function addBundle(program: ReknitCommand): void {

@@ -4,7 +4,7 @@ import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { isInEffect } from '../../operations/src/cluster/change-outcome.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from '../../operations/src/cluster/order-outcome.js';
-import { whyNotResumed } from '../src/commands/pause.js';
+import { whyNotResumed } from '../src/commands/restraints.js';
 
 const [OLD, NEW] = [10, 11];
 const identity = (pid: number) => ({ pid, startTime: pid });

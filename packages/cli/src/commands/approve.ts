@@ -5,19 +5,14 @@ import { type ApprovalOptions, approvePlan } from '@reknit/operations/orders';
 import { describePlan, type Incident, isFailover } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, succeed, terminalFor } from '../output/terminal.js';
-import { userName } from '../user-name.js';
-import { printOutcome } from './order.js';
+import { printingOrder, printOutcome } from './order.js';
 
 export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOptions, 'plan' | 'wait'>): Promise<number> {
   const terminal = terminalFor(flags);
   const { incident, ok } = await approvePlan(id, {
-    ...flags,
-    endpoints: flags.remote ?? flags.endpoints,
-    by: userName(flags),
-    onEvent: (event) => printEvent(terminal, event),
+    ...printingOrder(flags),
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
   if (flags.json === true) jsonDocument<'restart'>({ format: 1, incident });
@@ -26,9 +21,8 @@ export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOpt
 }
 
 export async function reject(id: string, options: QueryOptions & { readonly reason: string }): Promise<number> {
-  const incident = await askAgent(options.remote ?? options.endpoints, undefined, (agent) =>
-    agent.reject(id, { by: userName(options), reason: options.reason }),
-  );
+  const { endpoints, by } = printingOrder(options);
+  const incident = await askAgent(endpoints, undefined, (agent) => agent.reject(id, { by, reason: options.reason }));
   const rest = isFailover(incident)
     ? `stays without a primary; to get the plan offered again, run  reknit approve ${incident.id}`
     : 'stays as it is until you repair it';
@@ -36,9 +30,8 @@ export async function reject(id: string, options: QueryOptions & { readonly reas
 }
 
 export async function acknowledge(id: string, options: QueryOptions): Promise<number> {
-  const incident = await askAgent(options.remote ?? options.endpoints, undefined, (agent) =>
-    agent.acknowledge(id, userName(options)),
-  );
+  const { endpoints, by } = printingOrder(options);
+  const incident = await askAgent(endpoints, undefined, (agent) => agent.acknowledge(id, by));
   return tell(incident, options, 'acknowledged: no more pages will be sent');
 }
 

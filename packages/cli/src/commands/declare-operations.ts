@@ -97,7 +97,7 @@ function addMode(program: ReknitCommand): void {
     .examples('mode passive', 'mode maintenance n2 --for 2h', 'mode declared n2')
     .routes({ fleet: true })
     .runs(async (name, target, options) => {
-      const { MODES, mode } = await import('./mode.js');
+      const { MODES, mode } = await import('./restraints.js');
       return mode(oneOf('the mode', MODES)(name), target, options);
     });
 }

@@ -7,11 +7,11 @@ import {
   databaseWarnings,
   deploymentIn,
   nearestDirectory,
-  type Site,
   SupervisedCluster,
 } from '@reknit/operations/cluster';
+import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
-import { dependenciesIn, stopComponents, stopOtherHost } from '@reknit/operations/stop-fleet';
+import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
 import type { MoveStep } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { HostFlag } from '../flag-values.js';
@@ -19,6 +19,7 @@ import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { DRY_RUN, printMove } from '../output/moves.js';
 import { terminalFor } from '../output/terminal.js';
+import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 
 interface DownFlags extends HostFlag {
@@ -31,44 +32,59 @@ interface DownFlags extends HostFlag {
   readonly only?: string;
 }
 
+const OUTCOMES: Readonly<Record<HostStop['outcome'], string>> = {
+  planned: 'would stop',
+  stopped: 'has stopped',
+  'not-running': 'was stopped already',
+  failed: 'may still run',
+};
+
 export async function down(flags: DownFlags): Promise<number> {
-  const { data, json = false, dryRun = false, fleet, only, remote, handover: handsOver = true } = flags;
-  const terminal = terminalFor({ json });
-  const deployment = deploymentIn(nearestDirectory(data));
-  const { dataDir } = remote?.declared ?? deployment;
-  const site = remote ?? dataDir;
-  const code = fleet === true ? await (await import('./down-fleet.js')).downFleet(dataDir, { json, dryRun }) : undefined;
-  if (code !== undefined) return code;
-  if (dryRun) return await showPlan(site, dataDir, { json, handsOver });
-  const by = `reknit down (${userName(flags)})`;
-  if (only !== undefined) return await stopComponents(site, only.split(','), by).then(() => EXIT.ok);
-  const systemd = remote === undefined ? takeSystemd(process.env) : undefined;
-  await announceStopping(systemd, dataDir);
-  // After a refusal systemd would kill everything.
-  for (const text of await databaseWarnings(site, 'the host', systemd === undefined ? 'refuse' : 'warn')) note(terminal, text);
-  const tell = (text: string): void => note(terminal, text);
-  const moves: MoveStep[] = [];
-  const options = { handsOver, onProgress: tell, onMoves: (steps: readonly MoveStep[]) => moves.push(...steps) };
-  if (remote !== undefined) options.onMoves(await stopOtherHost(remote, { by, handsOver }, tell));
-  const wasRunning = remote !== undefined || (await SupervisedCluster.shutDown(deployment, by, tell, options));
-  for (const step of moves) printMove(terminal, step);
-  terminal.line(wasRunning ? `  Stopped. The data is in ${dataDir}.` : `  Nothing runs in ${dataDir}.`);
-  if (remote ?? originIn(process.env)) terminal.line('  To start it again, run  reknit up  on that host.');
-  if (json) jsonDocument<'down'>({ format: 1, dataDir, wasRunning, ...(moves.length > 0 && { moves }) });
-  return EXIT.ok;
+  const deployment = deploymentIn(nearestDirectory(flags.data));
+  const { dataDir } = flags.remote?.declared ?? deployment;
+  if (flags.only !== undefined && !flags.dryRun)
+    return await stopComponents(flags.remote ?? dataDir, flags.only.split(','), stoppedBy(flags)).then(() => EXIT.ok);
+  const route = flags.fleet === true ? await routeOf(dataDir, { fleet: true }) : undefined;
+  const result = await (route === undefined ? downHost({ ...deployment, dataDir }, flags) : downFleet(dataDir, route, flags));
+  if (flags.dryRun) terminalFor(flags).line(DRY_RUN);
+  if (flags.json) jsonDocument<'down'>({ format: 1, dataDir, ...result, ...(flags.dryRun && { dryRun: true }) });
+  return result.hosts?.some(({ outcome }) => outcome === 'failed') ? EXIT.failed : EXIT.ok;
 }
 
-async function showPlan(
-  site: Site,
-  dataDir: string,
-  { json, handsOver }: Record<'json' | 'handsOver', boolean>,
-): Promise<number> {
-  const terminal = terminalFor({ json });
-  for (const text of await databaseWarnings(site, 'the host')) note(terminal, text);
-  const { wasRunning, moves } = await planStop(site, { handsOver });
+type Result = Omit<Output<'down'>, 'format' | 'dataDir'>;
+
+const stoppedBy = (flags: DownFlags): string => `reknit down (${userName(flags)})`;
+
+async function downHost(deployment: ReturnType<typeof deploymentIn>, flags: DownFlags): Promise<Result> {
+  const { dryRun, remote, handover: handsOver = true } = flags;
+  const { dataDir } = deployment;
+  const [terminal, site, by] = [terminalFor(flags), remote ?? dataDir, stoppedBy(flags)];
+  const tell = (text: string): void => note(terminal, text);
+  const stop = async (): ReturnType<typeof planStop> => {
+    if (remote !== undefined) return { wasRunning: true, moves: await stopOtherHost(remote, { by, handsOver }, tell) };
+    const moves: MoveStep[] = [];
+    const options = { handsOver, onProgress: tell, onMoves: (steps: readonly MoveStep[]) => moves.push(...steps) };
+    return { wasRunning: await SupervisedCluster.shutDown(deployment, by, tell, options), moves };
+  };
+  const systemd = remote === undefined && !dryRun ? takeSystemd(process.env) : undefined;
+  await announceStopping(systemd, dataDir);
+  // After a refusal systemd would kill everything.
+  for (const text of await databaseWarnings(site, 'the host', systemd === undefined ? 'refuse' : 'warn')) tell(text);
+  const { wasRunning, moves } = await (dryRun ? planStop(site, { handsOver }) : stop());
   for (const step of moves) printMove(terminal, step);
-  terminal.line(wasRunning ? `  Everything in ${dataDir} would stop.` : `  Nothing runs in ${dataDir}.`);
-  terminal.line(DRY_RUN);
-  if (json) jsonDocument<'down'>({ format: 1, dataDir, wasRunning, dryRun: true, moves, components: dependenciesIn(site) });
-  return EXIT.ok;
+  const done = dryRun ? `  Everything in ${dataDir} would stop.` : `  Stopped. The data is in ${dataDir}.`;
+  terminal.line(wasRunning ? done : `  Nothing runs in ${dataDir}.`);
+  if (dryRun) return { wasRunning, moves, components: dependenciesIn(site) };
+  if (remote ?? originIn(process.env)) terminal.line('  To start it again, run  reknit up  on that host.');
+  return { wasRunning, ...(moves.length > 0 && { moves }) };
+}
+
+async function downFleet(dataDir: string, route: Route, { json, dryRun = false }: DownFlags): Promise<Result> {
+  const terminal = terminalFor({ json });
+  const by = `${userName()}@${route.own}`;
+  const hosts = await stopFleet({ dataDir, route, by, dryRun, tell: (text) => note(terminal, text) });
+  for (const { host, outcome, detail } of hosts)
+    terminal.line(`  Host ${host} ${OUTCOMES[outcome]}${detail === undefined ? '.' : `: ${detail}`}`);
+  if (!dryRun) terminal.line('  To start the fleet again, start Reknit on each host.');
+  return { wasRunning: true, hosts };
 }

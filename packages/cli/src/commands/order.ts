@@ -4,7 +4,7 @@ import { databaseWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
-import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
+import { type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { note, printEvent } from '../output/events.js';
@@ -16,6 +16,14 @@ import { restart } from './apply.js';
 export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string };
 
 const DONE = { repair: 'has been rebuilt from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
+
+/** Returns the options of an order that prints its events. */
+export const printingOrder = (flags: OrderFlags): OrderOptions => ({
+  ...flags,
+  endpoints: flags.remote ?? flags.endpoints,
+  by: userName(flags),
+  onEvent: (event) => printEvent(terminalFor(flags), event),
+});
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
   if (flags.forAllFrom !== undefined) return await restart(target, flags);
@@ -31,12 +39,13 @@ export async function order(kind: OrderKind, target: string, flags: OrderFlags):
 }
 
 async function orderEach(kind: OrderKind, target: string, isComponent: boolean, flags: OrderFlags): Promise<number> {
-  const [terminal, endpoints] = [terminalFor(flags), flags.remote ?? flags.endpoints];
-  const options = { ...flags, endpoints, by: userName(flags), onEvent: (event: EngineEvent) => printEvent(terminal, event) };
-  if (kind === 'restart') await warnOfLosses(terminal, target, flags);
+  const [terminal, options] = [terminalFor(flags), printingOrder(flags)];
+  const restarted = kind === 'restart' ? [target] : [];
+  for (const text of await databaseWarnings(siteOf(options.endpoints), restarted, flags.force ? 'warn' : 'refuse', restarted))
+    note(terminal, text);
   const incidents: Incident[] = [];
   try {
-    for (const subject of await subjectsOfOrder(target, endpoints)) {
+    for (const subject of await subjectsOfOrder(target, options.endpoints)) {
       const { incident, ok, unfulfilled } = await giveOrder(kind, subject, options);
       incidents.push(incident);
       if (unfulfilled !== undefined)
@@ -53,11 +62,6 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
     if (flags.json === true && incident !== undefined)
       jsonDocument<'restart'>({ format: 1, incident, ...(isComponent && { incidents }) });
   }
-}
-
-async function warnOfLosses(terminal: Terminal, target: string, { remote, endpoints, force }: OrderFlags): Promise<void> {
-  for (const text of await databaseWarnings(siteOf(remote ?? endpoints), [target], force === true ? 'warn' : 'refuse', [target]))
-    note(terminal, text);
 }
 
 function printRestart({ line, paint }: Terminal, incident: Incident): void {

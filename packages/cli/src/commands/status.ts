@@ -25,7 +25,7 @@ import { type InstanceRow, instanceRows, instanceTable, roleTable, subjectLines,
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
 import { releaseLines } from '../output/releases.js';
-import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
+import { killSwitchSentence, restraintLines } from '../output/restraints.js';
 import { drainedSentences, rolloutSentence } from '../output/rollout.js';
 import type { Paint } from '../output/sanitize.js';
 import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
@@ -200,8 +200,7 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const change = rolloutSentence(agent?.declaration);
   if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);
-  for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
-  for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
+  for (const line of restraintLines(paint, agent)) terminal.line(line);
   for (const host of agent?.drainedHosts ?? [])
     terminal.line(`  ${paint.yellow('drained')}  host ${host} takes no instances; undo with  reknit host undrain ${host}`);
   const thrown = killSwitchSentence(agent?.killSwitch);

@@ -4,28 +4,20 @@ import { databaseWarnings, siteOf } from '@reknit/operations/cluster';
 import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { EXIT } from '../exit-codes.js';
 import type { HostFlag, JsonFlag } from '../flag-values.js';
-import { note, printEvent } from '../output/events.js';
+import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
-import { userName } from '../user-name.js';
+import { printingOrder } from './order.js';
 
 type Flags = JsonFlag & HostFlag & { readonly host?: string };
 
 export async function stop(target: string, flags: Flags): Promise<number> {
   for (const text of await databaseWarnings(siteOf(flags.remote), [target])) note(terminalFor(flags), text);
-  return show(await stopInstances(target, { endpoints: flags.remote, by: userName(flags) }), flags);
+  return show(await stopInstances(target, printingOrder(flags)), flags);
 }
 
 export async function start(target: string, flags: Flags): Promise<number> {
-  const terminal = terminalFor(flags);
-  return show(
-    await startInstances(target, {
-      endpoints: flags.remote,
-      by: userName(flags),
-      onEvent: (event) => printEvent(terminal, event),
-    }),
-    flags,
-  );
+  return show(await startInstances(target, printingOrder(flags)), flags);
 }
 
 const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';

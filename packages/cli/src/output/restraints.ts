@@ -1,6 +1,12 @@
 // Describes what keeps the agent from acting: a pause, a mode or the kill switch.
 import type { AgentStatus } from '@reknit/host/agent';
 import { clockTime, formatElapsed } from '@reknit/operations/common';
+import type { Paint } from './sanitize.js';
+
+export const restraintLines = (paint: Paint, { pauses = [], modes = [] }: Partial<AgentStatus> = {}): readonly string[] => [
+  ...pauses.map((each) => `  ${paint.yellow('paused')}  ${pauseSentence(each, Date.now())}`),
+  ...modes.map((each) => `  ${paint.yellow('mode')}  ${modeSentence(each)}`),
+];
 
 /** @param now the wall-clock time */
 export function pauseSentence({ subject, until, by }: AgentStatus['pauses'][number], now: number): string {
