@@ -17,3 +17,12 @@ export interface Clock {
 
 export const sleep = (clock: Pick<Clock, 'after'>, delay: Millis): Promise<void> =>
   new Promise((resolve) => void clock.after(delay, resolve));
+
+/**
+ * Returns the time until the clock shows the next multiple of `every`. Periodic work that waits for it shares its wake-ups, which cost
+ * an idle process more than the work does. A moment less than a millisecond away counts as reached.
+ */
+export function untilMultiple(clock: Pick<Clock, 'now'>, every: Millis): Millis {
+  const left = every - (clock.now() % every);
+  return left < 1 ? left + every : left;
+}

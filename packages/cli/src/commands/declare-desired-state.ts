@@ -125,6 +125,7 @@ function addDown(program: ReknitCommand): void {
     )
     .option('--data <dir>', NEAREST_DATA)
     .option('--no-handover', 'move no instances; they stay down until this host starts again')
+    .addOption(new Option('--on-signal').hideHelp())
     .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())
     .addOption(new Option('--fleet', 'stop every host, and move nothing').conflicts('host'))
     .option('--dry-run', 'only show what would happen')

@@ -1,10 +1,10 @@
-// `reknit up --detach` runs `reknit up` in a session of its own, and shows its output until it is ready. That process stays, because it
-// starts the next agent when one dies.
+// `reknit up --detach` runs `reknit up` in a session of its own, and shows its output until it is ready and exits. A terminal that is
+// closed meanwhile therefore interrupts nothing.
 import { spawn } from 'node:child_process';
 import { MAIN } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
 
-/** @returns the exit code that the background process has reported, or with which it has ended */
+/** @returns the exit code of the background process */
 export function runDetached(options: object): Promise<number> {
   const words = Object.entries(options).map(([name, value]) => {
     const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
@@ -12,7 +12,7 @@ export function runDetached(options: object): Promise<number> {
   });
   const child = spawn(process.execPath, [MAIN, 'up', '--in-background', ...words], {
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    stdio: ['ignore', 'pipe', 'pipe'],
   });
   child.stdout!.on('data', (chunk) => process.stdout.write(chunk));
   child.stderr!.on('data', (chunk) => process.stderr.write(chunk));
@@ -21,10 +21,5 @@ export function runDetached(options: object): Promise<number> {
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code) => resolve(code ?? EXIT.failed));
-    // Its last lines were written before the message, but may be read after it in this turn of the event loop.
-    child.once('message', (code) => setImmediate(() => resolve(Number(code))));
   });
 }
-
-/** Lets the command that has started this one exit. What is printed afterwards is dropped; the agent's log has it. */
-export const reportReady = (code: number): void => void process.stdout.write('', () => process.send?.(code, () => undefined));

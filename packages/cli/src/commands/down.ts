@@ -30,6 +30,8 @@ interface DownFlags extends HostFlag {
   readonly handover?: boolean;
   /** The `down --fleet` of 0.3.0 sends this to each host, for each stage of its stop. */
   readonly only?: string;
+  /** The keeper of `up -d` got a stop signal, so nobody would read a refusal. */
+  readonly onSignal?: boolean;
 }
 
 const OUTCOMES: Readonly<Record<HostStop['outcome'], string>> = {
@@ -69,7 +71,8 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, flags: Down
   const systemd = remote === undefined && !dryRun ? takeSystemd(process.env) : undefined;
   await announceStopping(systemd, dataDir);
   // After a refusal systemd would kill everything.
-  for (const text of await databaseWarnings(site, 'the host', systemd === undefined ? 'refuse' : 'warn')) tell(text);
+  const unsaved = systemd === undefined && flags.onSignal !== true ? 'refuse' : 'warn';
+  for (const text of await databaseWarnings(site, 'the host', unsaved)) tell(text);
   const { wasRunning, moves } = await (dryRun ? planStop(site, { handsOver }) : stop());
   for (const step of moves) printMove(terminal, step);
   const done = dryRun ? `  Everything in ${dataDir} would stop.` : `  Stopped. The data is in ${dataDir}.`;

@@ -33,7 +33,6 @@ import { jsonLine } from '../output/json.js';
 import { printMove } from '../output/moves.js';
 import type { Terminal } from '../output/terminal.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
-import { reportReady } from './detach.js';
 import { nodeRows, nodeTable } from './member-table.js';
 
 type DeclaredKeyspaces = NonNullable<ClusterSettings['keyspaces']>;
@@ -54,7 +53,7 @@ export interface Foreground {
   readonly json: boolean;
   /** A hint to print before anything starts. */
   readonly hint?: string | undefined;
-  /** It has no terminal, and the command that has started it waits until it is ready. */
+  /** It has no terminal, and exits once everything is ready. The agent's keeper then takes its place. */
   readonly isDetached?: boolean;
 }
 
@@ -81,7 +80,7 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
   [...firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir)), ...lostLimits].forEach(tell);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
   const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
-  const opening = { ...settings, onOtherComponents } as const;
+  const opening = { ...settings, onOtherComponents, keptBy: show.isDetached === true ? 'keeper' : 'command' } as const;
   const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, opening, {
     onEvent: say,
     onNote: tell,
@@ -106,12 +105,8 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
       const code = await concludeStart(cluster, hasKeyspaces, terminal);
-      // Repeating the command must not leave one more process behind each time.
-      if (agent === 'attached') {
-        cluster.close();
-        return code;
-      }
-      reportReady(code);
+      cluster.close();
+      return code;
     }
   } catch (error) {
     if (!wasRunning) await cluster.stop(`${command} after a failed start: ${reasonOf(error)}`);

@@ -7,6 +7,7 @@ import { takeSystemd } from '../systemd.js';
 import { parseAgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import type { LoadDashboard } from './dashboard/listener.js';
+import { startKeeper, takeKeeperRequest } from './keeper.js';
 import { runAgent } from './run-agent.js';
 import { startWatchdog } from './watchdog.js';
 
@@ -23,19 +24,26 @@ export async function runAgentCommand(
   { json = false, loadDashboard }: AgentCommandOptions = {},
 ): Promise<number> {
   let endWatchdog = (): void => undefined;
+  let dismissKeeper = (): void => undefined;
   let isSignalled = false;
   // Only `reknit up` speaks to systemd. A program that inherited its socket could declare the whole service stopped.
   takeSystemd(process.env);
+  const inherited = takeKeeperRequest(process.env);
   try {
     const obstacle = supervisionObstacle();
     if (obstacle !== undefined) throw new AgentError('refused', `${obstacle.cause}; ${obstacle.cure}`);
     const config = parseAgentConfig(readConfig(configFile));
     const runtime = createNodeRuntime({ log: stderrLogger() });
+    const { dataDir } = config;
+    const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const onLocked = (): void => {
-      const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-      endWatchdog = startWatchdog({ runtime, dataDir: config.dataDir, command, environment: process.env });
+      endWatchdog = startWatchdog({ runtime, dataDir, command, environment: process.env, inherited });
     };
     const agent = await runAgent(config, runtime, undefined, onLocked, configFile, loadDashboard);
+    if (inherited !== undefined) {
+      const commands = { start: command, stop: [...process.argv.slice(0, 2), 'down', '--on-signal', '--data', dataDir] };
+      dismissKeeper = startKeeper({ runtime, dataDir, commands, environment: { ...process.env, ...inherited } });
+    }
     for (const signal of ['SIGTERM', 'SIGINT'] as const)
       process.on(signal, () => {
         isSignalled = true;
@@ -47,6 +55,8 @@ export async function runAgentCommand(
     const what = `${config.nodes.length} nodes, ${config.components?.length ?? 0} components`;
     writeLine(STDOUT, json ? printableJson(ready) : `agent ready: ${what}, pid ${process.pid}`);
     await agent.ended;
+    // Everything has stopped, and a full disk may have had no room for the mark of that.
+    if (!isSignalled) dismissKeeper();
     return 0;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;

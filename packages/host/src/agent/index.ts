@@ -47,6 +47,7 @@ export { type InstanceName, type KnownNames, knownNames, type RememberedNames, r
 export { type NamedRelease, nameOfRelease, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
+export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
 export { OlderHost, type Origin, originIn, type RemoteCommand } from './remote/arguments.js';

@@ -13,7 +13,9 @@ export interface StopRequest {
   readonly process: ProcessIdentity;
 }
 
-const pathOf = (dataDir: string): string => join(agentDirectory(dataDir), 'stopping');
+export const STOP_MARK = 'stopping';
+
+const pathOf = (dataDir: string): string => join(agentDirectory(dataDir), STOP_MARK);
 
 export const isStopping = (dataDir: string): boolean => existsSync(pathOf(dataDir));
 export const unmarkStopping = (dataDir: string): void => rmSync(pathOf(dataDir), { force: true });

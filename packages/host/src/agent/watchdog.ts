@@ -1,12 +1,13 @@
 // Replaces an agent whose event loop has stopped. The watchdog is a shell beside the agent: it kills the agent and then becomes its
-// successor, which adopts everything that runs. An agent that dies is left to whoever started it.
+// successor, which adopts everything that runs. An agent that dies is left to whoever started it, or to its keeper.
 //
-// The heartbeat is SIGCONT, so it needs no disk and harms nobody, and the watchdog reads no clock. It counts its own rounds,
-// which stand still while the machine is suspended, and charges a runnable agent only for the processor time that it really got.
+// The heartbeat is SIGCONT, so it needs no disk and harms nobody. The watchdog counts its own rounds, which stand still while the
+// machine is suspended, and charges a runnable agent only for the processor time that it really got. Each round costs a process, so
+// rounds are long while heartbeats come. The clock only tells how much of a long round came after the last heartbeat.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
-import type { Processes, ProcessIdentity, Runtime } from '@reknit/runtime';
+import { type Processes, type ProcessIdentity, type Runtime, untilMultiple } from '@reknit/runtime';
 import { AgentError } from './agent-error.js';
 import { agentDirectory, agentLogPath } from './agent-files.js';
 import { bestShell } from './fencing-watchdog.js';
@@ -14,10 +15,12 @@ import { bestShell } from './fencing-watchdog.js';
 const HEARTBEAT_MS: Millis = 500;
 /** The agent's longest piece of work takes well under a second. */
 const SILENCE_SECONDS = 10;
+/** A suspension may count as one long round, so it is used only where twice this silence is tolerated. */
+const LONG_ROUND_SECONDS = 5;
 /** Each consecutive replacement doubles the tolerated silence. After this many, another one will not help either. */
 const REPLACEMENTS_MAX = 6;
-/** An agent that lasts for this many rounds of one second resets the count of replacements. */
-const STEADY_ROUNDS = 600;
+/** An agent that lasts for this long resets the count of replacements. */
+const STEADY_SECONDS = 600;
 /** A watchdog that has ended is started again after this pause, which doubles. */
 const RESTART_MS = { first: 5000, max: 300_000 };
 
@@ -27,7 +30,7 @@ const RESTART_MS = { first: 5000, max: 300_000 };
  */
 const GROUP_STOP = 'group-stop';
 /** The pid and start time of the watchdog that has last replaced an agent. */
-const SUCCESSOR = 'successor';
+export const SUCCESSOR = 'successor';
 
 /** The script is not in the command line, where a search for the agent would find it too. */
 const RUN = 'eval "$REKNIT_WATCHDOG_SCRIPT"';
@@ -39,9 +42,9 @@ const START_OVER = `read -t 1 _ 2> /dev/null <> /dev/ptmx; exec /bin/sh -c '${RU
 
 /** Silence is counted in hundredths of a second, as /proc counts processor time. A wait for the disk counts a tenth, a debugger nothing. */
 const SCRIPT = `
-silence=0 rounds=0
-trap 'silence=0' CONT
-leave() { trap - EXIT; exit; }
+silence=0 steady=0 heard=
+trap 'silence=0; { read -r heard _ < /proc/uptime; } 2> /dev/null' CONT
+leave() { trap - EXIT; kill -9 -$$; exit; }
 trap 'true > "$directory/${GROUP_STOP}"; leave' TERM
 trap leave HUP INT
 trap 'exec "$shell" -c "$start_over" watchdog "$killed" 2>&1' EXIT
@@ -51,10 +54,24 @@ inspect() {
   state=$1 used=$((\${12} + \${13})) started=\${20}
 }
 lives() { inspect "$pid" && [ "$started" = "$since" ] && [ "$state" != Z ]; }
-pause() { { command -p sleep 1; } 2> /dev/null || [ $? -gt 128 ] || leave; }
+pause() {
+  command -p sleep "$1" &
+  until wait $!; do
+    [ $? -gt 128 ] || leave
+    kill -0 $! || break
+  done
+} 2> /dev/null
+long_round() {
+  length=${LONG_ROUND_SECONDS}
+  pause $length
+  read -r now _ < /proc/uptime
+  set -- "$now" "$heard"
+  quiet=$(((\${1%.*} - \${2%.*}) * 100 + 1\${1#*.} - 1\${2#*.}))
+  quiet=$((quiet < length * 100 ? quiet : length * 100))
+}
 say() { printf '{"level":"error","ts":"%s","msg":"%s"}\\n' "$(command -p date -u +%Y-%m-%dT%H:%M:%SZ)" "$1"; }
 take_over() {
-  while lives; do pause; done
+  while lives; do pause 1; done
   trap - EXIT
   unset REKNIT_WATCHDOG_SCRIPT
   export REKNIT_WATCHDOG_REPLACED=$((killed + 1))
@@ -63,17 +80,17 @@ take_over() {
 [ -z "$killed" ] || take_over "$@"
 lives || leave
 while [ "$silence" -le $(((seconds << replaced) * 100)) ]; do
-  before=$used
-  pause
+  before=$used length=1 quiet=100
+  if [ -n "$heard" ] && [ "$silence" -le 100 ] && [ "$seconds" -ge ${2 * LONG_ROUND_SECONDS} ]; then long_round; else pause 1; fi
   lives || leave
   case $state in
-    R) silence=$((silence + used - before)) ;;
-    D) silence=$((silence + 10)) ;;
+    R) silence=$((silence + (length > 1 && quiet < used - before ? quiet : used - before))) ;;
+    D) silence=$((silence + quiet / 10)) ;;
     t) ;;
-    *) silence=$((silence + 100)) ;;
+    *) silence=$((silence + quiet)) ;;
   esac
-  [ "$silence" -gt 100 ] || rounds=$((rounds + 1))
-  [ "$rounds" -lt ${STEADY_ROUNDS} ] || replaced=0
+  [ "$silence" -gt 100 ] || steady=$((steady + length))
+  [ "$steady" -lt ${STEADY_SECONDS} ] || replaced=0
 done
 if [ "$replaced" -ge ${REPLACEMENTS_MAX} ]; then
   say "the agent hangs again after $replaced replacements and is left as it is; end it with  kill -9 $pid"
@@ -95,6 +112,8 @@ export interface WatchdogOptions {
    * removed, so that no program inherits them.
    */
   readonly environment: NodeJS.ProcessEnv;
+  /** More variables for the next agent. */
+  readonly inherited?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Turns the watchdog on for an agent that is a child process. Killing the main process of a service would end all of its programs. */
@@ -112,7 +131,7 @@ export function startWatchdog(options: WatchdogOptions): () => void {
   const seconds = environment.REKNIT_WATCHDOG || 'off';
   // The first process of a container cannot be killed from inside it.
   if (seconds === 'off' || processes.self.pid === 1) return () => undefined;
-  const env = { REKNIT_WATCHDOG: seconds, REKNIT_WATCHDOG_SCRIPT: scriptFor(options, seconds) };
+  const env = { ...options.inherited, REKNIT_WATCHDOG: seconds, REKNIT_WATCHDOG_SCRIPT: scriptFor(options, seconds) };
   const args = ['-c', RUN, 'watchdog'];
   delete environment.REKNIT_WATCHDOG;
   delete environment.REKNIT_WATCHDOG_REPLACED;
@@ -129,7 +148,7 @@ export function startWatchdog(options: WatchdogOptions): () => void {
   };
   const beat = (): void => {
     if (watchdog !== undefined && processes.signal(watchdog, 'SIGCONT')) {
-      timer = clock.after(HEARTBEAT_MS, beat);
+      timer = clock.after(untilMultiple(clock, HEARTBEAT_MS), beat);
       return;
     }
     timer = clock.after(restartMs, () => {
@@ -142,7 +161,8 @@ export function startWatchdog(options: WatchdogOptions): () => void {
   let timer = clock.after(HEARTBEAT_MS, beat);
   return () => {
     timer.cancel();
-    if (watchdog !== undefined) processes.signal(watchdog, 'SIGKILL');
+    // It takes its `sleep` with it.
+    if (watchdog !== undefined) processes.signal(watchdog, 'SIGHUP');
   };
 }
 
@@ -157,7 +177,7 @@ function scriptFor({ runtime, dataDir, command, environment }: WatchdogOptions, 
   return `${settings} ${retry}\nset -- ${command.map(quoted).join(' ')}${SCRIPT}`;
 }
 
-const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
+export const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /** Whether the last agent ended by a signal to all processes of its service. It says so once. */
 export function takeGroupStop(dataDir: string): boolean {

@@ -8,8 +8,10 @@ import {
   agentConfigPath,
   agentLogPath,
   connectAgent,
+  hasKeeper,
   isAgentOfOtherContainer,
   isStopping,
+  keeperEnvironment,
   readAgentFile,
   watchdogEnvironment,
   watchdogSuccessor,
@@ -44,6 +46,9 @@ const RESTART_PAUSE_MS = 500;
 /** No event that an agent remembers comes after this sequence, so only those to come are sent. */
 export const ONLY_NEW_EVENTS: number = Number.MAX_SAFE_INTEGER;
 
+/** What starts the next agent when one dies: only this command, or also a shell that outlives it. */
+export type KeptBy = 'command' | 'keeper';
+
 type State =
   | { readonly kind: 'new' }
   | { readonly kind: 'connected'; readonly connection: AgentConnection }
@@ -69,13 +74,13 @@ export class AgentLauncher {
   }
 
   /** @returns whether an agent was there already */
-  async begin(): Promise<'attached' | 'started'> {
+  async begin(keptBy: KeptBy = 'command'): Promise<'attached' | 'started'> {
     const living = await findAgent(this.#dataDir);
     if (living !== undefined) {
       await this.#follow(living, ONLY_NEW_EVENTS);
       return 'attached';
     }
-    await this.#start();
+    await this.#follow(await startAgent(this.#dataDir, this.#processes, keptBy));
     return 'started';
   }
 
@@ -91,10 +96,6 @@ export class AgentLauncher {
     this.release();
     await this.#reconnecting;
     return (await findAgent(this.#dataDir)) ?? (await startAgent(this.#dataDir, this.#processes));
-  }
-
-  async #start(): Promise<void> {
-    await this.#follow(await startAgent(this.#dataDir, this.#processes));
   }
 
   async #follow(connection: AgentConnection, after = 0): Promise<void> {
@@ -126,7 +127,9 @@ export class AgentLauncher {
 
   async #again(): Promise<void> {
     if (!this.#isReconnecting()) return;
-    const found = (await findAgent(this.#dataDir)) ?? (await startAgent(this.#dataDir, this.#processes));
+    // A keeper is starting an agent too. Whichever gets the lock must outlast this command.
+    const keptBy = hasKeeper(this.#dataDir, this.#processes) ? 'keeper' : 'command';
+    const found = (await findAgent(this.#dataDir)) ?? (await startAgent(this.#dataDir, this.#processes, keptBy));
     if (!this.#isReconnecting()) return found.close();
     const { process } = await found.status();
     await this.#follow(found);
@@ -215,14 +218,14 @@ async function connect(dataDir: string): Promise<AgentConnection | undefined> {
   }
 }
 
-async function startAgent(dataDir: string, processes: Processes): Promise<AgentConnection> {
+async function startAgent(dataDir: string, processes: Processes, keptBy: KeptBy = 'command'): Promise<AgentConnection> {
   const ended: { code: number | undefined } = { code: undefined };
   const previous = readAgentFile(dataDir)?.process;
   processes.spawn(
     {
       command: process.execPath,
       args: [MAIN, 'agent', '--config', agentConfigPath(dataDir)],
-      env: watchdogEnvironment(process.env),
+      env: { ...watchdogEnvironment(process.env), ...(keptBy === 'keeper' && keeperEnvironment(process.env)) },
       logFile: agentLogPath(dataDir),
     },
     ({ code }) => {

@@ -21,7 +21,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
 import { type AgentSettings, configuredSecret, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
-import { AgentLauncher, isAgentRunning } from './agent-launcher.js';
+import { AgentLauncher, isAgentRunning, type KeptBy } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
 import { type ClusterAccess, connectTo, openTls } from './connections.js';
@@ -63,6 +63,7 @@ export interface OpenSettings extends AgentSettings {
   readonly onOtherComponents?: 'attach' | 'refuse';
   /** Goes on with the configuration in the directory, even if an agent must be started. */
   readonly asStored?: boolean;
+  readonly keptBy?: KeptBy;
 }
 
 const READY_WITHIN_MS = 60_000;
@@ -172,7 +173,7 @@ export class SupervisedCluster {
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
-    const how = await cluster.#launcher.begin();
+    const how = await cluster.#launcher.begin(settings.keptBy);
     if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints });
     return { cluster, agent: how, wasRunning };
   }

@@ -1,0 +1,88 @@
+// Does for the agent of `reknit up -d` what `reknit up` does in the foreground. The keeper is a shell that sleeps on a pipe from the
+// agent. When the agent dies, the pipe closes and the shell becomes the next agent. On a stop signal it becomes `reknit down`.
+//
+// An agent starts its keeper only once it serves, so one that cannot start is not started in a loop. A killed keeper is not replaced,
+// because that is how an operator keeps the agent from coming back.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { attempt, type Millis, messageOf } from '@reknit/base';
+import type { Processes, Runtime, Timer } from '@reknit/runtime';
+import { agentDirectory } from './agent-files.js';
+import { replaceSmallFile } from './small-file.js';
+import { STOP_MARK } from './stop-mark.js';
+import { quoted, SUCCESSOR } from './watchdog.js';
+
+/** A keeper that cannot be started is tried again after this pause, which doubles. */
+const RETRY_MS = { first: 500, max: 300_000 };
+
+/** A line on the pipe dismisses it. If the file of the successor has changed, the watchdog is becoming the next agent. */
+const SCRIPT = `
+unset REKNIT_KEEPER_SCRIPT
+trap 'true >> "$2/${STOP_MARK}"; unset REKNIT_KEEPER; stop < /dev/null > /dev/null' HUP INT TERM
+{ read -r reknit_before < "$2/${SUCCESSOR}"; } 2> /dev/null
+read -r reknit_line && exit
+{ read -r reknit_after < "$2/${SUCCESSOR}"; } 2> /dev/null
+[ "$reknit_before" = "$reknit_after" ] && [ ! -e "$2/${STOP_MARK}" ] || exit
+start < /dev/null`;
+
+export interface KeeperOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>;
+  readonly dataDir: string;
+  /** The programs and arguments that start the next agent, and that stop everything. */
+  readonly commands: Readonly<Record<'start' | 'stop', readonly string[]>>;
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+const recordPath = (dataDir: string): string => join(agentDirectory(dataDir), 'keeper');
+
+/** Asks an agent for a keeper. The value carries the variables that a shell would drop because of their names. */
+export const keeperEnvironment = (environment: NodeJS.ProcessEnv): Readonly<Record<string, string>> => ({
+  REKNIT_KEEPER: JSON.stringify(Object.fromEntries(Object.entries(environment).filter(([name]) => /^\d|\W/.test(name)))),
+});
+
+/**
+ * Removes the request from the environment, so that no program inherits it.
+ * @returns the variables that a successor needs besides, or undefined if no keeper is wanted
+ */
+export function takeKeeperRequest(environment: NodeJS.ProcessEnv): Readonly<Record<string, string>> | undefined {
+  const { REKNIT_KEEPER, REKNIT_WATCHDOG = 'off' } = environment;
+  if (REKNIT_KEEPER === undefined) return undefined;
+  delete environment.REKNIT_KEEPER;
+  const dropped: unknown = attempt(() => JSON.parse(REKNIT_KEEPER));
+  Object.assign(environment, dropped);
+  return { REKNIT_KEEPER, REKNIT_WATCHDOG };
+}
+
+/** @returns a function that dismisses the keeper */
+export function startKeeper({ runtime, dataDir, commands, environment }: KeeperOptions): () => void {
+  const functions = Object.entries(commands).map(([name, words]) => `${name}() { exec ${words.map(quoted).join(' ')}; }`);
+  // The script is not in the command line, where a search for the agent would find it too. One for `reknit up` does find it.
+  const args = ['-c', 'eval "$REKNIT_KEEPER_SCRIPT"', 'keeper', 'of reknit up -d', agentDirectory(dataDir)];
+  const env = { ...environment, REKNIT_KEEPER_SCRIPT: `${functions.join('\n')}${SCRIPT}` };
+  let keeper: ChildProcess | undefined;
+  let timer: Timer | undefined;
+  const start = (retryMs: Millis): void => {
+    const retry = (error: unknown): void => {
+      runtime.log.log('warn', `the shell that replaces a dead agent cannot be started (${messageOf(error)}); trying again`);
+      timer = runtime.clock.after(retryMs, () => start(Math.min(2 * retryMs, RETRY_MS.max)));
+    };
+    try {
+      keeper = spawn('/bin/sh', args, { env, detached: true, stdio: ['pipe', 'inherit', 'inherit'] }).on('error', retry);
+      keeper.stdin?.on('error', () => undefined);
+      const identity = keeper.pid && runtime.processes.identify(keeper.pid);
+      if (identity) attempt(() => replaceSmallFile(recordPath(dataDir), JSON.stringify(identity), ' '));
+    } catch (error) {
+      retry(error);
+    }
+  };
+  start(RETRY_MS.first);
+  return () => {
+    timer?.cancel();
+    keeper?.stdin?.write('\n');
+  };
+}
+
+/** Whether the last keeper of this directory still runs, as a shell or as the agent that it has become. */
+export const hasKeeper = (dataDir: string, processes: Processes): boolean =>
+  attempt(() => processes.state(JSON.parse(readFileSync(recordPath(dataDir), 'utf8'))) !== 'gone') === true;
