@@ -59,7 +59,7 @@ if (!isCurrent(home)) {
       external: ['lmdb', '@node-rs/crc32', '@peculiar/x509', 'reflect-metadata'],
       plugins: [ownPlaces],
       // A dynamic import gets a file of its own, as in the installed package. A command then parses only what it uses.
-      output: { entryFileNames: `${name}.js`, format: 'esm', comments: false },
+      output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii' },
       write: false,
       logLevel: 'warn',
     });

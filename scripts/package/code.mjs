@@ -25,7 +25,8 @@ export async function bundleCode(root, output, plugins = [], home = root) {
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),
     plugins: [...plugins, filesByUrl(root, relativePath(output, join(home, 'package.json')))],
-    output: { dir: output, format: 'esm' },
+    // V8 keeps the source in memory, with two bytes a character if a single one needs them.
+    output: { dir: output, format: 'esm', charset: 'ascii', comments: { jsdoc: false } },
     logLevel: 'warn',
   });
   return result.output.flatMap((chunk) => chunk.moduleIds ?? []);

@@ -61,6 +61,9 @@ export interface TcpSocket {
 
 const STATES: Readonly<Record<string, TcpSocket['state']>> = { '0A': 'listening', '02': 'connecting', '01': 'established' };
 
+/** Most lines are of such sockets, which belong to no process. */
+const TIME_WAIT = /^ *\d+: \S+ \S+ 06 /;
+
 let reading: Promise<readonly TcpSocket[]> | undefined;
 
 /** The kernel walks its whole hash table for this, so callers share one reading. */
@@ -77,6 +80,7 @@ async function readTable(name: string): Promise<readonly TcpSocket[]> {
     .join('')
     .split('\n')
     .slice(1, -1)
+    .filter((line) => !TIME_WAIT.test(line))
     .flatMap((line) => {
       const [, local = '', remote = '', state = '', , , , , , inode = '0'] = line.trim().split(/ +/);
       if (inode === '0') return [];

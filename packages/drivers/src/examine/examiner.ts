@@ -13,6 +13,8 @@ import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
 import { FactCollection } from './collect-facts.js';
 import type { Neighbour } from './dependency-facts.js';
+import { readSockets } from './descriptors.js';
+import { type Mount, readMounts } from './mounts.js';
 import { DiskTrends } from './disk-trends.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -162,11 +164,17 @@ export class Examiner {
         [...this.#recorders.values()].flatMap(({ habits }) => habits.mounts),
         this.#stamp(),
       );
+    let mounts: readonly Mount[] | undefined;
+    const mountsNow = (): readonly Mount[] => (mounts ??= readMounts());
     let turnAt = performance.now();
     for (const [subject, recorder] of this.#recorders) {
       if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
-      else if (isDue || recorder.isYoung) await recorder.sample(this.#viewOf(subject), this.#disks.disks);
+      else if (isDue || recorder.isYoung) await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }
+    // The table has a line for every probe of the last minute, so it is read once for all instances.
+    const waiting = [...this.#recorders.values()].filter(({ habits }) => habits.needsSockets);
+    const sockets = waiting.length === 0 ? [] : await readSockets();
+    for (const { habits } of waiting) habits.finishSurvey(sockets);
   }
 }

@@ -3,7 +3,7 @@ import { basename, dirname } from 'node:path';
 import type { ThreadWaits } from '@reknit/recovery/causes';
 import { readLink, userOf } from '../process/proc-table.js';
 import { declaredPaths } from './declared.js';
-import { type Descriptor, descriptorsOf, isWritable, ownSockets, readSockets } from './descriptors.js';
+import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
 import { isBelow, isKernelPath, type Mount, mountOf } from './mounts.js';
 import { descriptorLimitOf, waitsOf } from './process-facts.js';
 import type { SubjectView } from './subject-view.js';
@@ -31,25 +31,39 @@ export class Habits {
   /** The last few, because a failure may have begun before a probe has shown it. */
   #behaviours: readonly Behaviour[] = [];
   #sockets = '';
+  #unfinished: (Omit<Behaviour, 'connections'> & { readonly descriptors: readonly Descriptor[] }) | undefined;
 
   usualBefore(moment: number): Behaviour | undefined {
     return this.#behaviours.findLast(({ at }) => at <= moment);
   }
 
-  async survey(view: SubjectView, mounts: readonly Mount[], at: number): Promise<void> {
+  survey(view: SubjectView, mounts: readonly Mount[], at: number): void {
     const pids = view.pids();
     const descriptors = descriptorsOf(pids);
     this.noteProcesses(pids, descriptors);
     this.mounts = this.ownMounts(view, mounts);
     const waits = waitsOf(pids);
     const sockets = descriptors.flatMap(({ target }) => (target.startsWith('socket:') ? [target] : [])).join();
-    const connections =
-      sockets === this.#sockets
-        ? (this.#behaviours.at(-1)?.connections ?? [])
-        : ownSockets(await readSockets(), descriptors).outgoing.map(({ remote }) => remote);
+    if (sockets === this.#sockets) this.#note({ at, waits, connections: this.#behaviours.at(-1)?.connections ?? [] });
+    else this.#unfinished = { at, waits, descriptors };
     this.#sockets = sockets;
-    this.notePeers(connections);
-    this.#behaviours = [...this.#behaviours.slice(-3), { at, waits, connections }];
+  }
+
+  /** Its sockets have changed, so the last survey waits for `finishSurvey`. */
+  get needsSockets(): boolean {
+    return this.#unfinished !== undefined;
+  }
+
+  finishSurvey(sockets: readonly TcpSocket[]): void {
+    if (this.#unfinished === undefined) return;
+    const { at, waits, descriptors } = this.#unfinished;
+    this.#unfinished = undefined;
+    this.#note({ at, waits, connections: ownSockets(sockets, descriptors).outgoing.map(({ remote }) => remote) });
+  }
+
+  #note(behaviour: Behaviour): void {
+    this.notePeers(behaviour.connections);
+    this.#behaviours = [...this.#behaviours.slice(-3), behaviour];
   }
 
   notePeers(addresses: readonly string[]): void {

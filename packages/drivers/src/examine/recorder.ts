@@ -104,7 +104,7 @@ export class Recorder {
     return asked.find(({ answer }) => answer.outcome !== 'good') ?? asked[0];
   }
 
-  async sample(view: SubjectView, disks: NoticeFacts['disks']): Promise<void> {
+  async sample(view: SubjectView, disks: NoticeFacts['disks'], mountsNow: typeof readMounts = readMounts): Promise<void> {
     const pids = view.pids();
     const probe = this.checkProbes(view, pids.length > 0);
     const at = this.#stamp();
@@ -112,8 +112,8 @@ export class Recorder {
     if (isWell && probe !== undefined) this.#noteLatency(probe.tookMs);
     if (isWell && at >= this.#surveyAt) {
       this.#surveyAt = at + Math.min(at - (this.#firstWellAt ?? at), SURVEY_EVERY_MS_MAX);
-      const mounts = readMounts();
-      await this.habits.survey(view, mounts, at);
+      const mounts = mountsNow();
+      this.habits.survey(view, mounts, at);
       this.logs.follow(this.habits.logFiles(view), mounts);
     }
     await this.logs.read(view, this.#stamp, 'sample');

@@ -2,6 +2,7 @@
 // listens, the connection is not answered, the application is silent, or it breaks off.
 import http from 'node:http';
 import https from 'node:https';
+import net from 'node:net';
 import type { Millis } from '@reknit/base';
 import { type TlsOptions, tlsFailure } from './tls.js';
 
@@ -34,12 +35,17 @@ export type HttpAnswer =
   /** The connection was established, but it ended early or did not speak HTTP. */
   | { readonly kind: 'broken'; readonly cause: string };
 
+/** `agent: false` would build a pool of connections for each request. */
+const createConnection = ({ host, port }: http.ClientRequestArgs): net.Socket => net.connect(Number(port), host ?? undefined);
+
 export function httpAsk({ url, method = 'GET', headers, body, tls, timeoutMs, bodyBytesMax }: HttpQuestion): Promise<HttpAnswer> {
   return new Promise((resolve) => {
     let connected = false;
     let soFar: (() => HttpPage) | undefined;
-    const { request: send } = url.startsWith('https:') ? https : http;
-    const request = send(url, { ...tls, method, agent: false, headers: { connection: 'close', ...headers } });
+    const head = { method, headers: { connection: 'close', ...headers } };
+    const request = url.startsWith('https:')
+      ? https.request(url, { agent: false, ...tls, ...head })
+      : http.request(url, { createConnection, defaultPort: 80, ...head });
     const settle = (answer: HttpAnswer): void => {
       clearTimeout(timer);
       resolve(answer);

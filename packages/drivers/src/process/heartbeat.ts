@@ -37,6 +37,8 @@ const STOPPED_TIMEOUT_MS: Millis = 500;
 const PULSE_MS: Millis = 1000;
 /** How long after its due time the detector's answer is waited for. */
 const DETECTOR_LATE_MS: Millis = 30;
+/** With many instances a round waits for its turn, and a second request would only make the queue longer. */
+const UNDER_WAY_MS: Millis = 200;
 const STILL_WELL: Probe = { connect: 'not-tried', health: 'good' };
 
 export class Heartbeat {
@@ -73,8 +75,11 @@ export class Heartbeat {
     return answer;
   }
 
-  /** @param detectedAt when the detector that asks the same probe last got a good answer; while it does, nothing is asked twice */
-  async ask(subject: string, paced: PacedProbe, detectedAt?: () => Millis | undefined): Promise<Probe> {
+  /**
+   * @param detectedAt when the detector that asks the same probe last got a good answer; while it does, nothing is asked twice
+   * @param underWay that detector's present round
+   */
+  async ask(subject: string, paced: PacedProbe, detectedAt?: () => Millis | undefined, underWay?: () => Promise<void> | undefined): Promise<Probe> {
     const { probe, everyMs, timeoutMs } = paced;
     const goodAt = this.#goodAt.get(subject);
     const detected = detectedAt?.();
@@ -82,8 +87,10 @@ export class Heartbeat {
     const isDetected = detected !== undefined && this.#clock.now() < detected + everyMs + DETECTOR_LATE_MS;
     const leftMs = goodAt === undefined ? 0 : (isDetected ? detected + DETECTOR_LATE_MS : goodAt) + everyMs - this.#clock.now();
     if (leftMs > 0) await sleep(this.#clock, Math.min(leftMs, PULSE_MS));
-    if (leftMs > 0 && this.#goodAt.get(subject) === goodAt) {
+    if (goodAt !== undefined && this.#goodAt.get(subject) === goodAt) {
       if (leftMs > PULSE_MS) return STILL_WELL;
+      const round = detected !== undefined && detectedAt?.() === detected ? underWay?.() : undefined;
+      if (round !== undefined) await this.#awaitRound(round);
       if ((detectedAt?.() ?? 0) > (detected ?? 0)) return { ...STILL_WELL, connect: isOpaque(probe) ? 'not-tried' : 'accepted' };
     }
     const answer = await this.askAnew(subject, paced);
@@ -96,6 +103,13 @@ export class Heartbeat {
   askStopped(subject: string, paced: PacedProbe): Promise<Probe> {
     this.forget(subject);
     return this.ask(subject, { ...paced, timeoutMs: Math.min(paced.timeoutMs, STOPPED_TIMEOUT_MS) });
+  }
+
+  #awaitRound(round: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.after(UNDER_WAY_MS, resolve);
+      void round.then(() => resolve(timer.cancel()));
+    });
   }
 
   /** After a silence, checks whether at least the kernel accepts a connection. That tells a hang from a host that is gone. */

@@ -1,13 +1,13 @@
 // What the engine is told about one instance.
 
 import { ownValue } from '@reknit/base';
-import type { Hook, Policy } from '@reknit/recovery';
+import type { Check, Hook, Policy } from '@reknit/recovery';
 import { KINDS } from '../kinds/built-in.js';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
 import { isFront } from '../proxy/proxy-component.js';
 import type { ProcessComponent } from './component.js';
-import { toleratedSilence } from './heartbeat.js';
+import { heartbeatProbe, toleratedSilence } from './heartbeat.js';
 import type { ManagedInstance } from './managed-instance.js';
 
 /** The engine asks at nearly every step, so each policy is kept with what it was made from. */
@@ -32,6 +32,18 @@ function buildPolicy(component: ProcessComponent, { place, instance }: ManagedIn
   // The instances are spread over the component's hosts in turn.
   const first = (place.instance - 1) % Math.max(1, hosts.length);
   return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
+}
+
+const checks: WeakMap<ManagedInstance['instance'], ReadonlySet<Check>> = new WeakMap();
+
+/** The engine asks in every round. */
+export function checksOf(instance: ManagedInstance['instance']): ReadonlySet<Check> {
+  if (!checks.has(instance)) {
+    const probe: readonly Check[] = heartbeatProbe(instance.detect) === undefined ? [] : ['probe'];
+    const own: readonly Check[] = instance.verify.probes.length === 0 ? [] : ['own'];
+    checks.set(instance, new Set(['identity', ...probe, ...own, 'metrics', 'soak']));
+  }
+  return checks.get(instance)!;
 }
 
 export function endpointOf({ component, instance: { subject, port, env } }: ManagedInstance): string {

@@ -1,5 +1,5 @@
 // Keeps a set of logs within their limits, and reports what it did. It takes one log at a time, because instances may share a file.
-import type { Runtime, Timer } from '@reknit/runtime';
+import { type Runtime, type Timer, untilMultiple } from '@reknit/runtime';
 import type { ProcessPlatform } from './process-platform.js';
 import { type Rotation, type RotationOptions, rotate } from './rotate.js';
 
@@ -40,7 +40,8 @@ export class LogRotator {
 
   #plan(): void {
     const pauseMs = this.#removed.size > 0 ? LOOK_AT_REMOVED_EVERY_MS : LOOK_EVERY_MS;
-    this.#timer = this.#options.runtime.clock.after(pauseMs, () => void this.#lookAtAll());
+    const { clock } = this.#options.runtime;
+    this.#timer = clock.after(untilMultiple(clock, pauseMs), () => void this.#lookAtAll());
   }
 
   async #lookAtAll(): Promise<void> {

@@ -43,7 +43,7 @@ import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process
 import { Heartbeat, heartbeatProbe, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
-import { endpointOf, policyOf } from './instance-policy.js';
+import { checksOf, endpointOf, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
 import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
@@ -294,7 +294,8 @@ export class ProcessDriver implements Driver {
     if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
     // A process that an earlier agent has left failing never gives the good answer that starts its detectors.
     if (incarnation !== undefined && this.#heartbeat.hasAnsweredBadly(subject)) this.#detect(subject, incarnation);
-    return this.#heartbeat.ask(subject, heartbeat, () => this.#detectors?.goodAt(subject, heartbeat.probe));
+    const detectedAt = (): Millis | undefined => this.#detectors?.goodAt(subject, heartbeat.probe);
+    return this.#heartbeat.ask(subject, heartbeat, detectedAt, () => this.#detectors?.underWay(subject, heartbeat));
   }
 
   lastWords(subject: string): string | undefined {
@@ -379,10 +380,7 @@ export class ProcessDriver implements Driver {
   }
 
   checks(subject: string): ReadonlySet<Check> {
-    const { instance } = this.#managed(subject);
-    const probe: readonly Check[] = heartbeatProbe(instance.detect) === undefined ? [] : ['probe'];
-    const own: readonly Check[] = instance.verify.probes.length === 0 ? [] : ['own'];
-    return new Set<Check>(['identity', ...probe, ...own, 'metrics', 'soak']);
+    return checksOf(this.#managed(subject).instance);
   }
 
   async verify(subject: string, timeoutMs: Millis): Promise<Answer> {

@@ -5,7 +5,7 @@
 // particular order, and the same signal means something else to them.
 import { basename, join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
-import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer } from '@reknit/runtime';
+import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer, untilMultiple } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
 import { hadOomKill } from './cgroup-limits.js';
 import { cgroupOf, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
@@ -166,7 +166,7 @@ export class ProcessTrees {
       this.#leaderSeenAt.set(subject, clock.now());
       this.#remember(subject, tree, withDescendants([tree.leader, ...tree.seen.filter(isLiving)], newcomers));
     }
-    this.#timer = clock.after(CENSUS_EVERY_MS, () => this.#census());
+    this.#timer = clock.after(untilMultiple(clock, CENSUS_EVERY_MS), () => this.#census());
   }
 
   #remember(subject: string, tree: Tree, entries: readonly ProcessIdentity[]): void {

@@ -4,10 +4,11 @@
 //
 // What is written between the last read and the truncation is lost. For logs of usual size these are two consecutive system calls.
 import { fstatSync, ftruncateSync, readSync } from 'node:fs';
-import { type FileHandle, readlink, stat, statfs, writeFile } from 'node:fs/promises';
+import { type FileHandle, stat, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { guardedFs, makeDirectory, openRemoved } from '../files/guarded-fs.js';
 import type { OutputLog } from './component.js';
+import { readLink } from './proc-table.js';
 
 const { open, rename, rm } = guardedFs.promises;
 
@@ -119,11 +120,12 @@ async function takeEnd(
 async function findRemoved(path: string, pid: number | undefined): Promise<string | undefined> {
   if (pid === undefined) return undefined;
   for (const output of [`/proc/${pid}/fd/1`, `/proc/${pid}/fd/2`]) {
+    // Reading the link does not touch the file, so it cannot hang. Another tool may have added a suffix before it removed the file.
+    const name = basename(readLink(output));
+    if (!name.startsWith(basename(path)) || name === basename(path)) continue;
     // The process may have ended, or have become another user's.
     const found = await stat(output).catch(() => undefined);
-    if (!found?.isFile() || found.nlink > 0) continue;
-    // Another tool may have added a suffix before it removed the file.
-    if (basename(await readlink(output).catch(() => '')).startsWith(basename(path))) return output;
+    if (found?.isFile() && found.nlink === 0) return output;
   }
   return undefined;
 }

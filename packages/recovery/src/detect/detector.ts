@@ -46,7 +46,9 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
   const name = context.redact(probe.name);
   const ask = async (): Promise<Signal | undefined> => {
     const [since, at] = [context.self.now(), context.clock.now()];
+    context.self.startWaiting();
     const { outcome, detail } = await context.instruments.ask(probe, timeoutMs);
+    context.self.stopWaiting();
     if (outcome === 'silent' && !context.self.wasPresent(since, timeoutMs)) return undefined;
     const tookMs = context.clock.now() - at;
     // Time in which this observer did not run is not held against the subject.
@@ -109,6 +111,7 @@ export class Detector {
   #timer: Timer | undefined;
   #dueAt: Millis;
   #ended = false;
+  #underWay: Promise<void> | undefined;
 
   /** @param firstAfterMs spreads the detectors of one subject over their interval */
   constructor(round: Round, clock: Clock, firstAfterMs: Millis, onSignal: (signal: Signal) => void) {
@@ -117,7 +120,12 @@ export class Detector {
     this.#onSignal = onSignal;
     // Later rounds fall on the same moments as those of other subjects: an idle agent then wakes seldom, and works with warm caches.
     this.#dueAt = Math.round(clock.now() / round.everyMs) * round.everyMs + firstAfterMs;
-    this.#timer = clock.after(firstAfterMs, () => void this.#run());
+    this.#timer = clock.after(firstAfterMs, this.#begin);
+  }
+
+  /** The round that has begun, or waits for a lane. It resolves once its signal was passed on. */
+  get underWay(): Promise<void> | undefined {
+    return this.#underWay;
   }
 
   end(): void {
@@ -126,14 +134,19 @@ export class Detector {
     this.#round.end();
   }
 
+  readonly #begin = (): void => {
+    this.#underWay = this.#run();
+  };
+
   async #run(): Promise<void> {
     const signal = await this.#round.run();
+    this.#underWay = undefined;
     if (this.#ended) return;
     if (signal !== undefined) this.#onSignal(signal);
     const { everyMs } = this.#round;
     const now = this.#clock.now();
     const missed = Math.max(0, Math.floor((now - this.#dueAt) / everyMs));
     this.#dueAt += (missed + 1) * everyMs;
-    this.#timer = this.#clock.after(this.#dueAt - now, () => void this.#run());
+    this.#timer = this.#clock.after(this.#dueAt - now, this.#begin);
   }
 }

@@ -38,6 +38,7 @@ export interface Watch {
 const DETECTORS_MAX = 64;
 
 interface Watched {
+  readonly specs: readonly DetectSpec[];
   readonly detectors: readonly Detector[];
   /** The newest signal of each detector, by `signalKey`. */
   readonly newest: ReadonlyMap<string, Signal>;
@@ -46,9 +47,7 @@ interface Watched {
 
 export class Detectors {
   readonly #options: DetectorsOptions;
-  readonly #context: Omit<RoundContext, 'warn' | 'redact' | 'self'>;
-  /** It wakes the agent often, so it begins only with the first detector. */
-  #self: SelfWatch | undefined;
+  readonly #context: Omit<RoundContext, 'warn' | 'redact'>;
   readonly #subjects: Map<string, Watched> = new Map();
 
   constructor(options: DetectorsOptions) {
@@ -56,7 +55,7 @@ export class Detectors {
     const { clock } = runtime;
     this.#options = options;
     const stamp = steadyStamp(clock);
-    this.#context = { clock, instruments, lanes: new ConcurrencyLimiter(lanes), stamp };
+    this.#context = { clock, instruments, lanes: new ConcurrencyLimiter(lanes), stamp, self: new SelfWatch(clock) };
   }
 
   /** Begins anew with a subject: its earlier signals are forgotten. */
@@ -64,9 +63,8 @@ export class Detectors {
     assert(specs.length <= DETECTORS_MAX, 'a component has a handful of detectors', () => specs.length);
     this.unwatch(subject);
     if (specs.length === 0) return;
-    this.#self ??= new SelfWatch(this.#context.clock);
     const warn = (text: string): void => this.#options.runtime.log.log('warn', text, { subject });
-    const context = { ...this.#context, self: this.#self, warn, redact: createRedactor(secrets) };
+    const context = { ...this.#context, warn, redact: createRedactor(secrets) };
     const newest = new Map<string, Signal>();
     const goodAt = new Map<ProbeSpec, Millis | undefined>();
     const detectors = specs.map((spec, at) => {
@@ -79,7 +77,7 @@ export class Detectors {
         if (isBadSignal(signal) !== (before !== undefined && isBadSignal(before))) this.#options.onTurn?.(subject, signal);
       });
     });
-    this.#subjects.set(subject, { detectors, newest, goodAt });
+    this.#subjects.set(subject, { specs, detectors, newest, goodAt });
   }
 
   /** Stops the subject's detectors and forgets its signals. */
@@ -98,13 +96,19 @@ export class Detectors {
     return this.#subjects.get(subject)?.goodAt.get(probe);
   }
 
+  /** Returns the round of this detector that is under way. */
+  underWay(subject: string, spec: DetectSpec): Promise<void> | undefined {
+    const watched = this.#subjects.get(subject);
+    return watched?.detectors[watched.specs.indexOf(spec)]?.underWay;
+  }
+
   /** This observer's own recent lateness in milliseconds, which fades over time. */
   get lateMs(): number {
-    return this.#self?.lateMs ?? 0;
+    return this.#context.self.lateMs;
   }
 
   end(): void {
     for (const subject of [...this.#subjects.keys()]) this.unwatch(subject);
-    this.#self?.end();
+    this.#context.self.end();
   }
 }

@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import { OwnClock } from '@reknit/failure-detector';
 import type { Clock, Timer } from '@reknit/runtime';
 
-/** This is fine enough for the shortest useful time-outs, and 20 wake-ups a second cost little. */
+/** This is fine enough for the shortest useful time-outs. It ticks only while an answer is awaited. */
 const TICK_MS: Millis = 50;
 /** The observer must have been running for this share of a time-out, or the silence proves nothing. */
 const PRESENT_SHARE_MIN = 0.8;
@@ -13,11 +13,26 @@ export class SelfWatch {
   readonly #clock: Clock;
   readonly #own: OwnClock;
   #timer: Timer | undefined;
+  #awaited = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#own = new OwnClock(TICK_MS, TICK_MS, clock.now());
+    this.#own.expect(Number.POSITIVE_INFINITY);
+  }
+
+  /** Stalls are left out of the own time from here until `stopWaiting`. */
+  startWaiting(): void {
+    if (this.#awaited++ > 0) return;
+    this.#own.tick(this.#clock.now());
     this.#next();
+  }
+
+  stopWaiting(): void {
+    if (--this.#awaited > 0) return;
+    this.#timer?.cancel();
+    this.#own.tick(this.#clock.now());
+    this.#own.expect(Number.POSITIVE_INFINITY);
   }
 
   /** The observer's own time, in ms. */

@@ -5,7 +5,7 @@ import { CATALOGUE } from '../faults/catalogue.js';
 import type { Facts } from './facts.js';
 import { badAmong, describeSignal } from './signal.js';
 
-/** These rules are evaluated for every subject in every round. */
+/** These rules are evaluated in every round, for each subject that has any of the facts of `clusterFactsOf`. */
 const OPENING = CATALOGUE.flatMap(({ evidence }) => evidence.filter(({ opens }) => opens === true));
 
 /** Returns the evidence against a subject that answers well and that no detector calls ill. */

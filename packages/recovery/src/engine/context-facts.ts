@@ -15,6 +15,10 @@ export function clusterFactsOf(host: HostContext, subject: string): Pick<Context
   return { quorum: quorumOf(host, subject, quorum ?? ownViewOfQuorum(host, subject)), claims, lag, locks };
 }
 
+/** A plain program has none of these facts, so no rule needs to be tried on them. */
+export const isBlank = ({ quorum, claims, lag, locks }: ReturnType<typeof clusterFactsOf>): boolean =>
+  quorum === undefined && lag === undefined && claims.length + locks.length === 0;
+
 export function contextFactsOf(host: HostContext, subject: string, servesSince: number | undefined): Partial<ContextFacts> {
   const kin = host.kin();
   return {

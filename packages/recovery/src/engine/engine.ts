@@ -2,7 +2,7 @@
 // remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
 
 import { assert } from '@reknit/base';
-import type { Timer } from '@reknit/runtime';
+import { type Timer, untilMultiple } from '@reknit/runtime';
 import type { ControllerDuties } from '../controller/duties.js';
 import { ControllerElection } from '../controller/election.js';
 import type { InstanceBackup } from '../database-backup/instance-backup.js';
@@ -422,10 +422,10 @@ export class Engine {
   }
 
   #checkAgain(): void {
-    const { runtime, detector } = this.#host;
-    this.#checking = runtime.clock.after(CHECK_EVERY_MS, () => {
+    const { clock } = this.#host.runtime;
+    this.#checking = clock.after(untilMultiple(clock, CHECK_EVERY_MS), () => {
       this.#checkAgain();
-      detector.check(runtime.clock.now());
+      this.#host.checkSilences();
       this.#reporter.review();
       this.#executor.examiner.review();
     });

@@ -11,7 +11,7 @@ import { circumstantial } from '../detect/symptoms.js';
 import { diagnose } from '../diagnose/diagnose.js';
 import type { Probe } from '../driver.js';
 import { badLinkOf } from '../faults/shared/reach-matrix.js';
-import { clusterFactsOf, contextFactsOf, groupOf } from './context-facts.js';
+import { clusterFactsOf, contextFactsOf, groupOf, isBlank } from './context-facts.js';
 import { DependencyDoubt } from './dependency-doubt.js';
 import type { HostContext } from './host-context.js';
 import type { Judgement } from './supervisor/contract.js';
@@ -117,6 +117,7 @@ export class HealthMonitor {
     // A timer may come a little early, and then the moment that it was set for is not the next one.
     return clock.after(leftMs < everyMs / 2 ? leftMs + everyMs : leftMs, () => {
       this.#timer = this.#nextRound();
+      this.#host.checkSilences();
       const settled = this.#host.stamp() - everyMs / 2;
       for (const watched of this.#watched.values())
         if (watched.since <= settled) this.#host.defects.guard(watched.subject, () => this.#look(watched));
@@ -191,7 +192,9 @@ export class HealthMonitor {
   #isCaught(watched: Watched): boolean {
     const host = this.#host;
     const { subject, process, since } = watched;
-    const facts = this.#factsAtHand(watched);
+    const cluster = clusterFactsOf(host, subject);
+    if (isBlank(cluster)) return false;
+    const facts = this.#factsAtHand(watched, cluster);
     if (circumstantial(facts).length === 0) return false;
     if (this.#hasIncident(subject)) return true;
     const observerLateMs = host.detector.ownLateness(host.runtime.clock.now());
@@ -202,7 +205,7 @@ export class HealthMonitor {
   /** Its peers call it down while this observer hears it. */
   #isAccused({ subject, lastHeardAt }: Watched): boolean {
     const { stamp, settings, peerViews } = this.#host;
-    if (stamp() - lastHeardAt > HEARD_ROUNDS * settings.probeEveryMs) return false;
+    if (peerViews.isEmpty || stamp() - lastHeardAt > HEARD_ROUNDS * settings.probeEveryMs) return false;
     const { votes } = peerViews.of(subject);
     const down = votes.filter(({ vote }) => vote === 'down').length;
     return down >= ACCUSERS_MIN && down * 2 > votes.length;
@@ -228,9 +231,9 @@ export class HealthMonitor {
   }
 
   /** Returns the facts that need no request. */
-  #factsAtHand({ subject }: Watched): Facts {
+  #factsAtHand({ subject }: Watched, cluster = clusterFactsOf(this.#host, subject)): Facts {
     const host = this.#host;
-    return { ...bareFacts(subject, host.stamp()), signals: host.signals(subject), ...clusterFactsOf(host, subject) };
+    return { ...bareFacts(subject, host.stamp()), signals: host.signals(subject), ...cluster };
   }
 
   #effort(process: ProcessIdentity): Effort | undefined {

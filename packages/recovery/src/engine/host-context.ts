@@ -40,8 +40,10 @@ import { type Role, roleOf } from './role.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
 import type { Supervisor } from './supervisor.js';
 
-/** How often the failure detector looks at all heartbeats. This is far below any silence that is suspicious. */
-export const CHECK_EVERY_MS = 100;
+/** The failure detector looks at all heartbeats at least this often, and before each round of the health monitor. */
+export const CHECK_EVERY_MS = 250;
+/** A check that is later than this was held up by a stall of the agent. */
+const CHECK_GRAIN_MS = 100;
 
 /** The jobs of other hosts that the first start of a subject waits for. */
 export interface AwaitedJobs {
@@ -124,7 +126,8 @@ export class HostContext {
     this.jobs = new JobRuns(this, options.versionOfJob);
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
-    this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());
+    this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_GRAIN_MS }, clock.now());
+    this.checkSilences();
     this.peerViews = new PeerViews(clock);
     this.divergence = new Divergence(this.stamp);
     this.service = new ServiceWatch(clock, this.store, [], () =>
@@ -144,6 +147,12 @@ export class HostContext {
   useOtherMembers(endpoints: readonly string[]): void {
     this.otherMembers = endpoints.map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
     this.service.useEndpoints([...this.#ownMembers().map((subject) => this.driver.endpoint(subject)), ...endpoints]);
+  }
+
+  checkSilences(): void {
+    const now = this.runtime.clock.now();
+    this.detector.check(now);
+    this.detector.expect(now + CHECK_EVERY_MS);
   }
 
   /** How far the wall clock was set forward since this agent began. */

@@ -14,3 +14,4 @@ export { versionOfFiles } from './tls/reloading.js';
 export { issuerAndSerialOf } from './tls/revocation-list.js';
 export { checkTlsSettings, TlsError, type TlsSettings, type TlsVersion } from './tls/settings.js';
 export { findUntrusted, type UntrustedFile, writeOwnFile } from './trusted-files.js';
+export { readProcLine } from './proc-lines.js';

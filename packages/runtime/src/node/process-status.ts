@@ -1,7 +1,7 @@
 // Reads /proc/PID/stat; see proc_pid_stat(5). The command's name stands in parentheses and may itself hold spaces and
 // parentheses, so the fields are counted from the last ')'.
-import fs from 'node:fs';
 import type { ProcessState } from '../processes.js';
+import { readProcLine } from './proc-lines.js';
 
 export interface ProcessStatus {
   /** The kernel's state letter. */
@@ -11,32 +11,18 @@ export interface ProcessStatus {
   readonly startTime: number;
 }
 
-/** These are the indexes of the fields after the ')'. In the manual, state is field 3, num_threads 20 and starttime 22. */
-const STATE = 0;
-const THREADS = 17;
-const START_TIME = 19;
-
-/** The line has 52 numbers and a name of at most 64 bytes. It is read a dozen times a second, so the buffer is shared. */
-const LINE = Buffer.allocUnsafe(2048);
+/** In the manual, state is field 3, num_threads 20 and starttime 22. */
+const FIELDS = /(\S) (?:\S+ ){16}(\d+) \S+ (\d+)/y;
 
 export function readProcessStatus(pid: number): ProcessStatus | undefined {
-  try {
-    const file = fs.openSync(`/proc/${pid}/stat`, 'r');
-    try {
-      const length = fs.readSync(file, LINE, 0, LINE.length, 0);
-      return parseProcessStatus(LINE.toString('latin1', 0, length));
-    } finally {
-      fs.closeSync(file);
-    }
-  } catch {
-    // The process ended before the file was opened (ENOENT) or before it was read (ESRCH).
-    return undefined;
-  }
+  const line = readProcLine(pid, 'stat');
+  return line === undefined ? undefined : parseProcessStatus(line);
 }
 
 export function parseProcessStatus(text: string): ProcessStatus {
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ', START_TIME + 1);
-  return { letter: fields[STATE]!, threads: Number(fields[THREADS]), startTime: Number(fields[START_TIME]) };
+  FIELDS.lastIndex = text.lastIndexOf(')') + 2;
+  const fields = FIELDS.exec(text) ?? [];
+  return { letter: fields[1] ?? '', threads: Number(fields[2]), startTime: Number(fields[3]) };
 }
 
 export function toProcessState({ letter, threads }: ProcessStatus): ProcessState {

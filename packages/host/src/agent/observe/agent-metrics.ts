@@ -1,5 +1,5 @@
-// Renders the agent's metrics. This module is loaded after the agent has begun its work, which does not need the library.
-import type { EngineStatus, HealthCondition } from '@reknit/recovery';
+// Renders the agent's metrics. This module is loaded on demand.
+import type { EngineEvent, EngineStatus, HealthCondition } from '@reknit/recovery';
 import { Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 import type { EventLog } from '../event-log.js';
@@ -25,7 +25,8 @@ export interface MetricsText {
   readonly text: string;
 }
 
-export function createAgentMetrics(source: MetricsSource): () => Promise<MetricsText> {
+/** @param earlier the events from before this module was loaded, of which the event log keeps only the latest */
+export function createAgentMetrics(source: MetricsSource, earlier: readonly EngineEvent[] = []): () => Promise<MetricsText> {
   const { events, status } = source;
   const registry = new Registry();
   const meters = new IncidentMeters(registry, status().since);
@@ -34,7 +35,7 @@ export function createAgentMetrics(source: MetricsSource): () => Promise<Metrics
   addDatabaseGauges(registry, () => source.conditions?.() ?? []);
   addSignalGauges(registry, source);
   addBackupGauges(registry, () => source.backup?.());
-  // Starting at 0 also counts the events from before this module was loaded.
-  events.follow(0, (event) => meters.note(event));
+  for (const event of earlier) meters.note(event);
+  events.follow(earlier.at(-1)?.sequence ?? 0, (event) => meters.note(event));
   return async () => ({ contentType: registry.contentType, text: await registry.metrics() });
 }

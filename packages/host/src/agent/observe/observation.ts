@@ -1,5 +1,6 @@
-// Starts the agent's metrics server and, if the environment asks for them, its traces. Their libraries are loaded shortly
-// after the agent has begun its work.
+// Starts the agent's metrics server and, if the environment asks for them, its traces. Most agents are never scraped, so the
+// library of the metrics is loaded by the first request, or once many events wait to be counted.
+import type { EngineEvent } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { MetricsSource, MetricsText } from './agent-metrics.js';
 import { type MetricsServerOptions, startMetricsServer } from './metrics-server.js';
@@ -22,20 +23,16 @@ export interface ObservationOptions extends MetricsSource, Pick<MetricsServerOpt
 
 /** Loading waits until the start-up work is done. Earlier events are kept. */
 const LOAD_AFTER_MS = 2000;
+const UNCOUNTED_MAX = 256;
 /** An agent that is told to stop does so even if no collector answers. */
 const LAST_SPANS_WITHIN_MS = 1000;
 
 export async function startObservation(options: ObservationOptions): Promise<Observation> {
   const { clock, wanted, environment } = options;
-  let metrics: Promise<() => Promise<MetricsText>> | undefined;
-  const load = (): Promise<() => Promise<MetricsText>> => {
-    metrics ??= import('./agent-metrics.js').then(({ createAgentMetrics }) => createAgentMetrics(options));
-    return metrics;
-  };
-  const server = await startMetricsServer({ wanted, secure: options.secure, render: async () => (await load())() });
+  const metrics = lazyMetrics(options);
+  const server = await startMetricsServer({ wanted, secure: options.secure, render: metrics });
   let traces: Promise<Traces | undefined> | undefined;
   const timer = clock.after(LOAD_AFTER_MS, () => {
-    void load();
     if (wantsTraces(environment)) traces = loadTraces(options);
   });
   return {
@@ -46,6 +43,24 @@ export async function startObservation(options: ObservationOptions): Promise<Obs
       await (await traces)?.end(LAST_SPANS_WITHIN_MS);
     },
   };
+}
+
+function lazyMetrics(options: ObservationOptions): () => Promise<MetricsText> {
+  const uncounted: EngineEvent[] = [];
+  let loaded: Promise<() => Promise<MetricsText>> | undefined;
+  const load = async (): Promise<() => Promise<MetricsText>> => {
+    try {
+      return (await import('./agent-metrics.js')).createAgentMetrics(options, uncounted);
+    } finally {
+      unfollow();
+      uncounted.length = 0;
+    }
+  };
+  const unfollow = options.events.follow(0, (event) => {
+    // A failure is the answer to each request.
+    if (uncounted.push(event) === UNCOUNTED_MAX) (loaded ??= load()).catch(() => undefined);
+  });
+  return async () => (await (loaded ??= load()))();
 }
 
 /** The names are OpenTelemetry's; the library reads the rest of them. */
