@@ -56,6 +56,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   start    one member, and three at once
   component  one instance killed → it answers again
   idle     processor time of members, and of their agent, with nothing to do
+  agent    memory and processor time of supervision, beside pm2 if it is in PATH, and beside a bare loop of probes
   watch    events per second and latency
   lease    processor time of leases kept alive
   lock     handovers of a contended lock, with 10 and 100 waiters

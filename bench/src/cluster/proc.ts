@@ -1,5 +1,5 @@
 // These functions read processor times from Linux's /proc.
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 
 /** USER_HZ: 100 on every architecture that Linux runs Node.js on. */
@@ -11,6 +11,14 @@ const SYSTEM_TICKS = 12;
 /** Returns the user and system time of all threads of the process. */
 export function cpuSeconds(pid: number): number {
   return parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+}
+
+/** Returns the time of its living threads to the nanosecond, and that of the children that it has waited for. */
+export function exactCpuSeconds(pid: number): number {
+  const ran = (task: string): number => Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e9;
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+  const ofChildren = (Number(fields[USER_TICKS + 2]) + Number(fields[SYSTEM_TICKS + 2])) / TICKS_PER_SECOND;
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + ran(task), ofChildren);
 }
 
 /** The command's name may hold anything, blanks and parentheses too. */

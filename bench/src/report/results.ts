@@ -179,6 +179,18 @@ export interface IdleSample extends Turn {
 
 export type IdleResult = Sampled<'idle', IdleSample>;
 
+/** The sums over all processes of a supervisor, without its programs. */
+export interface AgentSample extends Checked {
+  readonly title: string;
+  readonly supervisor: string;
+  readonly round: number;
+  /** The share of one processor. */
+  readonly share: number;
+  readonly megabytes: number;
+}
+
+export type AgentResult = Sampled<'agent', AgentSample>;
+
 /** One kill of one instance, under an agent. */
 export interface ComponentSample extends Turn {
   readonly instances: number;
@@ -293,6 +305,7 @@ export interface Results {
   readonly start: StartResult;
   readonly component: ComponentResult;
   readonly idle: IdleResult;
+  readonly agent: AgentResult;
   readonly watch: WatchResult;
   readonly lease: LeaseResult;
   readonly lock: LockResult;
@@ -313,6 +326,7 @@ export const KINDS: readonly Kind[] = [
   'start',
   'component',
   'idle',
+  'agent',
   'watch',
   'lease',
   'lock',

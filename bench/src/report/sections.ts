@@ -13,6 +13,7 @@ import {
   startFigures,
   watchFigures,
 } from './figures.js';
+import { renderAgent } from './render-agent.js';
 import { renderComponent } from './render-component.js';
 import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
@@ -94,6 +95,15 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     unit: '% of one core',
     figures: idleFigures,
     render: renderIdle,
+  },
+  agent: {
+    title: 'What does supervision cost?',
+    how: [
+      'The figures are sums over all processes that `reknit up -d` or pm2 leaves, without the programs, after at least a minute.',
+      'The bare loop is Node.js making the same requests. The agent also reads the state of each process four times a second, and keeps its history.',
+      'An adopted program is not its child, so it polls for the exit.',
+    ].join('\n'),
+    render: renderAgent,
   },
   watch: {
     title: 'How fast are watches?',

@@ -2,6 +2,7 @@
 import { describeMissing, H2LOAD, isInstalled } from '../cluster/systems.js';
 import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
+import { measureAgent } from './agent/agent.js';
 import { measureComponents } from './component.js';
 import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
@@ -85,6 +86,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     quickRounds: 1,
     dialects: 'all',
     measure: async (common) => ({ samples: await measureIdle(common) }),
+  },
+  agent: {
+    peers: [],
+    rounds: 3,
+    quickRounds: 1,
+    measure: async (common) => ({ samples: await measureAgent(common) }),
   },
   watch: {
     peers: ['etcd'],
