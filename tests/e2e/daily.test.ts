@@ -131,7 +131,7 @@ describe.concurrent('an operator', () => {
     expect(await site.command(...detach)).toMatchObject({ code: 0, output: expect.stringMatching(/background.*reknit down\n/s) });
     const served = await site.served();
     expect(await site.command(...detach)).toMatchObject({ code: 0, output: expect.stringMatching(/was running already/) });
-    expect(site.processes('--in-background')).toHaveLength(1);
+    expect([site.processes('--in-background').length, site.processes('keeper of').length]).toEqual([0, 1]);
     const agent = site.agent();
     process.kill(agent, 'SIGKILL');
     await expect.poll(() => site.agent()).not.toBe(agent);

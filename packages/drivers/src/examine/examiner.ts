@@ -14,8 +14,8 @@ import type { Secrets } from '../process/secrets.js';
 import { FactCollection } from './collect-facts.js';
 import type { Neighbour } from './dependency-facts.js';
 import { readSockets } from './descriptors.js';
-import { type Mount, readMounts } from './mounts.js';
 import { DiskTrends } from './disk-trends.js';
+import { type Mount, readMounts } from './mounts.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
 

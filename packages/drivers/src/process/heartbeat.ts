@@ -79,7 +79,12 @@ export class Heartbeat {
    * @param detectedAt when the detector that asks the same probe last got a good answer; while it does, nothing is asked twice
    * @param underWay that detector's present round
    */
-  async ask(subject: string, paced: PacedProbe, detectedAt?: () => Millis | undefined, underWay?: () => Promise<void> | undefined): Promise<Probe> {
+  async ask(
+    subject: string,
+    paced: PacedProbe,
+    detectedAt?: () => Millis | undefined,
+    underWay?: () => Promise<void> | undefined,
+  ): Promise<Probe> {
     const { probe, everyMs, timeoutMs } = paced;
     const goodAt = this.#goodAt.get(subject);
     const detected = detectedAt?.();

@@ -43,6 +43,7 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       : new FailureWindow(window, failures);
   const slowness = new Hysteresis(SLOWNESS);
   let lastSlowMs = 0;
+  let last = { detail: '', redacted: '' };
   const name = context.redact(probe.name);
   const ask = async (): Promise<Signal | undefined> => {
     const [since, at] = [context.self.now(), context.clock.now()];
@@ -56,13 +57,14 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
     judge.note(outcome === 'good' ? 'good' : 'bad', Math.max(everyMs, waitedMs));
     if (outcome === 'good') slowness.note(waitedMs > slowMs ? 'bad' : 'good');
     if (outcome === 'good' && waitedMs > slowMs) lastSlowMs = Math.round(tookMs);
+    if (detail !== last.detail) last = { detail, redacted: context.redact(detail) };
     const { failing, badInARow } = judge;
     return {
       kind: 'probe',
       name,
       at: context.stamp(),
       outcome,
-      detail: context.redact(detail),
+      detail: last.redacted,
       tookMs,
       failuresInARow: badInARow,
       failing,

@@ -1,6 +1,7 @@
 // Reads the one-line files of /proc that an agent polls. Opening one costs several times as much as reading it, so they stay open.
 // A descriptor belongs to its process, not to the pid: it fails once that process is gone.
 import fs from 'node:fs';
+import { setTimeout } from 'node:timers';
 
 /** The longest line, that of `stat`, has 52 numbers and a name of at most 64 bytes. */
 const LINE = Buffer.allocUnsafe(2048);
@@ -32,7 +33,7 @@ export function readProcLine(pid: number, name: 'stat' | 'schedstat'): string | 
 function keep(path: string, file: number): void {
   if (files.size >= OPEN_MAX) return fs.closeSync(file);
   files.set(path, file);
-  closing ??= setTimeout(closeAll, OPEN_MS).unref();
+  if (closing === undefined) closing = setTimeout(closeAll, OPEN_MS).unref();
 }
 
 function closeAll(): void {

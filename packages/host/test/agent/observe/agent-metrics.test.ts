@@ -15,10 +15,12 @@ import {
 import { expect, test } from 'vitest';
 import { failing } from '../../../../recovery/test/support/components.js';
 import { detectedIncident } from '../../../../recovery/test/support/incidents.js';
+import { ManualClock } from '../../../../recovery/test/support/manual-clock.js';
 import { EventLog } from '../../../src/agent/event-log.js';
 import { createAgentMetrics, type MetricsSource } from '../../../src/agent/observe/agent-metrics.js';
 import { fieldsOf, levelOf } from '../../../src/agent/observe/event-line.js';
 import { startMetricsServer } from '../../../src/agent/observe/metrics-server.js';
+import { startObservation } from '../../../src/agent/observe/observation.js';
 
 const STARTED_AT = 100;
 const status: EngineStatus = {
@@ -79,6 +81,15 @@ test('incidents are counted by class and outcome, their times in seconds, also w
   expect(text).toContain('reknit_mttr_seconds_sum{fault="not-diagnosed"} 1');
   expect(text).toContain('reknit_mttd_seconds_sum{fault="not-diagnosed"} 0.01');
   expect(text).not.toContain('reknit_mttm_seconds_sum{');
+});
+
+test('the first request counts every event, also those that the event log has dropped', async () => {
+  const events = new EventLog();
+  const settings = { clock: new ManualClock(), observer: 'here', wanted: [], environment: {}, warn: () => undefined };
+  const { metricsUrl, end } = await startObservation({ ...sourceOf(events), ...settings });
+  for (let count = 0; count < 1000; count++) events.add(phaseOf(opened));
+  const text = await (await fetch(metricsUrl!)).text().finally(end);
+  expect(text).toContain('reknit_incident_phases_total{phase="detected"} 1000\n');
 });
 
 test('a step counts once, however often its record is told, and not when an earlier agent made it', async () => {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { Clock, Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, describe, it } from 'vitest';
+import { entryOf, listPids, readProcFile } from '../../../../drivers/src/process/proc-table.js';
 import { startWatchdog, takeGroupStop } from '../../../src/agent/watchdog.js';
 
 const runtime = createNodeRuntime({ log: { log: () => undefined } });
@@ -76,6 +77,17 @@ describe.concurrent('the watchdog', () => {
     expect(isAlive(agent)).toBe(true);
     limit(`--nproc=${usual}:`);
     await expect.poll(log).toMatch(/^.*is replaced.*\nsuccessor 1/);
+  });
+
+  it('takes long rounds while heartbeats come, and replaces the agent when they end', async ({ expect }) => {
+    const { watchdog, log } = watched({ seconds: '10' });
+    const sleepAfterHeartbeat = (): string => {
+      runtime.processes.signal(watchdog, 'SIGCONT');
+      const session = listPids().filter((pid) => entryOf(pid)?.session === watchdog.pid);
+      return session.map((pid) => readProcFile(pid, 'cmdline').replaceAll('\0', ' ')).join();
+    };
+    await expect.poll(sleepAfterHeartbeat).toContain('sleep 5');
+    await expect.poll(log).toMatch(/^.*no sign of life for 10 s.*\nsuccessor 1/);
   });
 
   it('waits twice as long after a replacement', async ({ expect }) => {
