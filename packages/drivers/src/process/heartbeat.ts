@@ -85,7 +85,7 @@ export class Heartbeat {
     detectedAt?: () => Millis | undefined,
     underWay?: () => Promise<void> | undefined,
   ): Promise<Probe> {
-    const { probe, everyMs, timeoutMs } = paced;
+    const { probe, everyMs } = paced;
     const goodAt = this.#goodAt.get(subject);
     const detected = detectedAt?.();
     // Its own answer counts only where the detector has none, or is overdue.
@@ -96,8 +96,13 @@ export class Heartbeat {
       if (leftMs > PULSE_MS) return STILL_WELL;
       const round = detected !== undefined && detectedAt?.() === detected ? underWay?.() : undefined;
       if (round !== undefined) await this.#awaitRound(round);
-      if ((detectedAt?.() ?? 0) > (detected ?? 0)) return { ...STILL_WELL, connect: isOpaque(probe) ? 'not-tried' : 'accepted' };
+      if ((detectedAt?.() ?? 0) > (detected ?? 0)) return answeredWell(probe);
     }
+    return await this.#askItself(subject, paced);
+  }
+
+  async #askItself(subject: string, paced: PacedProbe): Promise<Probe> {
+    const { probe, timeoutMs } = paced;
     const answer = await this.askAnew(subject, paced);
     if (answer.outcome === 'good') this.#goodAt.set(subject, this.#clock.now());
     else this.#goodAt.delete(subject);
@@ -132,6 +137,8 @@ export class Heartbeat {
 
 /** Such a probe does not tell whether a connection was accepted. */
 const isOpaque = ({ kind }: ProbeSpec): boolean => kind === 'command' || kind === 'driver';
+
+const answeredWell = (probe: ProbeSpec): Probe => ({ connect: isOpaque(probe) ? 'not-tried' : 'accepted', health: 'good' });
 
 /** Returns the port of the heartbeat's probe. */
 export function probedPort(detect: readonly DetectSpec[]): number | undefined {
