@@ -88,8 +88,8 @@ test('a wrong key, a foreign place, a used directory, a full disk and damage are
   const newKey = { keyFile: keyFile(a, 'new-key') };
   await expect(backupOf(a, newKey).backUp(FROM_PRIMARY, call())).rejects.toMatchObject(refusal('wrong-key', /backup\.keyFile/));
   const everything = { before: Date.now(), verified: before[0]! };
-  await expect(backupOf(other).expire(everything, call())).rejects.toMatchObject(refusal('other-cluster', /another place/));
-  await expect(backupOf(a, { to: other.data }).prepare(call())).rejects.toMatchObject(refusal('foreign', /empty place/));
+  await expect(backupOf(other).expire(everything, call())).rejects.toMatchObject(refusal('other-cluster', /another destination/));
+  await expect(backupOf(a, { to: other.data }).prepare(call())).rejects.toMatchObject(refusal('foreign', /empty destination/));
   await expect(backup.restore({ target: { into: place } }, call())).rejects.toThrow('not an empty directory');
   backupOf(other, { to: beside(a, 'own') });
   other.backup = { ...other.backup!, to: place };
