@@ -123,8 +123,7 @@ export class ReknitCommand extends Command {
     if (flags.fleet !== true && !this.#asksAnyHost) return undefined;
     const dir = await (this.#asksAnyHost ? findFolderToQuery(flags) : findFleetFolder(this.name(), flags));
     if (dir === undefined) return undefined;
-    if (this.#asksAnyHost) return await (await import('./commands/query-fleet.js')).queryFromFolder(dir, this);
-    return await (await import('./commands/install.js')).runFromFolder(dir, (this.parent!.parent ?? this.parent!).args, flags);
+    return await (await import('./commands/over-ssh.js')).runOverSsh(dir, this, this.#asksAnyHost ? 'query' : 'change');
   }
 
   async #runOnHosts(action: (flags: object) => Promise<number>): Promise<number | undefined> {
@@ -135,14 +134,8 @@ export class ReknitCommand extends Command {
     const fleet = routing?.fleet === true || (this.name() === 'logs' && target === undefined) ? flags.fleet : undefined;
     if (routing === undefined || (flags.host ?? fleet ?? target ?? database) === undefined) return undefined;
     const isNearest = database === undefined && !this.#locators.has('data');
-    return await (await import('./commands/on-hosts.js')).runOnHosts({
-      words,
-      action,
-      target,
-      database,
-      isNearest,
-      flags: { ...flags, fleet },
-    });
+    const { runOnHosts } = await import('./commands/on-hosts.js');
+    return await runOnHosts({ words, action, target, database, isNearest, flags: { ...flags, fleet } });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

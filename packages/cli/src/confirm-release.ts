@@ -4,7 +4,7 @@ import { type PlannedRelease, warningsOfWithdrawn } from '@reknit/operations/app
 import { OperationError } from '@reknit/operations/common';
 import { createTerminal } from './output/terminal.js';
 
-export type QuestionFlags = Readonly<Partial<Record<'yes' | 'json' | 'dryRun' | 'cancel', boolean | undefined>>>;
+type QuestionFlags = Readonly<Partial<Record<'yes' | 'json' | 'dryRun' | 'cancel', boolean | undefined>>>;
 
 /** Some CI systems give their jobs a terminal, at which nobody sits. */
 export const mayAsk = (command: string | undefined, { yes, json, dryRun, cancel }: QuestionFlags): boolean =>

@@ -55,12 +55,16 @@ export interface JsonFlag {
   readonly json?: boolean | undefined;
 }
 
-/** on-hosts.ts adds this to the flags of a command for another host. */
-export interface HostFlag {
+/** The flags of every command that can run on another host. */
+export interface RoutedFlags extends JsonFlag {
+  readonly data?: string;
+  readonly file?: string;
+  readonly host?: string;
+  /** on-hosts.ts adds this for another host. */
   readonly remote?: RemoteHost | undefined;
 }
 
 /** The options of every command that queries a cluster. */
-export interface QueryOptions extends JsonFlag, HostFlag {
+export interface QueryOptions extends RoutedFlags {
   readonly endpoints?: string;
 }

@@ -29,7 +29,7 @@ import { pauseAfter } from '@reknit/operations/fleet';
 import * as v from 'valibot';
 import { confirmReleases, mayAsk } from '../confirm-release.js';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js';
@@ -38,10 +38,7 @@ import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 import { CALLERS_FILE, requireCallersFile } from './callers-file.js';
 
-interface ChangeFlags extends HostFlag, Pick<ChangeOptions, 'data' | 'dryRun' | 'wait'> {
-  readonly json?: boolean | undefined;
-  readonly file?: string;
-  readonly host?: string;
+interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait'> {
   readonly cancel?: boolean;
   readonly yes?: boolean;
   /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
@@ -81,7 +78,7 @@ export const rollback = (revision: number | undefined, flags: ChangeFlags): Prom
     throw invalidError(`the hosts have no common revisions, because ${error.reason}`, 'use  reknit rollback --host NAME');
   });
 
-const originOf = ({ remote }: HostFlag) => remote?.origin ?? originIn(process.env);
+const originOf = ({ remote }: RoutedFlags) => remote?.origin ?? originIn(process.env);
 
 function changeHere({ change, ...options }: Request & ChangeOptions): Promise<ChangeResult> {
   if (change.kind === 'restart') return restartComponent(nearestDirectory(options.data), change.name, options);

@@ -6,7 +6,7 @@ import { task } from '@reknit/operations/cluster';
 import { formatBytes, plural } from '@reknit/operations/common';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag, JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { jsonDocument, jsonLine } from '../output/json.js';
 import { printTable } from '../output/table.js';
 import { type Terminal, terminalFor } from '../output/terminal.js';
@@ -18,10 +18,7 @@ export const BUNDLE = task('bundle', v.object({}), async (options: BundleOptions
   return { manifest, archive: archive.toString('base64') };
 });
 
-export async function bundle(
-  options: BundleOptions & JsonFlag & HostFlag & { readonly host?: string },
-  older?: OlderHost,
-): Promise<number> {
+export async function bundle(options: BundleOptions & RoutedFlags, older?: OlderHost): Promise<number> {
   const terminal = terminalFor(options);
   if (originIn(process.env) !== undefined)
     return await BUNDLE.run(options)

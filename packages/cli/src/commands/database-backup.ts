@@ -4,19 +4,14 @@ import { backUpDatabase, restoreDatabase } from '@reknit/operations/cluster';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
 import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag, JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { exactText } from '../moment.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { succeed, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
-interface Flags extends JsonFlag, HostFlag {
-  readonly component: string;
-  readonly data?: string;
-  readonly file?: string;
-  readonly host?: string;
-}
+type Flags = RoutedFlags & { readonly component: string };
 
 interface RestoreFlags extends Flags, Omit<Parameters<typeof restoreDatabase>[1], 'to' | 'by'> {
   readonly to?: { readonly exact: number };

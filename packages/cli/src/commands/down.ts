@@ -14,7 +14,7 @@ import { planStop } from '@reknit/operations/moves';
 import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
 import type { MoveStep } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { DRY_RUN, printMove } from '../output/moves.js';
@@ -22,9 +22,7 @@ import { terminalFor } from '../output/terminal.js';
 import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 
-interface DownFlags extends HostFlag {
-  readonly data?: string;
-  readonly json?: boolean;
+interface DownFlags extends RoutedFlags {
   readonly dryRun?: boolean;
   readonly fleet?: boolean;
   readonly handover?: boolean;

@@ -1,8 +1,7 @@
-// `reknit install`, and the commands with --fleet that are typed beside the folder of `reknit init`.
+// `reknit install`.
 import { plural } from '@reknit/operations/common';
-import { type Action, forwardToFleet, type HostReport, type InstallOptions, installFleet } from '@reknit/operations/install';
+import { type Action, type HostReport, type InstallOptions, installFleet } from '@reknit/operations/install';
 import { passwordPrompt } from '../ask-password.js';
-import { confirmReleases, mayAsk, type QuestionFlags } from '../confirm-release.js';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
@@ -49,26 +48,6 @@ function describe({ from, to, arch, actions, files }: HostReport): string {
     restart: 'restart the agent and the member',
   };
   return actions.map((action) => words[action]).join(', ') || 'nothing to change';
-}
-
-/** @param typed the command line after `reknit` */
-export async function runFromFolder(
-  dir: string,
-  typed: readonly string[],
-  flags: QuestionFlags & { readonly file?: string },
-): Promise<number> {
-  const { file, cancel, dryRun } = flags;
-  const terminals = { stdout: createTerminal(), stderr: createTerminal(process.stderr) };
-  const use = dryRun === true ? 'dry-run' : 'deploy';
-  using _ = exitOnSignal('steps that have started on the hosts continue');
-  return await forwardToFleet(dir, {
-    words: typed.filter((word, at) => !/^(-f|--file\b)/.test(word) && !/^(-f|--file)$/.test(typed[at - 1] ?? '')),
-    file,
-    confirm: mayAsk(typed[0], flags) ? confirmReleases : undefined,
-    use: typed[0] === 'apply' && cancel !== true ? use : 'none',
-    askPassword: passwordPrompt(),
-    onLine: (stream, line) => terminals[stream].line(line),
-  });
 }
 
 /** An exit closes the connections and removes the temporary files, which the signal's default action would leave. */

@@ -3,10 +3,11 @@
 import { resolve } from 'node:path';
 import { OlderHost } from '@reknit/host/agent';
 import { directoryOfFile, findCluster, nearestDirectory, otherHostOfDatabase } from '@reknit/operations/cluster';
-import { hasCode, orElse } from '@reknit/operations/common';
-import { digestOfFile, type Route, reach, routeOf } from '@reknit/operations/fleet';
+import { orElse } from '@reknit/operations/common';
+import { digestOfFile, type Route, reach, readFromEach, routeOf } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
-import { createTerminal } from '../output/terminal.js';
+import type { RoutedFlags } from '../flag-values.js';
+import { createTerminal, printLine } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
 export interface Typed {
@@ -19,32 +20,19 @@ export interface Typed {
   readonly database: string | undefined;
   /** Whether it changes the declaration, and so prefers the directory here to that of the last `up`. */
   readonly isNearest: boolean;
-  readonly flags: {
-    readonly data?: string;
-    readonly host?: string;
-    readonly fleet?: boolean;
-    readonly file?: string;
-    readonly follow?: boolean;
-    readonly json?: boolean;
-  };
+  readonly flags: RoutedFlags & { readonly fleet?: boolean; readonly follow?: boolean };
 }
 
 /** @returns the exit code, or undefined if the command is for this host alone */
 export async function runOnHosts(typed: Typed): Promise<number | undefined> {
-  const {
-    words: [name = ''],
-    target,
-    database,
-    isNearest,
-    flags,
-  } = typed;
+  const { words, target, database, isNearest, flags } = typed;
   const host = flags.host ?? (database && (await otherHostOfDatabase(database)));
   const named = flags.data ?? (flags.file && (await directoryOfFile(flags.file)));
   const data = named ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
   const route = await routeOf(data, { ...flags, host, target });
   if (route === undefined) return undefined;
   // The name of an instance ends with a number, and that of a component never does.
-  const isRollout = ['apply', 'scale', 'rollback'].includes(name) || (name === 'restart' && !/-\d+$/.test(target!));
+  const isRollout = ['apply', 'scale', 'rollback'].includes(words[0]!) || (words[0] === 'restart' && !/-\d+$/.test(target!));
   const code =
     isRollout && route.hosts.length > 1
       ? await (await import('./apply.js')).rollOutInFleet(typed.action, route.own, { ...flags, data: data! })
@@ -52,24 +40,18 @@ export async function runOnHosts(typed: Typed): Promise<number | undefined> {
   return code ?? (await runInTurn(typed, route));
 }
 
-async function runOn(
-  route: Route,
-  host: string,
-  isFollowed: boolean,
-  { words, action, database, flags }: Typed,
-): Promise<number> {
+async function runInTurn({ words, action, database, flags }: Typed, route: Route): Promise<number> {
   const file = (words[0] === 'apply' || words[0] === 'pages') && flags.file !== undefined ? resolve(flags.file) : undefined;
-  const remote = await reach(route, host, { by: `${userName()}@${route.own}`, digest: file && digestOfFile(file), isFollowed });
-  if (!(remote instanceof OlderHost)) return await action({ ...flags, ...(file && { file }), host, remote });
-  if (words[0] === 'bundle') return await (await import('./bundle.js')).bundle(flags, remote);
-  return await remote.typed(words, { file, component: database }, (stream, text) => createTerminal(process[stream]).line(text));
-}
-
-async function runInTurn(typed: Typed, route: Route): Promise<number> {
-  const { words, flags } = typed;
-  const run = (host: string, isFollowed = false): Promise<number> => runOn(route, host, isFollowed, typed);
+  const origin = { by: `${userName()}@${route.own}`, digest: file && digestOfFile(file) };
+  const run = async (host: string, isFollowed = false): Promise<number> => {
+    const remote = await reach(route, host, { ...origin, isFollowed });
+    if (!(remote instanceof OlderHost)) return await action({ ...flags, ...(file && { file }), host, remote });
+    if (words[0] === 'bundle') return await (await import('./bundle.js')).bundle(flags, remote);
+    return await remote.typed(words, { file, component: database }, printLine);
+  };
   if (words[0] === 'bundle') return await run(route.hosts[0]!);
-  if (words[0] === 'logs') return await showLogs(route, flags.follow === true, run);
+  if (flags.follow) process.stdout.once('error', () => process.exit(EXIT.ok));
+  if (words[0] === 'logs') return await readFromEach(route.hosts, run, { isEndless: flags.follow === true, onLine: printLine });
   const { line, paint } = createTerminal(flags.json === true ? process.stderr : process.stdout);
   for (const [at, host] of route.hosts.entries()) {
     const left = route.hosts.slice(at + 1);
@@ -83,18 +65,4 @@ async function runInTurn(typed: Typed, route: Route): Promise<number> {
     if (code !== EXIT.ok) return code;
   }
   return EXIT.ok;
-}
-
-/** A host that cannot be reached does not hide the logs of the others. */
-async function showLogs({ hosts }: Route, follows: boolean, run: (host: string) => Promise<number>): Promise<number> {
-  const show = (host: string): Promise<number> =>
-    run(host).catch((error: Error) => {
-      createTerminal(process.stderr).line(`reknit: ${error.message}`);
-      return hasCode(error, 'invalid') ? EXIT.usage : EXIT.unreachable;
-    });
-  const readerGone = new Promise<readonly number[]>((done) => process.stdout.once('error', () => done([EXIT.ok])));
-  if (follows) return Math.max(...(await Promise.race([Promise.all(hosts.map(show)), readerGone])));
-  let worst: number = EXIT.ok;
-  for (const host of hosts) worst = Math.max(worst, await show(host));
-  return worst;
 }

@@ -2,7 +2,7 @@
 import type { ChannelResult } from '@reknit/host/agent';
 import { type PagesOutcome, sendTestPages, task } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag, JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
@@ -16,10 +16,7 @@ export const TEST_PAGES = task('test-pages', CALLERS_FILE, (input: CallersFile) 
   return sendTestPages(input);
 });
 
-export async function pagesTest({
-  json = false,
-  ...flags
-}: JsonFlag & HostFlag & { readonly file?: string; readonly data?: string }): Promise<number> {
+export async function pagesTest({ json = false, ...flags }: RoutedFlags): Promise<number> {
   const outcome = await TEST_PAGES.run({ ...flags, by: userName(), ...flags.remote?.origin });
   const { sentBy, isApplied, channels } = outcome;
   const problem = channels.every(({ kind }) => kind === 'heartbeat') ? NO_CHANNEL : undefined;

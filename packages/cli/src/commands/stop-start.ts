@@ -3,26 +3,24 @@
 import { databaseWarnings, siteOf } from '@reknit/operations/cluster';
 import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag, JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
 import { printingOrder } from './order.js';
 
-type Flags = JsonFlag & HostFlag & { readonly host?: string };
-
-export async function stop(target: string, flags: Flags): Promise<number> {
+export async function stop(target: string, flags: RoutedFlags): Promise<number> {
   for (const text of await databaseWarnings(siteOf(flags.remote), [target])) note(terminalFor(flags), text);
   return show(await stopInstances(target, printingOrder(flags)), flags);
 }
 
-export async function start(target: string, flags: Flags): Promise<number> {
+export async function start(target: string, flags: RoutedFlags): Promise<number> {
   return show(await startInstances(target, printingOrder(flags)), flags);
 }
 
 const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';
 
-function show(all: readonly InstanceOutcome[], flags: Flags): number {
+function show(all: readonly InstanceOutcome[], flags: RoutedFlags): number {
   // A command for one host is not about the instances of the others.
   const here = all.filter(({ outcome }) => outcome !== 'elsewhere');
   const instances = flags.host === undefined || here.length === 0 ? all : here;

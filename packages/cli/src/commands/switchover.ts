@@ -2,7 +2,7 @@
 import { describeUnreplicated, switchOver, unreplicatedBy } from '@reknit/operations/cluster';
 import { formatElapsed } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
-import type { HostFlag, JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
@@ -10,7 +10,7 @@ import { userName } from '../user-name.js';
 
 export async function switchover(
   name: string,
-  flags: JsonFlag & HostFlag & { readonly to?: string; readonly dryRun?: boolean },
+  flags: RoutedFlags & { readonly to?: string; readonly dryRun?: boolean },
 ): Promise<number> {
   const terminal = terminalFor(flags);
   const { line, paint } = terminal;

@@ -59,6 +59,9 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
   };
 }
 
+/** Prints a line of another host on the stream that it has come from. */
+export const printLine = (stream: 'stdout' | 'stderr', text: string): void => createTerminal(process[stream]).line(text);
+
 /** A terminal that prints nothing, for a command that writes JSON. */
 const silentTerminal = (): Terminal => ({
   paint: createPaint(false),

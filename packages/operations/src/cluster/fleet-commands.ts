@@ -18,7 +18,7 @@ import {
   STILL_STARTING,
 } from '@reknit/host/agent';
 import { pauseOf } from '@reknit/recovery/rollout';
-import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { hasCode, invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { givenPlatform } from '../common/platform.js';
 import { readAgentConfig } from './agent-config.js';
 import type { UnknownComponent } from './agent-request.js';
@@ -84,6 +84,23 @@ export async function reach(route: Route, host: string, origin: Origin): Promise
   const runTask: RemoteHost['runTask'] = (name, input, onOutput) =>
     route.ask(host, (peer) => peer.call('task', { name, input, by: origin.by }, (_, text) => onOutput(text)));
   return { ...addressOn(route, host), origin, declared, runTask, endpoints: [], dataDir: undefined };
+}
+
+export const EXIT_OF = { invalid: 2, unreachable: 3 };
+
+/** A host that fails does not hide the lines of the others. Endless commands run side by side. @returns the highest exit code */
+export async function readFromEach<Host>(
+  hosts: readonly Host[],
+  run: (host: Host) => Promise<number>,
+  { isEndless, onLine }: { readonly isEndless: boolean; readonly onLine: RemoteCommand['onOutput'] },
+): Promise<number> {
+  const failed = (error: Error): number => {
+    onLine('stderr', `reknit: ${error.message}`);
+    return hasCode(error, 'invalid') ? EXIT_OF.invalid : EXIT_OF.unreachable;
+  };
+  const codes = isEndless ? await Promise.all(hosts.map((host) => run(host).catch(failed))) : [];
+  if (!isEndless) for (const host of hosts) codes.push(await run(host).catch(failed));
+  return Math.max(...codes);
 }
 
 /** Returns a better error if other hosts have the name. */

@@ -1,7 +1,8 @@
-// Runs a command with --fleet from the operator's machine: over ssh, on the first host that runs. For `apply` the file goes along.
+// Runs a command from the operator's machine: over ssh, on the first host that runs. For `apply` the file goes along.
 
 import { parseJson } from '@reknit/base';
 import { withSectionsOf } from '@reknit/config/read';
+import { EXIT_OF, readFromEach, requireHost } from '../cluster/fleet-commands.js';
 import type { PlannedRelease } from '../cluster/planned-releases.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
@@ -20,7 +21,7 @@ import { cureForOtherHosts, unknownHostIn } from './plan.js';
 import { RemoteHost, stagedName } from './remote-host.js';
 import { type AskPassword, type OnLine, Ssh } from './ssh.js';
 
-export interface Forwarded {
+interface Forwarded {
   /** The command line after `reknit`, without its file. */
   readonly words: readonly string[];
   readonly file: string | undefined;
@@ -30,31 +31,40 @@ export interface Forwarded {
   readonly onLine: OnLine;
   /** Gets the releases of a dry run first, and throws to keep the command from running. The host has no terminal to ask at. */
   readonly confirm?: ((releases: readonly PlannedRelease[]) => Promise<void>) | undefined;
+  /** Any host can answer it, also a stopped one, and without `fleet.remoteCommands`. An endless one runs until this process ends. */
+  readonly query?: { readonly host: string | undefined; readonly isForAll: boolean; readonly isEndless: boolean };
 }
 
 const warn = (text: string): void => warnings.publish(`warning: ${text}`);
 
 /** @returns the exit code @throws OperationError */
 export async function forwardToFleet(dir: string, command: Forwarded): Promise<number> {
-  const { use, onLine } = command;
+  const { use, query, onLine } = command;
   const folder = readFleetFolder(dir, command.file, use === 'none' ? 'settings' : 'all');
-  if (folder.settings.fleet?.remoteCommands !== true)
+  const names = folder.machines.map(({ name }) => name);
+  requireHost(query?.host, names);
+  if (query === undefined && folder.settings.fleet?.remoteCommands !== true)
     throw invalidError(
       'the hosts of this fleet take no commands from each other',
       `add  remoteCommands: true  below  fleet:  in ${folder.file}, and run  reknit install`,
     );
   using ssh = new Ssh(readLogin(dir), command.askPassword);
-  const hosts = use === 'none' ? await chooseHost(ssh, folder) : await allInstalled(ssh, folder, dir);
-  const runner = hosts.find(isActive);
-  if (runner === undefined) throw unreachableError(`no running host of ${dir} can be reached`, 'start them with  reknit install');
-  onLine('stderr', `The fleet of ${folder.file}, through host ${runner.name}:`);
-  return use === 'none' ? await runConfirmed(runner, command) : await applyThrough(runner, hosts, folder, command);
+  const hosts = await (use !== 'none' || query?.isForAll ? allInstalled(ssh, folder, dir) : chooseHost(ssh, folder, query?.host));
+  const runners = query === undefined ? hosts.filter(isActive).slice(0, 1) : hosts;
+  if (runners[0] === undefined)
+    throw unreachableError(
+      `no running host of ${dir} can be reached`,
+      'fix what is named above, or start them with  reknit install',
+    );
+  onLine('stderr', `The fleet of ${folder.file}, through host ${runners.map(({ name }) => name).join(', ')}:`);
+  if (use !== 'none') return await applyThrough(runners[0], hosts, folder, command);
+  if (query === undefined) return await runConfirmed(runners[0], command);
+  const options = { onLine, isEndless: query.isEndless };
+  const code = await readFromEach(hosts, async (host) => (await host.reknit(command.words, options)).code, options);
+  return Math.max(code, query.isForAll && hosts.length < names.length ? EXIT_OF.unreachable : 0);
 }
 
-async function runConfirmed(
-  runner: RemoteHost,
-  { words, confirm, onLine }: Pick<Forwarded, 'words' | 'confirm' | 'onLine'>,
-): Promise<number> {
+async function runConfirmed(runner: RemoteHost, { words, confirm, onLine }: Forwarded): Promise<number> {
   if (confirm !== undefined) {
     const [first = ''] = (await runner.reknit([...words, '--dry-run', '--json'])).output.trim().split(/^(?=\{)/m);
     await confirm(Object(parseJson(first)).releases ?? []);
@@ -79,7 +89,7 @@ async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: Fle
 }
 
 /** Returns the named host, or the first that runs. If none runs, a stopped one still has its logs and records. */
-export async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promise<readonly RemoteHost[]> {
+async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promise<readonly RemoteHost[]> {
   const stopped: RemoteHost[] = [];
   for (const machine of folder.machines.filter(({ name }) => name === (wanted ?? name))) {
     const opened = await openHost(ssh, folder, folder.dir, machine);
@@ -97,8 +107,9 @@ async function applyThrough(
   runner: RemoteHost,
   hosts: readonly RemoteHost[],
   folder: FleetFolder,
-  { words, use, onLine, confirm }: Forwarded,
+  command: Forwarded,
 ): Promise<number> {
+  const { words, use, onLine } = command;
   if (use === 'deploy' && hosts.some(({ machine }) => machine.facts.isLocked))
     throw new OperationError('reknit install  is running on this fleet', 'wait until it has finished');
   const yamls = new Map(hosts.map((host) => [host, yamlFor(host, folder)]));
@@ -119,8 +130,8 @@ async function applyThrough(
     await staging[hosts.indexOf(runner)];
     if (use === 'deploy') await Promise.all(hosts.map((host) => host.grantAccess('keep').catch(tolerate)));
     const code = await runConfirmed(runner, {
+      ...command,
       words: [...words, '-f', path],
-      confirm,
       onLine: (stream, line) => onLine(stream, line.replaceAll(path, folder.file)),
     });
     // The command also exits with 1 if it has changed only some hosts.

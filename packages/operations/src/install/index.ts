@@ -1,3 +1,2 @@
 export { forwardToFleet } from './forward.js';
 export { type Action, type HostReport, type InstallOptions, installFleet } from './install.js';
-export { queryFleet } from './query-fleet.js';

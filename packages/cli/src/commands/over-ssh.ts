@@ -1,29 +1,33 @@
-// `status`, `logs` and the like, typed beside the folder of `reknit init`.
+// Runs a command that is typed beside the folder of `reknit init` on a host of that fleet.
 import { invalidError } from '@reknit/operations/common';
-import { queryFleet } from '@reknit/operations/install';
+import { forwardToFleet } from '@reknit/operations/install';
 import type { Command } from 'commander';
 import { passwordPrompt } from '../ask-password.js';
+import { confirmReleases, mayAsk } from '../confirm-release.js';
 import { EXIT } from '../exit-codes.js';
-import { createTerminal } from '../output/terminal.js';
+import { printLine } from '../output/terminal.js';
 import { exitOnSignal } from './install.js';
 
-export async function queryFromFolder(dir: string, command: Command): Promise<number> {
-  const { file, host, follow } = command.opts();
+export async function runOverSsh(dir: string, command: Command, kind: 'query' | 'change'): Promise<number> {
+  const { file, host, follow = false, cancel, dryRun } = command.opts();
   const [name, isUnnamed] = [command.name(), command.args.length === 0];
   if (command.parent!.name() === 'host' && isUnnamed)
     throw invalidError('this machine is not a host of the fleet', `name one:  reknit host ${name} HOST`);
-  using _ = exitOnSignal('the hosts go on as before');
+  using _ = exitOnSignal('steps that have started on the hosts continue');
   if (follow) process.stdout.once('error', () => process.exit(EXIT.ok));
-  return await queryFleet(dir, {
-    words: wordsOf(command),
+  const query = { host, isForAll: name === 'logs' && isUnnamed && host === undefined, isEndless: follow };
+  return await forwardToFleet(dir, {
+    ...(kind === 'query' ? { words: wordsOf(command), query } : { words: withoutFile(command.parent!.args) }),
     file,
-    host,
-    isForAll: name === 'logs' && isUnnamed && host === undefined,
-    isEndless: follow === true,
+    confirm: mayAsk(name, command.opts()) ? confirmReleases : undefined,
+    use: name !== 'apply' || cancel ? 'none' : dryRun ? 'dry-run' : 'deploy',
     askPassword: passwordPrompt(),
-    onLine: (stream, line) => createTerminal(process[stream]).line(line),
+    onLine: printLine,
   });
 }
+
+const withoutFile = (typed: readonly string[]): readonly string[] =>
+  typed.filter((word, at) => !/^(-f|--file\b)/.test(word) && !/^(-f|--file)$/.test(typed[at - 1] ?? ''));
 
 /** Leaves out the flags that have chosen the fleet. A time becomes an age, because a host may have another time zone. */
 function wordsOf(command: Command): readonly string[] {
