@@ -16,10 +16,7 @@ export interface ToAgent {
   readonly command?: object;
 }
 
-export interface FromAgent {
-  readonly challenge?: string;
-  readonly proof?: string;
-  readonly id?: number;
+export interface FromAgent extends Omit<ToAgent, 'command'> {
   readonly result?: unknown;
   readonly error?: string;
   readonly event?: EngineEvent;

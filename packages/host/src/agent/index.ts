@@ -33,6 +33,7 @@ export type { ActionRequest, Dispatch, PrepareAction, TaskRequest } from './comm
 export { hostsIn } from './commands/forward.js';
 export type { LogQuery, ReadLogs } from './commands/log-lines.js';
 export type { Operation, Progress, Work } from './commands/long-operations.js';
+export { findIncident } from './commands/lookup.js';
 export type { AgentStatus, Declared } from './commands/results.js';
 export { connectAgent } from './connect-agent.js';
 export { STILL_STARTING } from './control-protocol.js';

@@ -13,40 +13,30 @@ const isOver = (incident: Incident): boolean => isClosed(incident) && !isSuperse
 
 const LOOK_EVERY_MS = 250;
 
-export interface Subscription {
-  readonly agent: AgentConnection;
-  readonly events: AsyncIterable<[EngineEvent?]>;
-  readonly onEvent: (event: EngineEvent) => void;
-}
+/** @returns the last record */
+export const followIncident = (site: Site, begun: Incident): Promise<Incident> =>
+  follow(site, { name: `incident ${begun.id}`, begun, watch: fromRecords });
 
-/** Call this before sending the order, so that no event is missed. */
-export async function subscribe(agent: AgentConnection, onEvent: Subscription['onEvent']): Promise<Subscription> {
+/** Call this before sending the order, so that no event is missed. A later agent has none of them, so its record is read instead. */
+export async function subscribe(first: AgentConnection, onEvent: (event: EngineEvent) => void): Promise<typeof followIncident> {
   const heard = new EventEmitter();
-  const events = on(heard, 'event') as Subscription['events'];
-  await agent.subscribe((event) => heard.emit('event', event), ONLY_NEW_EVENTS);
-  void agent.closed.then(() => heard.emit('event'));
-  return { agent, events, onEvent };
-}
-
-/** A later agent has none of the events, so its record is read instead. @returns the last record */
-export function followIncident(site: Site, begun: Incident, first?: Subscription): Promise<Incident> {
-  const watch = (agent: AgentConnection, last: Incident) =>
-    agent === first?.agent ? fromEvents(first, last) : fromRecords(agent, last);
-  return follow(site, { name: `incident ${begun.id}`, begun, watch }, first?.agent);
-}
-
-async function* fromEvents({ events, onEvent }: Subscription, begun: Incident): AsyncIterable<Incident> {
-  let latest = begun;
-  for await (const [event] of events) {
-    if (event === undefined) throw new AgentError('lost', 'the connection to the agent has ended');
-    const { about } = event;
-    const same = isSuperseded(latest) ? 'subject' : 'id';
-    if (about.kind === 'decision' || about.incident[same] !== latest[same]) continue;
-    latest = about.incident;
-    onEvent(event);
-    yield latest;
-    if (isOver(latest) || (about.kind === 'progress' && about.relay === 'gives-up')) return;
+  const events = on(heard, 'event') as AsyncIterable<[EngineEvent?]>;
+  await first.subscribe((event) => heard.emit('event', event), ONLY_NEW_EVENTS);
+  void first.closed.then(() => heard.emit('event'));
+  async function* fromEvents(latest: Incident): AsyncIterable<Incident> {
+    for await (const [event] of events) {
+      if (event === undefined) throw new AgentError('lost', 'the connection to the agent has ended');
+      const { about } = event;
+      const same = isSuperseded(latest) ? 'subject' : 'id';
+      if (about.kind === 'decision' || about.incident[same] !== latest[same]) continue;
+      latest = about.incident;
+      onEvent(event);
+      yield latest;
+      if (isOver(latest) || (about.kind === 'progress' && about.relay === 'gives-up')) return;
+    }
   }
+  const watch = (agent: AgentConnection, last: Incident) => (agent === first ? fromEvents(last) : fromRecords(agent, last));
+  return (site, begun) => follow(site, { name: `incident ${begun.id}`, begun, watch }, first);
 }
 
 async function* fromRecords(agent: AgentConnection, last: Incident): AsyncIterable<Incident> {

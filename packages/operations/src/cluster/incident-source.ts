@@ -2,7 +2,7 @@
 // result names its source, because only the store has the incidents of all agents.
 import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { readLastKnown } from '@reknit/host/agent';
+import { findIncident as findAmong, readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
 import { OperationError, unreachableError } from '../common/operation-error.js';
 import { connectTo } from './connections.js';
@@ -112,16 +112,5 @@ export function sourceNote(source: Source, cluster: FoundCluster): string | unde
 }
 
 /** @param id the whole id, or the beginning of exactly one */
-export function findIncident(all: readonly Incident[], id: string): Incident {
-  const matching = all.filter((each) => each.id.startsWith(id));
-  const exact = matching.find((each) => each.id === id) ?? (matching.length === 1 ? matching[0] : undefined);
-  if (exact !== undefined) return exact;
-  if (matching.length === 0) throw new OperationError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
-  throw new OperationError(
-    `${matching.length} incidents begin with "${id}"`,
-    `use a longer prefix: ${matching
-      .slice(-5)
-      .map((each) => each.id)
-      .join(', ')}`,
-  );
-}
+export const findIncident = (all: readonly Incident[], id: string): Incident =>
+  findAmong(all, id, (reason, cure) => new OperationError(reason, cure));

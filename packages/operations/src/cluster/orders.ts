@@ -8,7 +8,7 @@ import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
-import { followIncident, type Subscription, subscribe } from './follow-incident.js';
+import { followIncident, subscribe } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
 import { declaredAt, remoteOf, siteOf } from './site.js';
 import { task } from './task.js';
@@ -70,16 +70,16 @@ type Order = OrderOptions & { readonly kind: OrderKind | 'approve'; readonly tar
 function carryOut(order: Order, send: (agent: AgentConnection) => Promise<Incident>): Promise<OrderResult> {
   const { kind, wait = true } = order;
   return askAgent(order.endpoints, order.target, async (agent) => {
-    const subscription = await subscribe(agent, order.onEvent);
+    const followEvents = await subscribe(agent, order.onEvent);
     const begun = await send(agent);
     order.onBegun?.(begun);
     if (!wait || (kind === 'approve' && isClosed(begun))) return { incident: begun, ok: isSuccess(kind, begun, wait) };
-    return await followOrder(order, begun, subscription);
+    return await followOrder(order, begun, followEvents);
   });
 }
 
-export async function followOrder({ kind, endpoints }: Order, begun: Incident, first?: Subscription): Promise<OrderResult> {
-  const ended = await followIncident(siteOf(endpoints)!, begun, first);
+export async function followOrder({ kind, endpoints }: Order, begun: Incident, follow = followIncident): Promise<OrderResult> {
+  const ended = await follow(siteOf(endpoints)!, begun);
   const after = kind === 'reload' ? await stateOf(endpoints, begun.subject).catch(() => undefined) : undefined;
   const unfulfilled = kind === 'approve' ? undefined : whyUnfulfilled({ kind, begun, ended, after });
   return { incident: ended, ok: isSuccess(kind, ended, true) && unfulfilled === undefined, unfulfilled };

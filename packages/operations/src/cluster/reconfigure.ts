@@ -12,7 +12,7 @@ import {
 } from '@reknit/client';
 import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
-import { sleep, uptimeMs } from '../common/sleep.js';
+import { poll, sleep, uptimeMs } from '../common/sleep.js';
 import { followShardProtocols } from '../keyspaces/protocol-switch.js';
 import { isInEffect } from './change-outcome.js';
 import { connectTo } from './connections.js';
@@ -73,21 +73,14 @@ export function reconfigure(
     }
     const isAccepted = (now: ClusterConfiguration): boolean =>
       isInEffect(wanted, now) || (options.wait === false && now.plan?.id === id);
-    const after = await showOnce(client, isAccepted);
+    // The member that answers may lag behind the one that took the request, so it gets a moment to catch up.
+    let after = before;
+    await poll(ATTEMPT_MS, async () => isAccepted((after = await client.configuration.show())), LOOK_EVERY_MS);
     if (wanted.kind === 'switch' && options.wait !== false && isInEffect(wanted, after))
       await followShardProtocols(client, wanted.protocol, deadline, onStep);
     const unfinished = isAccepted(after) ? 'under-way' : 'overtaken';
     return { id, outcome: isInEffect(wanted, after) ? 'done' : unfinished, before, after };
   });
-}
-
-/** The member that answers may lag behind the one that took the request, so it gets a moment to catch up. */
-async function showOnce(client: Client, isWanted: (now: ClusterConfiguration) => boolean): Promise<ClusterConfiguration> {
-  const deadline = uptimeMs() + ATTEMPT_MS;
-  for (; ; await sleep(LOOK_EVERY_MS)) {
-    const now = await client.configuration.show();
-    if (isWanted(now) || uptimeMs() >= deadline) return now;
-  }
 }
 
 /** Finds a member by its name or its listed id. */

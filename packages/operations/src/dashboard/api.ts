@@ -5,7 +5,7 @@
 // `Authorization: Bearer TOKEN` with every request below `/api/`, so it reads streams with `fetch`. There are no cookies, because
 // browsers send those to every port of a host. The server has files at `/` and below it, so the page's own routes are fragments.
 
-import type { Operation } from '@reknit/host/agent';
+import type { Operation, Revision } from '@reknit/host/agent';
 import type {
   Activity,
   DeployedRelease,
@@ -16,7 +16,7 @@ import type {
   Pause,
   SubjectStatus,
 } from '@reknit/recovery';
-import type { Change, Progress, Rollout, RolloutPhase } from '@reknit/recovery/rollout';
+import type { Change, Progress, Rollout } from '@reknit/recovery/rollout';
 import type { Action } from './actions.js';
 import type { Refusal, RefusalCode } from './refusal.js';
 
@@ -188,12 +188,7 @@ export interface ComponentDetail {
   readonly fleetRevisions: readonly number[];
 }
 
-export interface RevisionRow {
-  readonly revision: number;
-  readonly at: number;
-  readonly by: string;
-  readonly outcome: RolloutPhase | 'replaced';
-  readonly changes: readonly Change[];
+export interface RevisionRow extends Pick<Revision, 'revision' | 'at' | 'by' | 'outcome' | 'changes'> {
   /** Only a release that was rolled back, or whose deploy was undone, has `withdrawn`. */
   readonly releases?: readonly (DeployedRelease & { readonly component: string; readonly withdrawn?: object | undefined })[];
 }

@@ -1,12 +1,10 @@
 // All that a rollout knows of components, whatever their kind. Declarations pass through a rollout unchanged, so whoever
 // implements these interfaces may narrow them to its own type of component.
 import type { Millis } from '@reknit/base';
-import type { HookOutcome } from '../driver.js';
-import type { Boot } from '../incidents/incident.js';
+import type { CompleteDriver, HookOutcome } from '../driver.js';
 import type { Policy } from '../recover/actions.js';
 import type { ReplicationSettings } from '../replication/driver.js';
 import type { UpstreamFile } from '../upstreams/contract.js';
-import type { Answer } from '../verify/check.js';
 
 export interface Component {
   readonly name: string;
@@ -122,17 +120,14 @@ export interface InstanceFacts {
 }
 
 /** A rollout starts and stops nothing through the driver: it asks the engine. */
-export interface RolloutDriver extends InstanceFacts {
-  readonly subjects: readonly string[];
+export interface RolloutDriver
+  extends InstanceFacts,
+    Pick<CompleteDriver, 'subjects' | 'identify' | 'whyNotReady' | 'whyUnchecked' | 'verify'> {
   /** A running instance keeps its declaration until its next start. One that is declared no more stays until `forget`. */
   declare(components: readonly Component[]): void;
   forget(subjects: readonly string[]): void;
   /** These components have been verified as they are declared, so their last change explains no later failure. */
   noteVerified?(components: readonly string[]): void;
-  identify(subject: string, timeoutMs: Millis): Promise<Boot | undefined>;
-  whyNotReady(subject: string): string | undefined;
-  whyUnchecked(subject: string): string | undefined;
-  verify(subject: string, timeoutMs: Millis): Promise<Answer>;
   hook(subject: string, hook: 'check', incident: undefined): Promise<HookOutcome>;
   /** Runs one of the commands of these settings for the instance, or asks their probe once. */
   runForRollout(subject: string, part: 'drain' | 'undrain' | 'probe', settings: RolloutSettings): Promise<HookOutcome>;

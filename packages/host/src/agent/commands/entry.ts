@@ -116,17 +116,10 @@ export interface CommandEntry<Input = object, Result extends v.GenericSchema = v
   resume?(checkpoint: never, context: AgentParts): Work;
 }
 
-type Definition<Input, Result extends v.GenericSchema> = Omit<CommandEntry<Input, Result>, 'runsOn' | 'changes'> &
-  Partial<Pick<CommandEntry, 'runsOn'>>;
-
-/** Infers the types of the handler from the schemas. Without `runsOn` it runs on the host that is asked. */
+/** Infers the types of the handler from the schemas. By default only a process of this host may call it, and it runs here. */
 export const command = <Input, Result extends v.GenericSchema>(
-  entry: Definition<Input, Result>,
-): CommandEntry<Input, Result> => ({
-  runsOn: 'any-host',
-  changes: true,
-  ...entry,
-});
+  entry: Omit<CommandEntry<Input, Result>, 'callers' | 'runsOn' | 'changes'> & Partial<Pick<CommandEntry, 'callers' | 'runsOn'>>,
+): CommandEntry<Input, Result> => ({ callers: ['socket'], runsOn: 'any-host', changes: true, ...entry });
 
 /** A command that changes nothing. */
 export const query: typeof command = (entry) => ({ ...command(entry), changes: false });

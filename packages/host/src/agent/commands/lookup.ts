@@ -2,19 +2,16 @@
 import type { Engine, Incident } from '@reknit/recovery';
 import { AgentError } from '../agent-error.js';
 
-/** @param id an id, or the beginning of exactly one */
-export function findIncident(incidents: readonly Incident[], id: string): Incident {
-  const exact = incidents.find((incident) => incident.id === id);
-  if (exact !== undefined) return exact;
-  const matching = incidents.filter((incident) => incident.id.startsWith(id));
-  const [only, second] = matching;
-  if (only === undefined) throw new AgentError('refused', `no incident ${id} is known here; list them with  reknit incidents`);
-  if (second !== undefined)
-    throw new AgentError(
-      'refused',
-      `${matching.length} incidents begin with ${id}: ${matching.map((each) => each.id).join(', ')}`,
-    );
-  return only;
+const refusal = (reason: string, cure: string): Error => new AgentError('refused', `${reason}; ${cure}`);
+
+/** @param id an id, or the beginning of exactly one @param refuse makes the error */
+export function findIncident(all: readonly Incident[], id: string, refuse = refusal): Incident {
+  const matching = all.filter((each) => each.id.startsWith(id));
+  const found = matching.length === 1 ? matching[0] : matching.find((each) => each.id === id);
+  if (found !== undefined) return found;
+  if (matching.length === 0) throw refuse(`no incident begins with "${id}"`, 'list them with  reknit incidents');
+  const newest = matching.slice(-5).map((each) => each.id);
+  throw refuse(`${matching.length} incidents begin with "${id}"`, `use a longer prefix: ${newest.join(', ')}`);
 }
 
 export function requireSubject(engine: Engine, subject: string | undefined): void {

@@ -29,27 +29,23 @@ export const MOVE_COMMANDS = {
   'drain-host': command({
     input: HOST_ORDER,
     result: REPORT,
-    callers: ['socket'],
     handle: (order, { engine }) => partOf(engine, 'moves').drain(order),
   }),
   'undrain-host': command({
     input: HOST_ORDER,
     result: v.object({ host: text(), wasDrained: flag() }),
-    callers: ['socket'],
     handle: (order, { engine }) => partOf(engine, 'moves').undrain(order),
   }),
   /** Answers once the store has each move. Follow them with `moves`. */
   rebalance: command({
     input: v.object(ORDER),
     result: REPORT,
-    callers: ['socket'],
     handle: (order, { engine }) => partOf(engine, 'moves').rebalance(order),
   }),
   /** Brings a report up to date. Any agent can, also after a restart. */
   moves: query({
     input: REPORT,
     result: REPORT,
-    callers: ['socket'],
     handle: (report, { engine }) => partOf(engine, 'moves').follow(report),
   }),
   /** Says what `stop-all` would hand over. */

@@ -22,7 +22,6 @@ export const ROSTER_COMMANDS = {
       replaceAfterMs: v.optional(number()),
     }),
     result: ROSTER,
-    callers: ['socket'],
     async handle({ change, ...order }, context) {
       const [keeper, { name }] = [partOf(context, 'roster'), order.host];
       if (change !== 'forget') return keeper.change({ change, ...order });

@@ -47,6 +47,8 @@ const SCOPE = { subject: v.exactOptional(TEXT), by: TEXT };
 
 /** The incident as the work begins. Follow its events or ask for it again to see its progress. */
 const WITH_INCIDENT = v.object({ incident: INCIDENT });
+const ORDER = { result: WITH_INCIDENT, callers: ['socket', 'peer'], runsOn: 'subject-host' } as const;
+const ANSWER = { result: WITH_INCIDENT, callers: ['socket', 'action', 'peer'], runsOn: 'incident-host' } as const;
 /** All pauses that hold now. */
 const PAUSES = v.object({ pauses: list(PAUSE) });
 const STOP_OUTCOME = oneOf(['terminated', 'killed', 'already-gone', 'still-there']);
@@ -99,7 +101,6 @@ export const COMMANDS = {
   why: query({
     input: v.object({ subject: v.optional(TEXT), answers: v.optional(v.custom<MemberAnswers>(areMemberAnswers)) }),
     result: WHY,
-    callers: ['socket'],
     async handle({ subject, answers }, { engine, withVotes }) {
       await engine.freshEvidence();
       if (subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(answers), subject ?? '').length === 0)
@@ -122,51 +123,40 @@ export const COMMANDS = {
   }),
   /** Stops gracefully, starts and verifies. `force` does so even if that costs the majority. */
   restart: command({
+    ...ORDER,
     input: v.object({ subject: TEXT, by: TEXT, force: flag() }),
-    result: WITH_INCIDENT,
     callers: ['socket', 'action', 'peer'],
-    runsOn: 'subject-host',
     handle: async (order, { engine }) => ({ incident: await engine.restart(order.subject, order) }),
   }),
   /** `repair` fetches its data again from its peers. `replace` lets a spare take its place. */
   mend: command({
+    ...ORDER,
     input: v.object({ action: oneOf(['repair', 'replace']), subject: TEXT, by: TEXT, force: flag() }),
-    result: WITH_INCIDENT,
-    callers: ['socket', 'peer'],
-    runsOn: 'subject-host',
     handle: async (order, { engine }) => ({ incident: await engine.mend(order.subject, order) }),
   }),
   /** The subject reads its configuration again and is verified. */
   reload: command({
+    ...ORDER,
     input: v.object({ subject: TEXT, by: TEXT }),
-    result: WITH_INCIDENT,
-    callers: ['socket', 'peer'],
-    runsOn: 'subject-host',
     handle: async ({ subject, by }, { engine }) => ({
       incident: await engine.mend(subject, { action: 'reload', by, force: false }),
     }),
   }),
   /** The fingerprint is that of the reviewed plan. Without it the command is refused with the current one. */
   approve: command({
+    ...ANSWER,
     input: v.object({ id: TEXT, by: TEXT, fingerprint: v.exactOptional(TEXT) }),
-    result: WITH_INCIDENT,
-    callers: ['socket', 'action', 'peer'],
-    runsOn: 'incident-host',
     handle: async (answer, { engine }) => ({ incident: await engine.approve(answer.id, answer) }),
   }),
   reject: command({
+    ...ANSWER,
     input: v.object({ id: TEXT, by: TEXT, reason: TEXT }),
-    result: WITH_INCIDENT,
-    callers: ['socket', 'action', 'peer'],
-    runsOn: 'incident-host',
     handle: ({ id, by, reason }, { engine }) => ({ incident: engine.reject(id, { by }, reason) }),
   }),
   /** Stops the pages for this incident. */
   acknowledge: command({
+    ...ANSWER,
     input: v.object({ id: TEXT, by: TEXT }),
-    result: WITH_INCIDENT,
-    callers: ['socket', 'action', 'peer'],
-    runsOn: 'incident-host',
     handle: ({ id, by }, { engine }) => ({ incident: engine.acknowledge(id, by) }),
   }),
   /** `declared` returns to the mode in the component's file. `until` ends a maintenance, in wall-clock milliseconds. */
@@ -266,7 +256,6 @@ export const COMMANDS = {
   'use-store': command({
     input: v.object({ store: parsedByHandler<ExistingEtcd>() }),
     result: v.object({ isInUse: flag() }),
-    callers: ['socket'],
     handle({ store }, { useStore }) {
       useStore(parseStore(store));
       return { isInUse: true };
@@ -276,14 +265,12 @@ export const COMMANDS = {
   'check-pages': query({
     input: v.object({ pages: PAGES }),
     result: v.object({ problems: texts(), knowsFormats: v.optional(flag()) }),
-    callers: ['socket'],
     handle: async (input, { pages }) => ({ problems: await pages.findProblems(parsePages(input.pages)), knowsFormats: true }),
   }),
   /** Sends a test page through these channels, or else through the declared ones. */
   'test-pages': query({
     input: v.object({ by: TEXT, pages: v.optional(PAGES) }),
     result: PAGES_TEST,
-    callers: ['socket'],
     async handle(input, { specification, pages }) {
       const declared = specification.declaration.pages;
       const tested = parsePages(input.pages ?? declared);
@@ -294,7 +281,6 @@ export const COMMANDS = {
   dashboard: query({
     input: v.object({ by: TEXT, access: oneOf(['act', 'read']) }),
     result: DASHBOARD_LOGIN,
-    callers: ['socket'],
     handle: ({ by, access }, context) => partOf(context, 'dashboard').logIn(by, access),
   }),
   'log-lines': query({
