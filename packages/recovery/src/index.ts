@@ -124,7 +124,7 @@ export type { OngoingProblem } from './engine/problem-incidents.js';
 export type { ReplicationOptions } from './engine/replication/options.js';
 export type { ReadableReplica } from './engine/replication/readable-replica.js';
 export type { Primary } from './engine/replication/replication.js';
-export type { Switchover } from './engine/replication/switchover-order.js';
+export type { Switchover, SwitchoverOrder } from './engine/replication/switchover-order.js';
 export { type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/requests.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';
 export type { StartConditions } from './engine/shutdown.js';

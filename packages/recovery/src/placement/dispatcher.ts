@@ -13,27 +13,25 @@ import { enter, type Incident, isFinal } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';
 import type { Policy } from '../recover/actions.js';
-import type { CallOptions, Condition, KeyValue, StoreClient, Write } from '../store-client.js';
+import type { CallOptions, KeyValue, Transaction, Write } from '../store-client.js';
 import { lastHostOf } from './declarations.js';
 import { incidentOfLoss, incidentOfStranding, type Loss } from './host-gone.js';
 import { HostRecords } from './host-records.js';
 import { decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
 import { ORDER_MS, type PlannedMove, planMoves, type Stranded, strandedAmong } from './plan-moves.js';
-import { readRecords } from './read-records.js';
+import { type RecordSource, readRecords } from './read-records.js';
 import { isUnfit } from './unfit-hosts.js';
 
 const ROUND_EVERY_MS: Millis = 1000;
 
-export interface DispatcherOptions {
+export interface DispatcherOptions extends RecordSource {
   /** Returns undefined for a subject that is not declared on this host. */
   readonly policyOf: (subject: string) => Policy | undefined;
   /** Lists all hosts with their last reports. */
   readonly hosts?: () => readonly HostEvidence[];
   readonly clock: Clock;
   readonly stamp: () => number;
-  readonly store: StoreClient;
   readonly observer: string;
-  readonly callTimeoutMs: Millis;
   readonly election: Pick<ControllerElection, 'epoch' | 'commit' | 'resign'>;
   /** Tells whether the instance still proves its identity at that endpoint, although its agent is gone. */
   readonly answers: (subject: string, endpoint: string) => Promise<boolean>;
@@ -47,13 +45,6 @@ export interface DispatcherOptions {
 
 type Read<Value> = { readonly value: Value; readonly modRevision: number };
 
-interface WrittenDown {
-  readonly incident: Incident;
-  readonly when: readonly Condition[];
-  readonly writes: readonly Write[];
-}
-
-const putPlace = (place: Place): Write => ({ kind: 'put', key: placeKey(place.subject), value: encodePlace(place) });
 const putIncident = (incident: Incident): Write => ({
   kind: 'put',
   key: incidentKey(incident.id),
@@ -118,7 +109,7 @@ export class Dispatcher {
 
   /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
   async #report({ place, differing }: Stranded, controllerEpoch: number): Promise<void> {
-    const { election, onWritten, page } = this.#options;
+    const { onWritten, page } = this.#options;
     const { subject, where, stranded } = place;
     if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
     const from = lastHostOf(where);
@@ -128,12 +119,7 @@ export class Dispatcher {
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
       const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));
-      const writes = [putPlace({ ...place, stranded: written.incident.id }), ...written.writes];
-      if (
-        !(await election.commit(controllerEpoch, [this.#read.unchanged(placeKey(place.subject)), ...written.when], writes))
-          .committed
-      )
-        return;
+      if (!(await this.#commit(controllerEpoch, { ...place, stranded: written.incident.id }, written))) return;
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason}`);
     }
@@ -144,12 +130,8 @@ export class Dispatcher {
   /** A move has closed the incident already; the return of its host has not. */
   async #closeReport({ stranded, ...place }: Place, host: string, controllerEpoch: number): Promise<void> {
     if (stranded === undefined) return;
-    const { election, stamp } = this.#options;
-    const open = await this.#open(incidentKey(stranded));
-    const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is assigned to ${host} again` });
-    const when = [this.#read.unchanged(placeKey(place.subject))];
-    if (open) when.push({ key: incidentKey(stranded), modRevision: open.modRevision });
-    await election.commit(controllerEpoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
+    const expiry = this.#expiry(await this.#open(incidentKey(stranded)), `it is assigned to ${host} again`);
+    await this.#commit(controllerEpoch, place, expiry);
     this.#paged.delete(place.subject);
   }
 
@@ -178,18 +160,12 @@ export class Dispatcher {
 
   async #order(move: PlannedMove, controllerEpoch: number): Promise<void> {
     const { place, from, to, isHostGone } = move;
-    const { clock, election, tell, onWritten } = this.#options;
+    const { clock, tell, onWritten } = this.#options;
     const lost = isHostGone ? await this.#writeDown(move, controllerEpoch, incidentOfLoss) : undefined;
     const where = { kind: 'ordered', to, from, epoch: controllerEpoch, expiresAt: clock.wall() + ORDER_MS } as const;
     const order = lost === undefined ? {} : { order: { incident: lost.incident.id, step: 0, attempt: 1 }, refused: [from] };
-    const when: readonly Condition[] = [
-      this.#read.unchanged(placeKey(place.subject)),
-      ...(isHostGone ? [{ key: hostKey(from), createRevision: 0 }] : []),
-      ...(lost?.when ?? []),
-    ];
-    const put = putPlace({ ...place, ...order, where });
-    const outcome = await election.commit(controllerEpoch, when, [put, ...(lost?.writes ?? [])]);
-    if (!outcome.committed) return;
+    const when = lost === undefined ? [] : [{ key: hostKey(from), createRevision: 0 }, ...lost.when];
+    if (!(await this.#commit(controllerEpoch, { ...place, ...order, where }, { when, writes: lost?.writes ?? [] }))) return;
     const text = `${place.subject}: ordered from ${from} to ${to}`;
     if (lost === undefined) tell(place.subject, text);
     else onWritten(lost.incident, `${text}: no agent on ${from} has reached the store for too long`);
@@ -200,21 +176,28 @@ export class Dispatcher {
     move: Pick<PlannedMove, 'place' | 'from'>,
     controllerEpoch: number,
     describe: (loss: Loss) => Incident,
-  ): Promise<WrittenDown> {
+  ): Promise<Transaction & { readonly incident: Incident }> {
     const { stamp, observer } = this.#options;
     const { subject } = move.place;
     const before = await this.#lastOpen(subject);
     const policy = this.#options.policyOf(subject);
     const incident = describe({ move, subject, policy, at: stamp(), epoch: controllerEpoch, observer, before: before?.value });
-    const key = incidentKey(incident.id);
-    if (before === undefined) return { incident, when: [{ key, modRevision: 0 }], writes: [putIncident(incident)] };
-    const reason = `its host ${move.from} is gone: continued as incident ${incident.id}`;
-    const closed = enter(before.value, { kind: 'expired', at: stamp(), reason });
-    const when = [
-      { key, modRevision: 0 },
-      { key: incidentKey(closed.id), modRevision: before.modRevision },
-    ];
-    return { incident, when, writes: [putIncident(incident), putIncident(closed)] };
+    const { when, writes } = this.#expiry(before, `its host ${move.from} is gone: continued as incident ${incident.id}`);
+    const isNew = { key: incidentKey(incident.id), modRevision: 0 };
+    return { incident, when: [isNew, ...when], writes: [putIncident(incident), ...writes] };
+  }
+
+  #expiry(open: Read<Incident> | undefined, reason: string): Transaction {
+    if (open === undefined) return { when: [], writes: [] };
+    const closed = enter(open.value, { kind: 'expired', at: this.#options.stamp(), reason });
+    return { when: [{ key: incidentKey(closed.id), modRevision: open.modRevision }], writes: [putIncident(closed)] };
+  }
+
+  /** Writes the place together with the rest, unless it has changed since this round has read it. */
+  async #commit(controllerEpoch: number, place: Place, { when, writes }: Transaction): Promise<boolean> {
+    const put: Write = { kind: 'put', key: placeKey(place.subject), value: encodePlace(place) };
+    const { election } = this.#options;
+    return (await election.commit(controllerEpoch, [this.#read.unchanged(put.key), ...when], [put, ...writes])).committed;
   }
 
   /** Returns the incident that the lost host had begun and cannot finish. */

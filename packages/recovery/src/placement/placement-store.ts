@@ -3,14 +3,14 @@
 
 import { isNewer } from '../jobs/run-record.js';
 import { componentOf } from '../rollout/record.js';
-import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
+import type { CallOptions, Condition, LeaseId, Write } from '../store-client.js';
 import { chooseHost, type Layout, nextHostOf } from './choose-host.js';
 import { mayDeclare } from './declarations.js';
 import { isOrphaned } from './hold-promises.js';
 import type { HostHold } from './host-hold.js';
 import { HostRecords } from './host-records.js';
 import { decodePlace, encodePlace, hostKey, type Movable, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
-import { readRecords } from './read-records.js';
+import { type RecordSource, readRecords } from './read-records.js';
 
 export interface KnownPlace {
   readonly place: Place;
@@ -19,13 +19,8 @@ export interface KnownPlace {
   readonly session: LeaseId | undefined;
 }
 
-export interface PlacementStoreOptions {
-  readonly store: StoreClient;
-  readonly callTimeoutMs: number;
-}
-
 export class PlacementStore {
-  readonly #options: PlacementStoreOptions;
+  readonly #options: RecordSource;
   readonly #call: CallOptions;
   readonly #hold: HostHold;
   readonly #known: Map<string, KnownPlace> = new Map();
@@ -38,7 +33,7 @@ export class PlacementStore {
   /** The session in which each host was last seen open. After the store has lost its records, none counts as gone. */
   readonly #seenIn: Map<string, LeaseId | undefined> = new Map();
 
-  constructor(options: PlacementStoreOptions, hold: HostHold) {
+  constructor(options: RecordSource, hold: HostHold) {
     this.#options = options;
     this.#call = { timeoutMs: options.callTimeoutMs };
     this.#hold = hold;

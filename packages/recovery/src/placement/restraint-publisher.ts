@@ -1,14 +1,11 @@
 // Keeps the store's copy of this host's restraints equal to the journal's. It writes only what differs, so it costs nothing while
 // nothing changes.
-import { type Millis, messageOf } from '@reknit/base';
-import type { StoreClient } from '../store-client.js';
+import { messageOf } from '@reknit/base';
 import { type HostRestraint, RESTRAINTS_PREFIX, restraintKey } from './host-restraint.js';
-import { type Records, readRecords } from './read-records.js';
+import { type RecordSource, type Records, readRecords } from './read-records.js';
 
-export interface RestraintPublisherOptions {
-  readonly store: StoreClient;
+export interface RestraintPublisherOptions extends RecordSource {
   readonly host: string;
-  readonly callTimeoutMs: Millis;
   readonly stamp: () => number;
   /** Returns the restraints that are in force now. */
   readonly ownRestraints: () => readonly HostRestraint[];
