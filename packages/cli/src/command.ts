@@ -18,14 +18,14 @@ interface Routing {
   readonly byTarget?: boolean;
   /** It takes `--fleet`. */
   readonly fleet?: boolean;
-  /** With `--fleet` it makes one revision for all hosts. */
-  readonly isRollout?: boolean;
 }
 
-const FLEET_HELP = {
-  loop: 'run on every host in turn, and stop at the first failure',
-  rollout: 'change all hosts in one rollout; a failure rolls all of them back',
-};
+const CHANGE_EXIT_CODES = `
+Exit codes:
+  0  applied and verified, nothing to do, a dry run, or --cancel has succeeded
+  1  an instance has failed, a host was left out, or the change was refused, cancelled or replaced
+  2  the command line or the file is wrong, or the change cannot be made in place
+  3  no agent answers`;
 
 /** Every other command counts as one that changes or saves something. */
 const READING: ReadonlySet<string> = new Set([
@@ -82,13 +82,20 @@ export class ReknitCommand extends Command {
   }
 
   /** Lets the command run on other hosts of a fleet. Its action then gets the flag `remote`. */
-  routes(routing: Routing = {}): this {
+  routes(routing: Routing = {}, fleetHelp = 'run on every host in turn, and stop at the first failure'): this {
     this.#routing = routing;
     const usual = routing.byTarget === true ? 'the hosts that run the target' : 'this host';
     this.addOption(
       new Option('--host <name>', `run the command on this host of the fleet (default: ${usual})`).conflicts('endpoints'),
     );
-    return routing.fleet === true ? this.option('--fleet', FLEET_HELP[routing.isRollout ? 'rollout' : 'loop']) : this;
+    return routing.fleet === true ? this.option('--fleet', fleetHelp) : this;
+  }
+
+  /** Adds the options of a command that makes a revision. With `--fleet` that is one for all hosts. */
+  rollsOut(dataHelp: string, examples: readonly string[]): this {
+    this.option('--dry-run', 'show the difference, and change nothing').option('--data <dir>', dataHelp).locates().json('apply');
+    this.examples(...examples).addHelpText('after', CHANGE_EXIT_CODES);
+    return this.routes({ fleet: true }, 'change all hosts in one rollout; a failure rolls all of them back');
   }
 
   /** Lets the command run from the operator's machine, over ssh. */

@@ -8,13 +8,6 @@ import { whole } from '../flag-values.js';
 const INSTANCES_MAX = 100;
 const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, else that of the last "reknit up")';
 
-const CHANGE_EXIT_CODES = `
-Exit codes:
-  0  applied and verified, nothing to do, a dry run, or --cancel has succeeded
-  1  an instance has failed, a host was left out, or the change was refused, cancelled or replaced
-  2  the command line or the file is wrong, or the change cannot be made in place
-  3  no agent answers`;
-
 export function addDesiredState(program: ReknitCommand): void {
   addApply(program);
   addScale(program);
@@ -33,21 +26,13 @@ function addApply(program: ReknitCommand): void {
     .option('-f, --file <file>', 'the reknit.yaml to apply')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
-    .option('--dry-run', 'show the difference, and change nothing')
-    .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
-    .json('apply')
-    .addHelpText(
-      'after',
-      `
-Examples:
-  $ reknit apply -f reknit.yaml --dry-run
-  $ reknit apply -f reknit.yaml
-  $ reknit apply -f /etc/reknit/reknit.yaml --fleet
-  $ reknit apply --cancel
-  $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
-${CHANGE_EXIT_CODES}`,
-    )
-    .routes({ fleet: true, isRollout: true })
+    .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
+      'apply -f reknit.yaml --dry-run',
+      'apply -f reknit.yaml',
+      'apply -f /etc/reknit/reknit.yaml --fleet',
+      'apply --cancel',
+      'apply -f deploy/reknit.yaml --data /srv/shop --json',
+    ])
     .runs(async (options) => (await import('./apply.js')).apply(options));
 }
 
@@ -60,12 +45,7 @@ function addScale(program: ReknitCommand): void {
     )
     .argument('<component>', 'for example web')
     .argument('<instances>', `from 0 to ${INSTANCES_MAX}`, whole('the number of instances', 0, INSTANCES_MAX))
-    .option('--dry-run', 'show the difference, and change nothing')
-    .option('--data <dir>', NEAREST_DATA)
-    .locates()
-    .json('apply')
-    .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
-    .routes({ fleet: true, isRollout: true })
+    .rollsOut(NEAREST_DATA, ['scale web 5', 'scale web 2 --json'])
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
 
@@ -89,15 +69,7 @@ function addHistory(program: ReknitCommand): void {
     )
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
-    .option('--dry-run', 'show the difference, and change nothing')
-    .option('--data <dir>', NEAREST_DATA)
-    .locates()
-    .json('apply')
-    .addHelpText(
-      'after',
-      `\nExamples:\n  $ reknit rollback\n  $ reknit rollback 7 --dry-run\n  $ reknit rollback --fleet\n${CHANGE_EXIT_CODES}`,
-    )
-    .routes({ fleet: true, isRollout: true })
+    .rollsOut(NEAREST_DATA, ['rollback', 'rollback 7 --dry-run', 'rollback --fleet'])
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }
 

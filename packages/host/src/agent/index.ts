@@ -34,7 +34,7 @@ export { hostsIn } from './commands/forward.js';
 export type { LogQuery, ReadLogs } from './commands/log-lines.js';
 export type { Operation, Progress, Work } from './commands/long-operations.js';
 export { findIncident } from './commands/lookup.js';
-export type { AgentStatus, Declared } from './commands/results.js';
+export type { AgentStatus, DashboardLogin, Declared } from './commands/results.js';
 export { connectAgent } from './connect-agent.js';
 export { STILL_STARTING } from './control-protocol.js';
 export { createAgent, type RunningAgent } from './create-agent.js';

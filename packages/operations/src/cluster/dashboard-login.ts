@@ -1,13 +1,12 @@
 // Gets a log-in link for the dashboard. The agent gives one to whoever proves the cluster's secret on its control socket.
+
+import type { DashboardLogin } from '@reknit/host/agent';
 import { askAgent } from './agent-request.js';
 import type { ClusterChoice } from './find-cluster.js';
 
-export interface DashboardLink {
-  readonly url: string;
+interface DashboardLink extends DashboardLogin {
   /** The token is in its fragment, which browsers send neither to a server nor in a `Referer`. */
   readonly link: string;
-  readonly token: string;
-  readonly expiresAt: number;
 }
 
 /** @throws OperationError */

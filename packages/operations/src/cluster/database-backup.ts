@@ -1,6 +1,6 @@
 // Backs up and restores a database. Its agent does the work, so that goes on if the caller ends.
 import { resolve } from 'node:path';
-import type { Operation } from '@reknit/host/agent';
+import type { AgentConnection, Operation } from '@reknit/host/agent';
 import { type BackupListing, type DatabaseRestore, FRESH_MS, isHistoryName } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
@@ -58,9 +58,7 @@ export function backUpDatabase(
   cluster?: ClusterChoice,
 ): Promise<BackupListing> {
   requireDatabase(component, cluster);
-  return askAgent(cluster, component, async (agent) =>
-    resultOf(cluster, await agent.call('database-backup', { component, job }), watching, `see  reknit why ${component}`),
-  );
+  return operate({ ...watching, cluster, component }, (agent) => agent.call('database-backup', { component, job }));
 }
 
 /** A restore in place resolves once a primary has verified a write on the restored data. @throws OperationError */
@@ -76,20 +74,11 @@ export function restoreDatabase(
   if (history !== undefined && !isHistoryName(history))
     throw invalidError(`"${history}" is not the name of a history`, `take one from  reknit backup list --component ${component}`);
   const from = sourceOf(options);
-  const request = {
-    component,
-    by,
-    to,
-    from,
-    history,
-    force,
-    allowUnusable,
-    into: into && resolve(into),
-    isApproved: confirm !== undefined,
-  };
+  const request = { component, by, to, from, history, force, allowUnusable, into: into && resolve(into) };
   const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
-  const cure = from === undefined ? `see  reknit why ${component}` : FLAGS_OF_SOURCE;
-  return askAgent(cluster, component, async (agent) => resultOf(cluster, await agent.call(kind, request), options, cure));
+  return operate({ ...options, cluster, component, cure: from && FLAGS_OF_SOURCE }, (agent) =>
+    agent.call(kind, { ...request, isApproved: confirm !== undefined }),
+  );
 }
 
 function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile }: DatabaseRestoreOptions) {
@@ -113,12 +102,11 @@ function sourceOf({ from, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, ca
 /** The drivers' cures name the fields of `backup:`, which do not apply to `--from`. */
 const FLAGS_OF_SOURCE = '--from ignores  backup: , and takes --key-file, --old-key-file and --ca-file instead';
 
-async function resultOf<Result>(
-  cluster: ClusterChoice,
-  begun: Operation,
-  { onProgress }: Watching,
-  cure: string,
-): Promise<Result> {
+type Job = Watching & { readonly cluster: ClusterChoice; readonly component: string; readonly cure?: string | undefined };
+
+async function operate<Result>(job: Job, begin: (agent: AgentConnection) => Promise<Operation>): Promise<Result> {
+  const { cluster, component, onProgress, cure = `see  reknit why ${component}` } = job;
+  const begun = await askAgent(cluster, component, begin);
   const { state, message, result } = await followOperation(siteOf(cluster)!, begun, (running) => onProgress?.(running.message));
   if (state === 'failed') throw new OperationError(message.endsWith('.') ? message.slice(0, -1) : message, cure);
   // The entry of the command table gives it this type.

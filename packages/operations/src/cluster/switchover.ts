@@ -1,15 +1,11 @@
 // Changes the primary of a database on request.
-import type { Switchover } from '@reknit/recovery';
+import type { Switchover, SwitchoverOrder } from '@reknit/recovery';
 import { invalidError } from '../common/operation-error.js';
 import { askAgent, subjectsNamed } from './agent-request.js';
 import type { ClusterChoice } from './find-cluster.js';
 import { declaredAt, siteOf } from './site.js';
 
-export interface SwitchoverRequest {
-  /** A host or an instance. By default the primary chooses its most advanced replica. */
-  readonly to?: string | undefined;
-  readonly by: string;
-}
+type SwitchoverRequest = Pick<SwitchoverOrder, 'to' | 'by'>;
 
 /** Resolves once the new primary has verified a write. @throws OperationError */
 export function switchOver(name: string, request: SwitchoverRequest, cluster?: ClusterChoice): Promise<Switchover> {

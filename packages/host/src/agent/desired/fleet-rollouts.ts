@@ -1,7 +1,7 @@
 // Ties the rollouts of a fleet to this agent: it finds the controller for an operator's request, and carries the controller's orders
 // to the other hosts.
 import { createHmac } from 'node:crypto';
-import { acceptedSecrets, type Millis, speaks } from '@reknit/base';
+import { acceptedSecrets, deferred, type Millis, speaks } from '@reknit/base';
 import { type ProcessDriver, withReleases } from '@reknit/drivers';
 import { type DeclarationReport, isReporting, markOf, type StoreClient } from '@reknit/recovery';
 import {
@@ -18,9 +18,10 @@ import { sleep } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import type { AgentParts } from '../commands/entry.js';
+import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
 import type { Gossip } from '../gossip/gossip.js';
 import type { AgentPlatform } from '../platform.js';
-import { addressesIn, type Peer, type Peers } from '../remote/run-on-host.js';
+import { addressesIn, type Peers } from '../remote/run-on-host.js';
 import type { FleetReply } from './fleet-messages.js';
 import { COMPONENT_RULES, type Declaration } from './rollout.js';
 
@@ -148,7 +149,7 @@ export class FleetRollouts {
     const host = gossip.members.find(({ name }) => name === controller?.observer)?.host;
     if (host === undefined) return undefined;
     try {
-      return (await this.#call(host, (peer) => peer.call('fleet-change', { request })))?.reply;
+      return (await this.#call(host, 'fleet-change', { request }))?.reply;
     } catch (error) {
       if (error instanceof AgentError && error.code !== 'refused') return undefined;
       throw error;
@@ -156,27 +157,21 @@ export class FleetRollouts {
   }
 
   async #order<Order extends HostOrder>(host: string, order: Order): Promise<HostAnswers[Order['kind']]> {
-    const answer = await (host === this.#host
-      ? this.answer(order)
-      : this.#call(host, (peer) => peer.call('fleet-order', { order })));
+    const answer = await (host === this.#host ? this.answer(order) : this.#call(host, 'fleet-order', { order }));
     if (answer === undefined) throw new AgentError('outdated', 'its agent is older');
     // The follower gives each kind of order the answer that `HostAnswers` names for it.
     return answer as HostAnswers[Order['kind']];
   }
 
-  #call<Answer>(host: string, ask: (peer: Peer) => Promise<Answer>): Promise<Answer> {
+  #call<Kind extends CommandKind>(host: string, kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind> | undefined> {
     const { clock } = this.#platform.runtime;
-    const peer = this.#parts.peerOf(host);
-    return new Promise((resolve, reject) => {
-      const check = (): void => {
-        if (this.#hosts().some(({ name, isHeard }) => name === host && isHeard)) timer = clock.after(CHECK_CALL_EVERY_MS, check);
-        else reject(new AgentError('not-running', 'its agent does not answer'));
-      };
-      let timer = clock.after(CHECK_CALL_EVERY_MS, check);
-      ask(peer)
-        .finally(() => timer.cancel())
-        .then(resolve, reject);
-    });
+    const [answer, silence] = [this.#parts.peerOf(host).call(kind, input), deferred<never>()];
+    const check = (): void => {
+      if (this.#hosts().some(({ name, isHeard }) => name === host && isHeard)) timer = clock.after(CHECK_CALL_EVERY_MS, check);
+      else silence.reject(new AgentError('not-running', 'its agent does not answer'));
+    };
+    let timer = clock.after(CHECK_CALL_EVERY_MS, check);
+    return Promise.race([answer, silence.promise]).finally(() => timer.cancel());
   }
 
   #hosts(): readonly KnownHost[] {
