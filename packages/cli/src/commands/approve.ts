@@ -16,7 +16,7 @@ export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOpt
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
   if (flags.json === true) jsonDocument<'restart'>({ format: 1, incident });
-  else printOutcome(terminal, incident, isFailover(incident) ? 'has a primary again' : 'is repaired');
+  else printOutcome(terminal, incident, 'repair', isFailover(incident) ? 'has a primary again' : 'is repaired');
   return ok ? EXIT.ok : EXIT.failed;
 }
 

@@ -15,7 +15,12 @@ import { restart } from './apply.js';
 
 export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string };
 
-const DONE = { repair: 'has been rebuilt from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
+const DONE = {
+  restart: 'is restarted',
+  repair: 'has been rebuilt from its peers',
+  replace: 'is replaced',
+  reload: 'is reloaded',
+};
 
 /** Returns the options of an order that prints its events. */
 export const printingOrder = (flags: OrderFlags): OrderOptions => ({
@@ -50,8 +55,7 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
       incidents.push(incident);
       if (unfulfilled !== undefined)
         throw new OperationError(`${subject}: ${unfulfilled}`, `see  reknit incident ${incident.id}`);
-      if (kind === 'restart') printRestart(terminal, incident);
-      else printOutcome(terminal, incident, DONE[kind]);
+      printOutcome(terminal, incident, kind);
       if (!ok) return EXIT.failed;
     }
     const missing = kind === 'repair' ? await describeMissingReplicas(flags) : undefined;
@@ -64,26 +68,15 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   }
 }
 
-function printRestart({ line, paint }: Terminal, incident: Incident): void {
+export function printOutcome({ line, paint }: Terminal, incident: Incident, kind: OrderKind, done = DONE[kind]): void {
   const { subject, id, phase, moments, request } = incident;
-  const follow = `reknit incident ${id}`;
-  const age = formatElapsed(phase.at - moments.onset);
+  const [work, age] = [`the ${kind === 'replace' ? 'replacement' : kind} of ${subject}`, formatElapsed(phase.at - moments.onset)];
+  if (!isClosed(incident)) return line(`  ${work} is under way; follow it with  reknit incident ${id}`);
+  const reason = 'reason' in phase ? `: ${phase.reason}` : '';
+  if (phase.kind !== 'resolved')
+    return line(`  ${paint.red('✗')} ${work} ended as ${phase.kind}${reason}; see  reknit incident ${id}`);
   // An order for a subject that has failed continues the incident of that failure.
   const took = request === undefined ? `${age} after it failed` : `in ${age}`;
-  if (phase.kind === 'resolved')
-    return line(`  ${paint.green('✔')} ${subject} is restarted (pid ${phase.boot.process.pid}) and verified, ${took}`);
-  if (!isClosed(incident)) return line(`  ${subject} is being restarted: follow it with  ${follow}`);
-  const reason = 'reason' in phase ? `: ${phase.reason}` : '';
-  line(`  ${paint.red('✗')} the restart of ${subject} ended as ${phase.kind}${reason}; see  ${follow}`);
-}
-
-/** @param done describes the subject once the incident is resolved */
-export function printOutcome({ line, paint }: Terminal, incident: Incident, done: string): void {
-  const { subject, id, phase, moments } = incident;
-  const follow = `reknit incident ${id}`;
-  if (phase.kind === 'resolved')
-    return line(`  ${paint.green('✔')} ${subject} ${done}, verified, after ${formatElapsed(phase.at - moments.onset)}`);
-  if (!isClosed(incident)) return line(`  ${subject}: ${phase.kind}; follow it with  ${follow}`);
-  const reason = 'reason' in phase ? `: ${phase.reason}` : '';
-  line(`  ${paint.red('✗')} ${subject}: ${phase.kind}${reason}; see  ${follow}`);
+  const verified = kind === 'restart' ? ` (pid ${phase.boot.process.pid}) and verified, ${took}` : `, verified, after ${age}`;
+  line(`  ${paint.green('✔')} ${subject} ${done}${verified}`);
 }

@@ -1,15 +1,13 @@
 // Stops everything on this host. What the other hosts can take is handed over first.
 import type { Engine, MoveStep, StopOutcome } from '@reknit/recovery';
+import type { StopRequest } from './stop-mark.js';
 
 interface HostStop {
   readonly outcomes: Record<string, StopOutcome>;
   readonly moves: readonly MoveStep[];
 }
 
-export async function stopHost(
-  engine: Engine,
-  { by, handsOver = true }: { readonly by: string; readonly handsOver?: boolean | undefined },
-): Promise<HostStop> {
+export async function stopHost(engine: Engine, { by, handsOver = true }: Omit<StopRequest, 'process'>): Promise<HostStop> {
   const handover = engine.moves?.handover;
   await engine.handOverPrimaries(by);
   if (handsOver) await handover?.beforeStop(by);

@@ -106,8 +106,9 @@ type Job = Watching & { readonly cluster: ClusterChoice; readonly component: str
 
 async function operate<Result>(job: Job, begin: (agent: AgentConnection) => Promise<Operation>): Promise<Result> {
   const { cluster, component, onProgress, cure = `see  reknit why ${component}` } = job;
-  const begun = await askAgent(cluster, component, begin);
-  const { state, message, result } = await followOperation(siteOf(cluster)!, begun, (running) => onProgress?.(running.message));
+  const { state, message, result } = await askAgent(cluster, component, async (agent) =>
+    followOperation(siteOf(cluster)!, await begin(agent), (running) => onProgress?.(running.message)),
+  );
   if (state === 'failed') throw new OperationError(message.endsWith('.') ? message.slice(0, -1) : message, cure);
   // The entry of the command table gives it this type.
   return result as Result;

@@ -1,7 +1,7 @@
 // What each route and stream of api.ts does. The server has checked the origin and the token before.
 
 import { hostname } from 'node:os';
-import { connectInProcess, type DashboardSources, type Grant, type Operation, type PrepareAction } from '@reknit/host/agent';
+import { connectInProcess, type DashboardServer, type DashboardSources, type Grant, type Operation } from '@reknit/host/agent';
 import type { Command } from '@reknit/host/commands';
 import { nextCommand } from '@reknit/recovery';
 import * as v from 'valibot';
@@ -35,7 +35,7 @@ export interface Call {
   readonly storeToken: string | undefined;
 }
 
-export interface Api {
+export interface Api extends Omit<DashboardServer, 'serve'> {
   readonly routes: {
     readonly [Route in keyof Routes]: (call: Call) => Routes[Route]['response'] | Promise<Routes[Route]['response']>;
   };
@@ -43,9 +43,6 @@ export interface Api {
   readonly streams: {
     readonly [Route in keyof Streams]: (call: Call, stream: EventStream<Streams[Route]['events']>) => Promise<void>;
   };
-  readonly prepareAction: PrepareAction;
-  readonly readLogs: FleetLogs['read'];
-  close(): void;
 }
 
 const whole = (min: number, max: number = Number.MAX_SAFE_INTEGER) =>

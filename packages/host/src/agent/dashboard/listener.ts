@@ -30,11 +30,9 @@ export interface DashboardSources {
   readonly tokens: Pick<Tokens, 'grantOf'>;
 }
 
-export interface DashboardServer {
+export interface DashboardServer extends Omit<Dashboard, 'logIn'> {
   /** Takes over a socket, which may be paused, and whose TLS handshake is done. */
   serve(socket: Socket): void;
-  readonly prepareAction: PrepareAction;
-  readonly readLogs: ReadLogs;
   close(): void;
 }
 
