@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { restartComponent } from '../src/cluster/apply.js';
+import { makeChange } from '../src/cluster/apply.js';
 import { restartOnAllHosts } from '../src/dashboard/actions.js';
 
 vi.mock('../src/cluster/apply.js');
@@ -9,7 +9,7 @@ function restartThatEnds(outcome, behind = []) {
     { action: 'restart', subject: 'web-1', replaces: '10.1', outcome: 'done' },
     { action: 'restart', subject: 'web-2', replaces: '11.1', outcome },
   ];
-  vi.mocked(restartComponent).mockResolvedValue({ rollout: { phase: 'applied', isOfFleet: true, steps }, behind });
+  vi.mocked(makeChange).mockResolvedValue({ rollout: { phase: 'applied', isOfFleet: true, steps }, behind });
   return restartOnAllHosts('web', { sources: { config: { dataDir: '/data' } }, by: 'operator' });
 }
 

@@ -2,28 +2,9 @@
 
 import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { isUnderWay, originIn } from '@reknit/host/agent';
-import {
-  applyFile,
-  type ChangeOptions,
-  type ChangeResult,
-  cancelRollout,
-  NoCommonRollout,
-  restartComponent,
-  rollBack,
-  scaleComponent,
-} from '@reknit/operations/apply';
-import {
-  followRollout,
-  isApplied,
-  isCancelled,
-  nearbyFleetFolder,
-  nearestDirectory,
-  notRestarted,
-  readAgentConfig,
-  refreshed,
-  task,
-} from '@reknit/operations/cluster';
+import { originIn } from '@reknit/host/agent';
+import { CHANGE, type ChangeOptions, type ChangeResult, makeChange, NoCommonRollout } from '@reknit/operations/apply';
+import { failureOfChange, followRollout, nearbyFleetFolder, readAgentConfig, refreshed, task } from '@reknit/operations/cluster';
 import { formatElapsed, invalidError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
 import * as v from 'valibot';
@@ -45,13 +26,6 @@ interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait'
   readonly forAllFrom?: string;
 }
 
-const WHOLE = v.pipe(v.number(), v.integer(), v.minValue(0));
-const CHANGE = v.variant('kind', [
-  v.object({ kind: v.picklist(['apply', 'cancel']) }),
-  v.object({ kind: v.literal('restart'), name: v.string() }),
-  v.object({ kind: v.literal('scale'), name: v.string(), instances: WHOLE }),
-  v.object({ kind: v.literal('rollback'), revision: v.optional(WHOLE) }),
-]);
 const REQUEST = v.object({ ...CALLERS_FILE.entries, change: CHANGE, dryRun: v.exactOptional(v.boolean()) });
 type Request = v.InferOutput<typeof REQUEST>;
 type Planned = Parameters<Required<ChangeOptions>['onPlanned']>;
@@ -81,12 +55,8 @@ export const rollback = (revision: number | undefined, flags: ChangeFlags): Prom
 const originOf = ({ remote }: RoutedFlags) => remote?.origin ?? originIn(process.env);
 
 function changeHere({ change, ...options }: Request & ChangeOptions): Promise<ChangeResult> {
-  if (change.kind === 'restart') return restartComponent(nearestDirectory(options.data), change.name, options);
-  if (change.kind === 'scale') return scaleComponent(change.name, change.instances, options);
-  if (change.kind === 'rollback') return rollBack(change.revision, options);
-  if (change.kind === 'cancel') return cancelRollout(options.file, options);
-  requireCallersFile(options);
-  return applyFile(options.file!, options);
+  if (change.kind === 'apply') requireCallersFile(options);
+  return makeChange(change, options);
 }
 
 /** The caller follows the rollout, because a task ends with its agent. */
@@ -168,7 +138,6 @@ function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string):
 }
 
 async function show(change: Request['change'], flags: ChangeFlags): Promise<number> {
-  const isSuccess = change.kind === 'cancel' ? isCancelled : isApplied;
   const terminal = terminalFor(flags);
   const result = await changeOnHost(change, flags);
   const { dataDir, rollout, hosts, behind } = result;
@@ -183,8 +152,7 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
   await sleep(pauseMs);
-  const isDone = rollout === undefined || isUnderWay(rollout) || (isSuccess(rollout) && notRestarted(rollout).length === 0);
-  return isDone && behind.length === 0 ? EXIT.ok : EXIT.failed;
+  return failureOfChange(change, result) === undefined ? EXIT.ok : EXIT.failed;
 }
 
 /** A step that no host has finished is listed for all, so that no failure is missing from the documents. */

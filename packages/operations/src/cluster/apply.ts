@@ -4,6 +4,7 @@ import type { ProcessComponent } from '@reknit/drivers';
 import { isFront } from '@reknit/drivers';
 import type { Declaration } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
+import * as v from 'valibot';
 import { plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { requestChange } from './agent-request.js';
@@ -21,6 +22,7 @@ import { withRecordedNames } from './instance-names.js';
 import { withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
 import { portsFor } from './more-ports.js';
+import { rollBack } from './rollback.js';
 import { readSettingsFile } from './settings.js';
 import { isComponentAt } from './site.js';
 import { refuseUndoneJob } from './undone-job.js';
@@ -31,6 +33,23 @@ export { type PlannedRelease, warningsOfWithdrawn } from './planned-releases.js'
 export { componentsToRestore, type History, listRevisions, rollBack, warningOfUnfinished } from './rollback.js';
 
 type DeclaredKeyspace = NonNullable<ClusterSettings['keyspaces']>[number];
+
+const WHOLE = v.pipe(v.number(), v.integer(), v.minValue(0));
+export const CHANGE = v.variant('kind', [
+  v.object({ kind: v.picklist(['apply', 'cancel']) }),
+  v.object({ kind: v.literal('restart'), name: v.string() }),
+  v.object({ kind: v.literal('scale'), name: v.string(), instances: WHOLE }),
+  v.object({ kind: v.literal('rollback'), revision: v.optional(WHOLE) }),
+]);
+export type Change = v.InferOutput<typeof CHANGE>;
+
+/** Takes a change as data, in which form a command, another host and the dashboard ask for it. */
+export function makeChange(wanted: Change, options: ChangeOptions & { readonly file?: string }): Promise<ChangeResult> {
+  if (wanted.kind === 'restart') return restartComponent(nearestDirectory(options.data), wanted.name, options);
+  if (wanted.kind === 'scale') return scaleComponent(wanted.name, wanted.instances, options);
+  if (wanted.kind === 'rollback') return rollBack(wanted.revision, options);
+  return wanted.kind === 'cancel' ? cancelRollout(options.file, options) : applyFile(options.file!, options);
+}
 
 /** Reads a file, and refuses it unless the running deployment can take it in place. @throws OperationError */
 export async function readDeployedFile(

@@ -42,7 +42,7 @@ export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';
 export { freeBlock, isFree } from './ports.js';
 export { queryAgent, silentAgentSentence } from './query-agent.js';
 export { requireLinux } from './require-linux.js';
-export { followRollout, isApplied, isCancelled, notRestarted } from './rollout-client.js';
+export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './rollout-client.js';
 export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettingsFile } from './settings.js';

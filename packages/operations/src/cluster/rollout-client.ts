@@ -1,4 +1,5 @@
 import { isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import type { FleetAnswer } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { follow } from './follow.js';
@@ -8,6 +9,8 @@ export interface RolloutCallbacks {
   readonly onProgress?: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
   readonly onAgentLost?: () => void;
 }
+
+type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined };
 
 export const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 
@@ -19,6 +22,22 @@ export const notRestarted = ({ isOfFleet, phase, steps = [] }: Rollout): readonl
 
 export const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
   phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
+
+/** Returns undefined if a change has succeeded on all its hosts, or is under way on all. */
+export function failureOfChange({ kind }: { readonly kind: string }, { rollout, behind: [away] }: Outcome): string | undefined {
+  if (rollout && !isUnderWay(rollout) && !(kind === 'cancel' ? isCancelled : isApplied)(rollout)) return describeEnd(rollout);
+  if (away !== undefined) return `host ${away.host} is left out: ${away.reason}; see  reknit status`;
+  const skipped = rollout && notRestarted(rollout)[0];
+  return skipped && `${skipped} was not restarted; see  reknit why ${skipped}`;
+}
+
+function describeEnd({ steps = [], cancelledBy, phase }: Rollout): string {
+  const failed = steps.findLast(({ outcome }) => outcome === 'failed');
+  if (failed !== undefined && (cancelledBy === undefined || failed.isRestoring === true))
+    return `the rollout has failed at ${failed.subject}: ${failed.detail}; see  reknit why ${failed.subject}`;
+  const end = cancelledBy === undefined ? `has ended as ${phase}` : `was cancelled by ${cancelledBy}`;
+  return `the rollout ${end}; see  reknit status`;
+}
 
 /** @returns the rollout as it has ended */
 export function followRollout(site: Site, begun: Rollout, { onProgress, onAgentLost }: RolloutCallbacks): Promise<Rollout> {

@@ -2,18 +2,10 @@
 
 import { currentStep, type DashboardSources, isUnderWay, type Operation, type Progress, type Rollout } from '@reknit/host/agent';
 import type { EngineEvent, Incident } from '@reknit/recovery';
-import type { Progress as RolloutProgress } from '@reknit/recovery/rollout';
 import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
 import { askAgent, type ChangedRestraints, changeRestraints } from '../cluster/agent-request.js';
-import {
-  type ChangeOptions,
-  type ChangeResult,
-  cancelRollout,
-  NoCommonRollout,
-  restartComponent,
-  rollBack,
-} from '../cluster/apply.js';
+import { type Change, type ChangeOptions, makeChange, NoCommonRollout } from '../cluster/apply.js';
 import { follow } from '../cluster/change.js';
 import { hostsFor } from '../cluster/changed-hosts.js';
 import { databaseWarnings } from '../cluster/database-warnings.js';
@@ -21,11 +13,12 @@ import { deploymentIn } from '../cluster/deployment.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet-commands.js';
 import { approvePlan, followOrder, giveOrder, type OrderResult } from '../cluster/orders.js';
-import { isApplied, isCancelled, notRestarted } from '../cluster/rollout-client.js';
+import { failureOfChange } from '../cluster/rollout-client.js';
 import { isComponentAt } from '../cluster/site.js';
 import { switchOver } from '../cluster/switchover.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';
+import { Refused } from './refusal.js';
 
 export interface Actor {
   readonly sources: DashboardSources;
@@ -40,16 +33,15 @@ export interface Actor {
 /** Work that goes on without this agent. The next one follows it to its end. `left` names the hosts whose turn has not come. */
 export type Begun = { readonly left?: readonly string[] } & (
   | { readonly order: Order; readonly incident: Incident }
-  | { readonly rollout: Rollout; readonly goal: RolloutGoal }
+  | { readonly rollout: Rollout; readonly change: PageChange }
   | { readonly host: string; readonly operation: Operation }
 );
 
 type Order = 'approve' | 'restart';
+type PageChange = Change & { readonly fleet?: boolean };
 
 export interface ActionEntry<Input = object> {
   readonly input: v.GenericSchema<unknown, Input>;
-  /** With a target, the action runs on the hosts that have it, and only then may another host ask for it. */
-  target?(input: Input): string | undefined;
   run(input: Input, actor: Actor): Promise<Progress>;
 }
 
@@ -64,7 +56,6 @@ const PAUSE_MS_MAX = 24 * 3_600_000;
 export const ACTIONS = {
   approve: action({
     input: v.object({ id: NAME, fingerprint: NAME }),
-    target: ({ id }) => id,
     async run({ id, fingerprint: plan }, actor) {
       const options = orderOptions('approve', actor);
       return outcomeOfOrder('approve', await approvePlan(id, { ...options, plan, onApproved: options.onBegun }));
@@ -72,7 +63,6 @@ export const ACTIONS = {
   }),
   reject: action({
     input: v.object({ id: NAME, reason: v.pipe(v.string(), v.regex(/^[^\0]{1,1000}$/)) }),
-    target: ({ id }) => id,
     async run({ id, reason }, { cluster, by }) {
       const incident = await askAgent(cluster, undefined, (agent) => agent.reject(id, { by, reason }));
       return { message: `the plan for ${incident.subject} is rejected`, incident: incident.id };
@@ -80,7 +70,6 @@ export const ACTIONS = {
   }),
   acknowledge: action({
     input: v.object({ id: NAME }),
-    target: ({ id }) => id,
     async run({ id }, { cluster, by }) {
       const incident = await askAgent(cluster, undefined, (agent) => agent.acknowledge(id, by));
       return { message: 'nobody is paged for this incident any more', incident: incident.id };
@@ -89,9 +78,8 @@ export const ACTIONS = {
   /** A component is restarted instance by instance, as a rollout. */
   restart: action({
     input: v.object({ target: NAME }),
-    target: ({ target }) => target,
     async run({ target }, actor) {
-      if (isComponentAt(actor.cluster.dataDir, target)) return await restartAsRollout(target, { fleet: false }, actor);
+      if (isComponentAt(actor.cluster.dataDir, target)) return await rollOut({ kind: 'restart', name: target }, actor);
       // This refuses to stop a database whose writes nobody can save.
       await databaseWarnings(actor.cluster.dataDir, [target]);
       return outcomeOfOrder('restart', await giveOrder('restart', target, orderOptions('restart', actor)));
@@ -99,33 +87,22 @@ export const ACTIONS = {
   }),
   pause: action({
     input: v.object({ target: v.exactOptional(NAME), forMs: whole(PAUSE_MS_MAX) }),
-    target: ({ target }) => target,
     run: ({ target, forMs }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.pause(forMs, { ...scope, by })).then(pauseHas('begun', target)),
   }),
   resume: action({
     input: v.object({ target: v.exactOptional(NAME) }),
-    target: ({ target }) => target,
     run: ({ target }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.resume({ ...scope, by })).then(pauseHas('ended', target)),
   }),
   /** Without a revision it goes to the last one that differs. With `fleet` all hosts go back in one rollout. */
   rollback: action({
     input: v.object({ revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)), fleet: v.exactOptional(v.boolean()) }),
-    run: ({ revision, fleet = false }, actor) =>
-      rollOut((options) => rollBack(revision, { ...options, fleet }), actor, {
-        begun: 'the rollback has begun',
-        done: 'the rollback is complete',
-      }),
+    run: (input, actor) => rollOut({ ...input, kind: 'rollback' }, actor),
   }),
   'cancel-rollout': action({
     input: v.object({}),
-    run: (_, actor) =>
-      rollOut((options) => cancelRollout(undefined, options), actor, {
-        begun: 'the rollout is being cancelled',
-        done: 'the rollout is cancelled',
-        cancels: true,
-      }),
+    run: (_, actor) => rollOut({ kind: 'cancel' }, actor),
   }),
   /** `to` is a host or an instance. Without it the primary chooses. */
   switchover: action({
@@ -171,67 +148,41 @@ function outcomeOfOrder(kind: Order, { ok, unfulfilled, incident: { id, subject,
   throw new OperationError(`${subject}: ${reason}`, `see  reknit incident ${id}`);
 }
 
-interface RolloutGoal {
-  readonly begun: string;
-  readonly done: string;
-  readonly cancels?: true;
-}
-
-function describeProgress(rollout: Rollout, { restraint, waitingFor }: RolloutProgress, { begun }: RolloutGoal): string {
-  const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
-  const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
-  return step === undefined || wait === undefined ? begun : `${begun}; ${step.subject}: ${wait}`;
-}
-
-function restartAsRollout(component: string, { fleet }: { readonly fleet: boolean }, actor: Actor): Promise<Progress> {
-  const { dataDir, gossip } = actor.sources.config;
+function wordsFor(change: Change, { gossip }: DashboardSources['config']): Record<'begun' | 'done', string> {
+  if (change.kind === 'cancel') return { begun: 'the rollout is being cancelled', done: 'the rollout is cancelled' };
+  if (change.kind !== 'restart') return { begun: `the ${change.kind} has begun`, done: `the ${change.kind} is complete` };
   const scope = gossip === undefined || gossip.remoteCommands === true ? '' : ' on this host only';
-  const goal = { begun: `${component} is being restarted`, done: `${component} is restarted and verified${scope}` };
-  return rollOut((options) => restartComponent(dataDir, component, { ...options, fleet }), actor, goal);
+  return { begun: `${change.name} is being restarted`, done: `${change.name} is restarted and verified${scope}` };
 }
 
-/** Returns undefined if the hosts have to restart the component one after the other. @throws OperationError */
-export const restartOnAllHosts = (component: string, actor: Actor): Promise<Progress | undefined> =>
-  restartAsRollout(component, { fleet: true }, actor).catch((error: unknown) =>
+/** Returns undefined if the hosts have to restart the component one after the other. */
+export const restartOnAllHosts = (name: string, actor: Actor): Promise<Progress | undefined> =>
+  rollOut({ kind: 'restart', name, fleet: true }, actor).catch((error: unknown) =>
     error instanceof NoCommonRollout ? undefined : Promise.reject(error),
   );
 
-/** Follows a rollout to its end. @throws OperationError */
-async function rollOut(
-  change: (options: ChangeOptions) => Promise<ChangeResult>,
-  actor: Actor,
-  goal: RolloutGoal,
-): Promise<Progress> {
-  const { config, runtime } = actor.sources;
-  const onProgress = (rollout: Rollout, progress: RolloutProgress): void =>
-    actor.report({ message: describeProgress(rollout, progress, goal), begun: { rollout, goal } });
-  const { rollout, behind } = await change({ data: config.dataDir, by: actor.by, onProgress });
-  if (rollout !== undefined && !(goal.cancels ? isCancelled : isApplied)(rollout)) throw failureOf(rollout);
-  if (behind[0]) throw new OperationError(`host ${behind[0].host} is left out: ${behind[0].reason}`, 'see  reknit status');
-  if (rollout === undefined) return { message: 'nothing had to change' };
-  const [skipped] = notRestarted(rollout);
-  if (skipped !== undefined) throw new OperationError(`${skipped} was not restarted`, `see  reknit why ${skipped}`);
-  if (actor.isFollowed) await sleep(runtime.clock, pauseAfter(config.dataDir, rollout));
-  return { message: goal.done };
+/** Follows a rollout to its end. @throws OperationError or Refused */
+async function rollOut(change: PageChange, { sources, by, isFollowed, report }: Actor, make = makeChange): Promise<Progress> {
+  const { config, runtime } = sources;
+  const { begun, done } = wordsFor(change, config);
+  const onProgress: ChangeOptions['onProgress'] = (rollout, { restraint, waitingFor }) => {
+    const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
+    const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
+    report({ message: step && wait ? `${begun}; ${step.subject}: ${wait}` : begun, begun: { rollout, change } });
+  };
+  const result = await make(change, { data: config.dataDir, fleet: change.fleet === true, by, onProgress });
+  const failure = failureOfChange(change, result);
+  if (failure !== undefined) throw new Refused('refused', failure);
+  if (result.rollout === undefined) return { message: 'nothing had to change' };
+  if (isFollowed) await sleep(runtime.clock, pauseAfter(config.dataDir, result.rollout));
+  return { message: done };
 }
 
-/** Follows what an earlier agent of this host has begun. @throws OperationError */
+/** Follows what an earlier agent of this host has begun. @throws OperationError or Refused */
 export async function resumeHere(begun: Exclude<Begun, { host: string }>, actor: Actor): Promise<Progress> {
-  const { dataDir } = actor.sources.config;
   if ('order' in begun) return outcomeOfOrder(begun.order, await followOrder(orderOptions(begun.order, actor), begun.incident));
-  const { rollout, goal } = begun;
-  const hosts = hostsFor(deploymentIn(dataDir), { fleet: rollout.isOfFleet && !goal.cancels });
+  const { rollout, change } = begun;
+  const hosts = hostsFor(deploymentIn(actor.sources.config.dataDir), change);
   const answer = { ...rollout, rollout, hosts: [], behind: [], shares: [], subjects: [] };
-  return await rollOut((options) => follow(hosts, answer, options), actor, goal);
-}
-
-function failureOf({ steps = [], cancelledBy, phase }: Rollout): OperationError {
-  const failed = steps.findLast(({ outcome }) => outcome === 'failed');
-  if (failed !== undefined && (cancelledBy === undefined || failed.isRestoring === true))
-    return new OperationError(
-      `the rollout has failed at ${failed.subject}: ${failed.detail}`,
-      `see  reknit why ${failed.subject}`,
-    );
-  const end = cancelledBy === undefined ? `has ended as ${phase}` : `was cancelled by ${cancelledBy}`;
-  return new OperationError(`the rollout ${end}`, 'see  reknit status');
+  return await rollOut(change, actor, (_, options) => follow(hosts, answer, options));
 }

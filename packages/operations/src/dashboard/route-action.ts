@@ -25,11 +25,14 @@ export function parseAction(input: unknown): Action {
   return { kind, ...checked(ENTRIES[kind]!.input, input) } as Action;
 }
 
+/** With a target, the action runs on the hosts that have it, and only then may another host ask for it. */
+const targetOf = ({ id, target }: Action & Partial<Record<'id' | 'target', string>>): string | undefined => id ?? target;
+
 export const actionPreparer =
   (sources: DashboardSources, cluster: FoundCluster): PrepareAction =>
   async ({ action: input, by, isFollowed = false, begun: earlier }, caller) => {
     const action = parseAction(input);
-    const target = ENTRIES[action.kind]!.target?.(action);
+    const target = targetOf(action);
     const name = `the action "${[action.kind, target].join(' ').trim()}"`;
     if (caller === 'peer' && target === undefined)
       throw new Refused('refused', `${name} cannot be run from another host; use the dashboard there`);
@@ -96,7 +99,7 @@ async function runOn(route: Route, host: string, action: Action, actor: Actor): 
   const operation = await route.ask(host, (peer) => peer.call('act', { action, by, isFollowed }));
   if (operation !== undefined) return await followOn(route, host, operation, actor);
   const older = new OlderHost((command) => route.run(host, command), { by, isFollowed });
-  const failure = await older.act(action, ENTRIES[action.kind]!.target!(action)!, (message) => report({ message }));
+  const failure = await older.act(action, targetOf(action)!, (message) => report({ message }));
   if (failure !== undefined) throw new Refused('refused', failure);
   return { message: `the action "${action.kind}" has succeeded` };
 }
