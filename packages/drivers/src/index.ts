@@ -18,6 +18,7 @@ export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { compactHistory } from './node/free-space.js';
 export { proofOf } from './node/handshake.js';
 export { type HttpOutcome, httpGet } from './node/http-get.js';
+export type { LineHandlers } from './node/http-lines.js';
 export { createNodeDriver, type NodeDriverOptions, type NodeSpec } from './node/node-driver.js';
 export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
 export { parseVitals } from './node/node-vitals.js';

@@ -2,7 +2,7 @@
 // response to an output.
 import type { CallEnvironment } from './call.js';
 import { PartialRequest } from './request-budget.js';
-import type { HttpHandler, HttpHead, HttpResponse } from './server.js';
+import type { HttpHandler, HttpHead, HttpResponse, HttpStream } from './server.js';
 
 /** A response is either one `respond`, or `begin`, any number of `write` and `end`. Nothing is called after `abandoned`. */
 export interface HttpOutput {
@@ -64,8 +64,21 @@ export class HandlerExchange implements HttpReceiver {
       this.#open = false;
     };
     if (this.#tooLarge) respond(TOO_LARGE);
-    else this.#options.handler({ ...this.#head, body: this.#body.join() }, respond);
+    else this.#options.handler({ body: this.#body.join(), openStream: this.#openStream, ...this.#head }, respond);
   }
+
+  readonly #openStream = (status: number, headers: HttpResponse['headers']): HttpStream => {
+    if (this.#open) this.#output.begin(status, { ...this.#headers, ...headers });
+    const end = (): void => {
+      if (this.#open) this.#output.end();
+      this.#open = false;
+    };
+    const write = (text: string): boolean => {
+      if (this.#open && !this.#output.write(text)) end();
+      return this.#open;
+    };
+    return { write, end };
+  };
 
   drained(): void {}
 

@@ -110,12 +110,20 @@ export interface HttpHead {
 
 export interface HttpRequest extends HttpHead {
   readonly body: Uint8Array;
+  /** Begins a response that is written piece by piece. The handler must then not call `respond`. */
+  readonly openStream?: (status: number, headers: HttpResponse['headers']) => HttpStream;
 }
 
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string;
+}
+
+export interface HttpStream {
+  /** Returns false if the response has ended, because the client is gone or does not read. */
+  write(text: string): boolean;
+  end(): void;
 }
 
 /** Answers requests that are not gRPC, such as /health, /version and /metrics. */

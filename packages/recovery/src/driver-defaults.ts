@@ -14,6 +14,7 @@ const DEFAULTS: DriverAbilities = {
   look: () => [],
   examine: () => undefined,
   notices: () => [],
+  follow: () => undefined,
   signals: () => [],
   inherited: () => [],
   surroundings: () => ({}),

@@ -114,6 +114,11 @@ export interface Examines {
 
 /** Has detectors of its own. */
 export interface Detects {
+  /**
+   * Passes on the reports that the subject sends by itself, one every `everyMs`. Each counts as the answer to a probe, and the
+   * engine probes only while they stay away. Returns a function that stops them.
+   */
+  follow(subject: string, everyMs: Millis, onReport: (report: Probe) => void): (() => void) | undefined;
   /** Returns the newest signal of each of its detectors. */
   signals(subject: string): readonly Signal[];
   /** Returns what its current process found out at start-up about how the previous one ended. That is no current fault. */

@@ -24,6 +24,13 @@ export interface Timed extends Schedulable {
   advance(own: Millis): void;
 }
 
+/** Periodic work outside the member that shares its wake-ups. */
+export interface TickListener {
+  tick(now: Millis): void;
+  /** The member has closed. */
+  close(): void;
+}
+
 export class MemberClock {
   readonly #clock: Clock;
   readonly #monitor: PeerMonitor;

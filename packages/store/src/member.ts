@@ -32,7 +32,7 @@ import { PeerMonitor, type Vitals } from './health/peer-monitor.js';
 import { Scrubber } from './health/scrubber.js';
 import { isHashPart } from './housekeeping/hash-exchange.js';
 import { Housekeeping } from './housekeeping/housekeeping.js';
-import { MemberClock, TICK } from './member-clock.js';
+import { MemberClock, TICK, type TickListener } from './member-clock.js';
 import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
 import { CommitNotices } from './peers/commit-notices.js';
 import { PartKind, readAddress } from './peers/frames.js';
@@ -70,6 +70,7 @@ export class StoreMember {
   readonly diskSpace: DiskSpace;
   readonly housekeeping: Housekeeping;
   readonly shards: Shards;
+  readonly tickListeners: Set<TickListener> = new Set();
   readonly #events: MemberEvents;
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
@@ -289,6 +290,7 @@ export class StoreMember {
     }
     if (this.#clock.stoodStill) this.#scheduleTurn();
     else this.#turn();
+    for (const listener of this.tickListeners) listener.tick(now);
     if (!this.#closed) this.#clock.sleep(now);
   }
 
@@ -393,6 +395,7 @@ export class StoreMember {
   close(): void {
     this.#closed = true;
     this.#clock.close();
+    for (const listener of this.tickListeners) listener.close();
     this.#commitNotices.close();
     this.shards.close();
     for (const group of this.#groups.core) group.close();

@@ -37,6 +37,7 @@ import { lackWithout } from './remaining-majority.js';
 import { mayHoldShards } from './set-aside-data.js';
 import { readShardLayout } from './sharded-store.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
+import { VitalsStream } from './vitals-stream.js';
 
 export interface NodeSpec {
   readonly name: string;
@@ -78,7 +79,7 @@ const SHARDS_ASK_MS: Millis = 4000;
 const KILL_GRACE_MS: Millis = 5000;
 
 type NodeDriver = Driver &
-  Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look'> & {
+  Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look' | 'follow'> & {
     /** The sharded keyspaces that its members have named in their last answers. */
     keyspaces(): readonly string[];
     /** Follows a change of the fleet's hosts. Its own nodes keep their names and URLs. */
@@ -129,6 +130,12 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   const { locks } = clusterFacts;
   const keyspacesOf = new Map<string, readonly string[]>();
   const keyspaces = (): readonly string[] => [...new Set([...keyspacesOf.values()].flat())].sort();
+  const streams = new Map<string, VitalsStream>();
+  const noteVitals = (subject: string, said: NodeVitals, askedAt: Millis): void => {
+    signs.note(subject, said, askedAt);
+    clusterFacts.note(subject, said);
+    keyspacesOf.set(subject, said.keyspaces ?? []);
+  };
   const acts = new NodeActions({
     disk,
     wall: () => runtime.clock.wall(),
@@ -181,9 +188,8 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
       signs.lookAtDisk(subject, dataDir);
       const outcome = await lines.get(subject)!.get(timeoutMs);
       const said = outcome.kind === 'answered' ? parseVitals(outcome.body) : undefined;
-      if (said !== undefined) signs.note(subject, said, askedAt);
-      if (said !== undefined) clusterFacts.note(subject, said);
-      if (said !== undefined) keyspacesOf.set(subject, said.keyspaces ?? []);
+      if (said !== undefined) noteVitals(subject, said, askedAt);
+      if (said?.streams === true) streams.get(subject)?.openIfDue();
       const tlsFailure = outcome.kind === 'silent' ? outcome.tlsFailure : undefined;
       if (tlsFailure !== undefined && tlsFailure !== tlsFailures.get(subject))
         runtime.log.log('error', 'TLS to a member fails; it runs, but its state cannot be read', { subject, error: tlsFailure });
@@ -197,6 +203,24 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
       if (refusal === undefined) refusing.delete(subject);
       else refusing.add(subject);
       return probeOf(outcome, said);
+    },
+    follow: (subject, everyMs, onReport) => {
+      if (platform.stream === undefined) return undefined;
+      const stream = new VitalsStream({
+        clock: runtime.clock,
+        everyMs,
+        connect: (handlers) => platform.stream!(`${specOf(subject).clientUrl}${VITALS}?everyMs=${everyMs}`, handlers),
+        onVitals: (said, askedAt) => {
+          signs.lookAtDisk(subject, specOf(subject).dataDir);
+          noteVitals(subject, said, askedAt);
+          onReport({ connect: 'accepted', health: 'good', vitals: said.vitals });
+        },
+      });
+      streams.set(subject, stream);
+      return () => {
+        streams.delete(subject);
+        stream.close();
+      };
     },
     actions: () => acts.actions(),
     act: (subject, action, order) => acts.act(specOf(subject), action, order),

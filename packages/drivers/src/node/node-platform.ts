@@ -9,6 +9,7 @@ import { createInstruments } from '../probes/instruments.js';
 import type { ClusterTls, TlsFiles } from './cluster-tls.js';
 import { findPidByLaunch } from './find-launched.js';
 import { type HttpOutcome, httpGet, type RequestHeaders, tlsOptionsOf } from './http-get.js';
+import { httpLines, type LineHandlers } from './http-lines.js';
 import { KeepAliveGetter } from './keep-alive-getter.js';
 import { lookAt, readEffort } from './proc-inspect.js';
 
@@ -20,6 +21,8 @@ export interface PolledConnection {
 export interface NodePlatform {
   get(url: string, timeoutMs: Millis, headers?: RequestHeaders): Promise<HttpOutcome>;
   line(url: string): PolledConnection;
+  /** Reads an endless answer, until the returned function is called. Without it members are polled. */
+  stream?(url: string, handlers: LineHandlers, headers?: RequestHeaders): () => void;
   /** Sends a request that changes something, or one whose ways to fail must be told apart. */
   ask(question: HttpQuestion): Promise<HttpAnswer>;
   readonly room: Instruments['room'];
@@ -40,6 +43,7 @@ export interface NodePlatform {
 export const createNodePlatform = (tls?: ClusterTls): NodePlatform => ({
   get: (url, timeoutMs, headers) => httpGet(url, timeoutMs, tls, headers),
   line: (url) => new KeepAliveGetter(url, tls),
+  stream: (url, handlers, headers) => httpLines(url, handlers, tls, headers),
   ask: (question) => httpAsk({ ...question, tls: tlsOptionsOf(tls) }),
   ...(tls === undefined ? {} : { tls: tls.files }),
   room: createInstruments().room,

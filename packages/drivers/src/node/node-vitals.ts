@@ -19,6 +19,16 @@ export interface NodeVitals {
   readonly voters: { readonly all: number; readonly reached: number } | undefined;
   /** The sharded keyspaces in the table that it has stored, if there are any. */
   readonly keyspaces?: readonly string[] | undefined;
+  /** The member can send its vitals by itself. */
+  readonly streams?: boolean | undefined;
+}
+
+export interface VitalsLine {
+  /** The member's monotonic time since the request. */
+  readonly sinceMs: number;
+  readonly wall: number;
+  /** It is undefined if nothing has changed. */
+  readonly said: NodeVitals | undefined;
 }
 
 export interface NodeAlarm {
@@ -52,12 +62,24 @@ const VITALS = v.object({
   tornAtStart: lenient(v.string()),
   voters: lenient(v.object({ all: v.number(), reached: v.number() })),
   keyspaces: lenient(v.array(v.string())),
+  streams: lenient(v.boolean()),
 });
+
+const LINE = v.object({ sinceMs: v.number(), wall: v.number(), vitals: v.optional(VITALS) });
 
 /** Returns undefined if the answer does not come from a member. */
 export function parseVitals(body: string): NodeVitals | undefined {
   const { success, output } = v.safeParse(VITALS, parseJson(body));
-  if (!success) return undefined;
+  return success ? vitalsOf(output) : undefined;
+}
+
+/** Returns undefined if the line does not come from a member's stream. */
+export function parseVitalsLine(line: string): VitalsLine | undefined {
+  const { success, output } = v.safeParse(LINE, parseJson(line));
+  return success ? { sinceMs: output.sinceMs, wall: output.wall, said: output.vitals && vitalsOf(output.vitals) } : undefined;
+}
+
+function vitalsOf(output: v.InferOutput<typeof VITALS>): NodeVitals {
   const {
     loopDelayMs,
     logSyncMs,
@@ -68,6 +90,8 @@ export function parseVitals(body: string): NodeVitals | undefined {
     store = [],
     voters,
     tornAtStart,
+    keyspaces,
+    streams,
   } = output;
   const vitals = { loopDelayMs, logSyncMs, suspectedPeers: suspectedPeers.map(String) };
   const alarms = store
@@ -79,5 +103,5 @@ export function parseVitals(body: string): NodeVitals | undefined {
       ...(refusesWrites && { refusesWrites }),
       ...(shards && { shards }),
     }));
-  return { vitals, logSyncP99Ms, logPendingMs, wall, alarms, tornAtStart, voters, keyspaces: output.keyspaces };
+  return { vitals, logSyncP99Ms, logPendingMs, wall, alarms, tornAtStart, voters, keyspaces, streams };
 }

@@ -23,8 +23,14 @@ export function provingPlatform(platform: NodePlatform, secret: ClusterSecret): 
       }
     };
   };
+  // A stream follows an answered probe, which has learned the challenge.
+  const stream: NodePlatform['stream'] = (url, handlers) => {
+    const { origin, pathname, search } = new URL(url);
+    return platform.stream!(url, handlers, prover.header(origin, `GET ${pathname}${search}`));
+  };
   return {
     ...platform,
+    ...(platform.stream && { stream }),
     secret,
     get: (url, timeoutMs) => proving('GET', url)((headers) => platform.get(url, timeoutMs, headers)),
     line: (url) => {

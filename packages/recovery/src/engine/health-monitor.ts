@@ -1,6 +1,6 @@
-// Judges the living processes: does each one answer, and do its detectors call it well? It polls for heartbeats in rounds
-// and weighs them by phi-accrual, leaving out the time in which the observer itself was late. The supervisor decides what
-// follows.
+// Judges the living processes: does each one answer, and do its detectors call it well? It probes in rounds those that do not
+// report by themselves, and weighs the heartbeats by phi-accrual, leaving out the time in which the observer itself was late. The
+// supervisor decides what follows.
 //
 // The kernel's process state needs no phi: a process that is stopped in two rounds in a row is suspected at once. And an
 // answer does not make a process well: an ill one stays suspected until its signals turn good.
@@ -21,6 +21,8 @@ const STOPPED_LOOKS = 2;
 const ACCUSED_LOOKS = 4;
 /** An answer may come a round late. */
 const HEARD_ROUNDS = 2;
+/** A subject that reports by itself is probed once its report is half a round late. */
+const REPORT_ROUNDS = 1.5;
 /** A single accuser may be the one that is cut off. */
 const ACCUSERS_MIN = 2;
 const SILENT: Probe = { connect: 'not-tried', health: 'silent' };
@@ -34,6 +36,9 @@ interface Watched {
   /** The CPU time of its main thread when it last answered. */
   effortAtLast: Effort | undefined;
   isProbing: boolean;
+  /** When it last reported without being asked. */
+  reportedAt: number;
+  unfollow?: (() => void) | undefined;
   /** Phi has suspected it since it was last judged well. */
   wasSuspected: boolean;
   /** The consecutive rounds in which most of its peers called it down, and those in which the kernel called it stopped. */
@@ -60,26 +65,33 @@ export class HealthMonitor {
   /** Does nothing if the subject is watched already. */
   watch(subject: string, process: ProcessIdentity, since: number): void {
     if (this.#watched.has(subject)) return;
-    const { detector, divergence, runtime } = this.#host;
+    const { detector, divergence, runtime, driver, settings, defects } = this.#host;
     divergence.forget(subject);
     detector.watch(subject, runtime.clock.now());
-    this.#watched.set(subject, {
+    const watched: Watched = {
       subject,
       process,
       since,
       lastHeardAt: since,
       effortAtLast: this.#effort(process),
       isProbing: false,
+      reportedAt: Number.NEGATIVE_INFINITY,
       wasSuspected: false,
       accusedInARow: 0,
       stoppedInARow: 0,
       isSlow: false,
       doubt: undefined,
+    };
+    this.#watched.set(subject, watched);
+    watched.unfollow = driver.follow(subject, settings.probeEveryMs, (report) => {
+      watched.reportedAt = this.#host.stamp();
+      defects.guard(subject, () => this.#hear(watched, report));
     });
     this.#timer ??= this.#nextRound();
   }
 
   unwatch(subject: string): void {
+    this.#watched.get(subject)?.unfollow?.();
     if (!this.#watched.delete(subject)) return;
     this.#host.detector.forget(subject);
     if (this.#watched.size > 0) return;
@@ -126,7 +138,9 @@ export class HealthMonitor {
 
   #look(watched: Watched): void {
     watched.stoppedInARow = this.#host.driver.state(watched.process) === 'stopped' ? watched.stoppedInARow + 1 : 0;
-    if (!watched.isProbing) this.#probe(watched).catch((error: unknown) => this.#host.defects.note(watched.subject, error));
+    const reports = this.#host.stamp() - watched.reportedAt < REPORT_ROUNDS * this.#host.settings.probeEveryMs;
+    if (!watched.isProbing && !reports)
+      this.#probe(watched).catch((error: unknown) => this.#host.defects.note(watched.subject, error));
     watched.accusedInARow = this.#isAccused(watched) ? watched.accusedInARow + 1 : 0;
     if (!this.#isSilent(watched) && !this.#isIll(watched)) watched.doubt = undefined;
     else if (this.#mayAccuse(watched)) {
@@ -136,11 +150,16 @@ export class HealthMonitor {
   }
 
   async #probe(watched: Watched): Promise<void> {
-    const { driver, settings, peerViews, detector, runtime } = this.#host;
-    const { subject, process } = watched;
+    const { driver, settings } = this.#host;
     watched.isProbing = true;
-    const { health, vitals, isKernelState = false } = await driver.probe(subject, settings.probeTimeoutMs).catch(() => SILENT);
+    const answer = await driver.probe(watched.subject, settings.probeTimeoutMs).catch(() => SILENT);
     watched.isProbing = false;
+    this.#hear(watched, answer);
+  }
+
+  #hear(watched: Watched, { health, vitals, isKernelState }: Probe): void {
+    const { driver, peerViews, detector, runtime } = this.#host;
+    const { subject, process } = watched;
     if (this.#watched.get(subject) !== watched || (health !== 'good' && health !== 'bad')) return;
     // The kernel goes on accepting connections for a process that is stopped.
     if (!isKernelState && driver.state(process) === 'stopped') return;

@@ -2,7 +2,7 @@
 // and free disk space. A stopped process leaves a request waiting, a dead one refuses it, and answers to a dead agent are
 // dropped.
 import { type Millis, utf8Decode, utf8Encode } from '@reknit/base';
-import type { HttpOutcome, HttpQuestion, NodePlatform } from '@reknit/drivers';
+import type { HttpOutcome, HttpQuestion, LineHandlers, NodePlatform } from '@reknit/drivers';
 import type { HttpResponse } from '@reknit/grpc';
 import { httpHandler } from '@reknit/store';
 import { type AgentContext, latency, nameAt } from './agent-context.js';
@@ -10,6 +10,8 @@ import { clientTransport } from './client-transport.js';
 import type { SupervisedMember } from './supervised-member.js';
 
 const noMetrics = (): Promise<never> => Promise.reject(new Error('a simulated member gathers none'));
+
+const pathOf = (url: string): string => url.slice(url.indexOf('/', 'http://'.length));
 
 export function memberPlatform(options: AgentContext): NodePlatform {
   const { world, supervisedMembers, prng, life, onActivity } = options;
@@ -20,6 +22,7 @@ export function memberPlatform(options: AgentContext): NodePlatform {
   return {
     get,
     line: (url) => ({ get: (timeoutMs) => get(url, timeoutMs) }),
+    stream: (url, handlers) => stream(options, url, handlers),
     ask: (question) =>
       new Promise((resolve) => {
         if (question.method === 'POST' && !life.mayAct()) return;
@@ -51,12 +54,44 @@ export function memberPlatform(options: AgentContext): NodePlatform {
   };
 }
 
+/** Lines keep their order, because all take the same time. A dead member's stream just falls silent. */
+function stream(
+  { world, prng, supervisedMembers, life, onActivity }: AgentContext,
+  url: string,
+  { onLines, onEnd }: LineHandlers,
+): () => void {
+  const { member } = supervisedMembers.find(({ name }) => name === nameAt(url))!;
+  const delay = latency(prng);
+  let open = true;
+  const hear = life.hears((line: string | undefined) => {
+    onActivity();
+    if (line === undefined) onEnd();
+    else onLines([line]);
+  });
+  const end = (): void => void world.after(delay, () => hear(undefined));
+  const write = (text: string): boolean => {
+    world.after(delay, () => hear(text.trimEnd()));
+    return open && life.alive;
+  };
+  const request = { method: 'GET', path: pathOf(url), headers: {}, body: new Uint8Array(), openStream: () => ({ write, end }) };
+  world.after(delay, () => {
+    const serving = member.member;
+    if (serving === undefined) end();
+    else member.machine.arrive(() => httpHandler(serving, noMetrics)(request, end));
+  });
+  return () => {
+    open = false;
+  };
+}
+
 function ask(
   { world, prng, supervisedMembers, life, onActivity }: AgentContext,
   { url, method = 'GET', body = '', timeoutMs }: Omit<HttpQuestion, 'bodyBytesMax'>,
   resolve: (outcome: HttpOutcome) => void,
 ): void {
-  const { member } = supervisedMembers.find(({ name }) => name === nameAt(url))!;
+  const supervised = supervisedMembers.find(({ name }) => name === nameAt(url))!;
+  const { member } = supervised;
+  if (pathOf(url) === '/reknit/vitals') supervised.probes++;
   let open = true;
   const hear = life.hears((outcome: HttpOutcome) => {
     onActivity();
@@ -70,7 +105,7 @@ function ask(
     const text = typeof said === 'string' ? said : utf8Decode(said);
     world.after(latency(prng), () => settle({ kind: 'answered', status, body: text }));
   };
-  const request = { method, path: url.slice(url.indexOf('/', 'http://'.length)), headers: {}, body: utf8Encode(body) };
+  const request = { method, path: pathOf(url), headers: {}, body: utf8Encode(body) };
   world.after(timeoutMs, () => settle({ kind: 'silent' }));
   world.after(latency(prng), () => {
     const serving = member.member;

@@ -22,6 +22,8 @@ type Pace = 'at work' | 'computing' | 'stopped';
 const SHARES: Readonly<Record<Pace, number>> = { 'at work': SHARE_AT_WORK, computing: 1, stopped: 0 };
 
 export class SupervisedMember {
+  /** How often an agent has asked for its vitals. */
+  probes = 0;
   readonly member: SimulatedMember;
   readonly #world: World;
   /** The wrong flags that a fault has set, until somebody corrects them. */

@@ -14,12 +14,8 @@ import {
   utf8Encode,
 } from '@reknit/base';
 import type { HttpHandler, HttpRequest, HttpResponse } from '@reknit/grpc';
-import type { Wal } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
-import type { Vitals } from '../health/peer-monitor.js';
 import type { Scrubber } from '../health/scrubber.js';
-import type { SignalSources } from '../health/signals.js';
-import { storeSignals } from '../health/signals.js';
 import { identityProof } from '../peers/handshake.js';
 import { shardsOf } from '../shards/table.js';
 import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order.js';
@@ -29,6 +25,7 @@ import { barrierBeforeRefusal, routeRefusal } from './auth/cluster-proof.js';
 import { type ApiMember, clientTerm } from './context.js';
 import { type HealthObserver, healthRoutes } from './health-checks.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
+import { streamVitals, type VitalsMember, vitalsNow } from './vitals.js';
 
 const JSON_HEADERS = { 'content-type': 'application/json' } as const;
 const TEXT_HEADERS = { 'content-type': 'text/plain; charset=utf-8' } as const;
@@ -38,13 +35,11 @@ const CHALLENGE_CHARACTERS_MAX = 128;
 /** The part of a member that the HTTP routes use. `StoreMember` implements it. */
 export type HttpMember = ApiMember &
   RecoveryMember &
-  SignalSources & {
+  VitalsMember & {
     readonly level: number;
     readonly bootId: string;
     readonly isReady: boolean;
     readonly replicas: ApiMember['groups'];
-    readonly vitals: Vitals;
-    readonly wal: Pick<Wal, 'statistics'>;
     readonly scrubber: Pick<Scrubber, 'stateDamaged' | 'scrubNow' | 'tornAtStart'>;
   };
 
@@ -69,7 +64,7 @@ export function httpHandler(
     ['/version', (_query, respond) => respond(json(200, version(member, release)))],
     ['/metrics', (_query, respond) => gathered(metrics, respond)],
     ['/reknit/replicas', (query, respond) => respond(json(200, replicas(member, query)))],
-    ['/reknit/vitals', (_query, respond) => respond(json(200, vitals(member)))],
+    ['/reknit/vitals', (_query, respond) => respond(json(200, vitalsNow(member)))],
     ['/reknit/load', (_query, respond) => respond(json(200, load(member, requests())))],
     ['/reknit/scrub', (_query, respond) => scrub(member, respond)],
     ['/reknit/secrets', (_query, respond) => respond(json(200, secretIds(member)))],
@@ -87,6 +82,7 @@ export function httpHandler(
       return group.read({ ready: () => handle(copy, respond), failed: refuse });
     }
     if (isRecovery) return respond(unsafeRecovery(member, request));
+    if (path === '/reknit/vitals' && streamVitals(member, request, Number(parameter(query, 'everyMs')))) return;
     const route = routes.get(path);
     if (route === undefined) return respond({ status: 404, headers: TEXT_HEADERS, body: '404 page not found\n' });
     if (request.method === 'GET') return route(query, respond);
@@ -150,26 +146,6 @@ function scrub(member: HttpMember, respond: (response: HttpResponse) => void): v
   );
 }
 
-/** Reports the member's own health. The delay of the answer also shows the caller how busy the event loop is. */
-function vitals(member: HttpMember): unknown {
-  const { loopDelay, lostShare, logSync, logSyncP99, suspected } = member.vitals;
-  return {
-    loopDelayMs: Math.round(loopDelay),
-    lostShare,
-    logSyncMs: Math.round(logSync),
-    logSyncP99Ms: Math.round(logSyncP99),
-    logPendingMs: Math.round(member.wal.statistics().pendingSince),
-    suspectedPeers: suspected.map((peer) => member.cluster.members.find(({ nodeId }) => nodeId === peer)?.name ?? peer),
-    keyspaces: member.shards.table.keyspaces[0] && member.shards.table.keyspaces.map(({ name }) => name),
-    wall: member.runtime.clock.wall(),
-    logRoomBytes: member.wal.statistics().room,
-    store: storeSignals(member),
-    tornAtStart: member.scrubber.tornAtStart ?? null,
-    voters: votersOf(member),
-    leads: [...member.groups].filter(({ status }) => status.role === 'leader').map(({ name }) => name),
-  };
-}
-
 /** Reports what the dashboard charts. It is far cheaper than the metrics. */
 function load(member: HttpMember, requests: number): unknown {
   const group = member.group('default');
@@ -184,15 +160,6 @@ function load(member: HttpMember, requests: number): unknown {
     term: clientTerm(group),
     leads: group.status.role === 'leader',
   };
-}
-
-/** Counts all voters and those that this member reaches, including itself. Returns null before the genesis. */
-function votersOf(member: HttpMember): unknown {
-  const { suspected } = member.vitals;
-  const voters = member.reconfiguration.applied?.members.filter(({ role }) => role === 'voter');
-  if (!member.started || voters === undefined) return null;
-  const reached = voters.filter(({ id }) => member.reaches(id) && !suspected.includes(id));
-  return { all: voters.length, reached: reached.length };
 }
 
 /** Describes each replica of the member in the terms of its own protocol. With `shards=true` those of shards follow. */
