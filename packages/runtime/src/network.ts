@@ -36,8 +36,11 @@ export interface Session {
    * so that an unauthenticated sender cannot make us buffer much. Raise it once the other side has proved who it is.
    */
   frameBytesMax: number;
-  /** Sends the chunks as one frame. They must not be changed afterwards. A closed session ignores the call. */
-  send(chunks: readonly Uint8Array[]): void;
+  /**
+   * Sends the chunks as one frame. They must not be changed afterwards. A closed session ignores the call.
+   * @param next promises a call of `flush`, so that none need be scheduled
+   */
+  send(chunks: readonly Uint8Array[], next?: 'flush'): void;
   /** Writes what was sent now instead of at the end of the turn. It helps a caller that has more work to do in this turn. */
   flush(): void;
   /** Frames that were sent before are still delivered if the other end reads them. */

@@ -65,13 +65,13 @@ export class SocketSession implements Session, FrameSink {
     this.#handlers?.onFrame(frame);
   }
 
-  send(chunks: readonly Uint8Array[]): void {
+  send(chunks: readonly Uint8Array[], next?: 'flush'): void {
     if (this.#state.kind === 'closing' || this.#state.kind === 'closed') return;
     let length = 0;
     for (const chunk of chunks) length += chunk.length;
     assert(length <= MAX_FRAME_BYTES, 'a frame is not larger than MAX_FRAME_BYTES', () => length);
     const header = frameHeader(chunks, length);
-    if (this.#pendingBytes === 0) process.nextTick(flushLater, this);
+    if (this.#pendingBytes === 0 && next === undefined) process.nextTick(flushLater, this);
     this.#pending.push(header);
     for (const chunk of chunks) this.#pending.push(chunk);
     this.#pendingBytes += header.length + length;

@@ -9,14 +9,23 @@ import type { PeerLinks } from './peer-links.js';
 const LOOP_GAP_MAX: Millis = 5;
 /** Watchers at a follower get the last write of a loop this much later. */
 const HOLD_MAX: Millis = 1;
+/**
+ * A timer wakes the process even if it was cancelled. So once this many notices in a row have left with the next write, several
+ * writes share one timer, and the loop's last notice may wait that long.
+ */
+const TIGHT_LOOP = { writes: 16, checkEvery: 4 };
+
+type Links = Pick<PeerLinks, 'hold' | 'holds' | 'release'>;
 
 export class CommitNotices {
   readonly #clock: Clock;
-  readonly #links: Pick<PeerLinks, 'hold' | 'release'>;
+  readonly #links: Links;
   #answeredAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The lone writes since a notice last had to leave alone. */
+  #streak = 0;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, links: Pick<PeerLinks, 'hold' | 'release'>) {
+  constructor(clock: Clock, links: Links) {
     this.#clock = clock;
     this.#links = links;
   }
@@ -27,8 +36,8 @@ export class CommitNotices {
     const isLoop = now - this.#answeredAt <= LOOP_GAP_MAX;
     this.#answeredAt = now;
     this.#links.hold();
-    this.#timer?.cancel();
-    if (isLoop) this.#timer = this.#clock.after(HOLD_MAX, this.#release);
+    const delay = ++this.#streak > TIGHT_LOOP.writes ? TIGHT_LOOP.checkEvery : HOLD_MAX;
+    if (isLoop) this.#timer ??= this.#clock.after(delay, this.#check);
     else this.#clock.soon(this.#release);
   }
 
@@ -36,5 +45,16 @@ export class CommitNotices {
     this.#timer?.cancel();
   }
 
-  readonly #release = (): void => this.#links.release();
+  readonly #check = (): void => {
+    this.#timer = undefined;
+    if (!this.#links.holds) return;
+    const left = this.#answeredAt + HOLD_MAX - this.#clock.now();
+    if (left > HOLD_MAX / 2) this.#timer = this.#clock.after(left, this.#check);
+    else this.#release();
+  };
+
+  readonly #release = (): void => {
+    this.#streak = 0;
+    this.#links.release();
+  };
 }

@@ -123,6 +123,10 @@ export class OutgoingLink {
     return this.#writer;
   }
 
+  get holds(): boolean {
+    return this.#held > 0;
+  }
+
   hold(): void {
     this.#held = this.#writer.length;
   }
@@ -137,7 +141,7 @@ export class OutgoingLink {
     this.#held = 0;
     this.sentBytes += this.#writer.length;
     const frame = this.#writer.take();
-    this.#established?.session.send(frame);
+    this.#established?.session.send(frame, 'flush');
     this.#established?.session.flush();
   }
 

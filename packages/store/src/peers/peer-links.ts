@@ -159,6 +159,11 @@ export class PeerLinks {
     for (const peer of this.#peers.values()) peer.outgoing.hold();
   }
 
+  get holds(): boolean {
+    for (const { outgoing } of this.#peers.values()) if (outgoing.holds) return true;
+    return false;
+  }
+
   release(): void {
     for (const peer of this.#peers.values()) peer.outgoing.release();
   }
