@@ -78,7 +78,7 @@ export class ByteWriter {
   }
 
   string(text: string): this {
-    return this.bytes(utf8Encode(text));
+    return text === '' ? this.u32(0) : this.bytes(utf8Encode(text));
   }
 
   /** Overwrites four bytes that were written before, e.g. a length known only afterwards. */
@@ -191,7 +191,8 @@ export class ByteReader {
   }
 
   string(): string {
-    return exactDecoder.decode(this.bytesView());
+    const bytes = this.bytesView();
+    return bytes.length === 0 ? '' : exactDecoder.decode(bytes);
   }
 
   #viewAt(at: number): DataView {

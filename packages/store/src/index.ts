@@ -26,7 +26,8 @@ export type { Group } from './group/group.js';
 export type { LeaseCounts } from './group/leases/leases.js';
 export type { Vitals } from './health/peer-monitor.js';
 export { type StoreAlarm, type StoreSignal, storeSignals } from './health/signals.js';
-export { type MemberEvents, StoreMember } from './member.js';
+export { StoreMember } from './member.js';
+export type { MemberEvents } from './options.js';
 export {
   DEFAULT_COPY_BYTES_PER_SECOND,
   type GroupName,

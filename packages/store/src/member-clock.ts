@@ -2,14 +2,16 @@
 // input is handled, the groups' time is advanced to the present. A tick that comes much too late shows that the process stood
 // still.
 import type { Millis } from '@reknit/base';
-import type { NodeId, Schedulable } from '@reknit/consensus';
+import { type NodeId, nextBeat, type Schedulable } from '@reknit/consensus';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { PeerMonitor } from './health/peer-monitor.js';
 
 /** The tick interval while there is work. It is a tenth of the shortest heartbeat interval in use. */
 export const TICK: Millis = 10;
-/** This is the longest sleep. Work that is not urgent (request time-outs, lease expiry, flushes) is checked this often. */
-const SLEEP_MAX: Millis = 50;
+/** Request time-outs and other work that is not urgent are checked this often. */
+const EXPIRE_EVERY: Millis = 100;
+/** This is the longest sleep, after which leases and flushes are checked. A leader's pulse at the default rate comes just before. */
+const SLEEP_MAX: Millis = 55;
 /** Timers and sums of times are inexact. Waking this much later makes sure that the deadline has passed. */
 const GRAIN: Millis = 0.01;
 /** A tick that is so late says that the process stood still. */
@@ -42,6 +44,7 @@ export class MemberClock {
   /** The time from which a stall is measured: that of the next tick, or of the turn that last noticed a stall. */
   #expectedAt: Millis = Number.POSITIVE_INFINITY;
   #stoodStill = false;
+  #expiryAt: Millis = 0;
 
   constructor(clock: Clock, monitor: PeerMonitor, groups: Iterable<Timed>, tick: () => void) {
     this.#clock = clock;
@@ -71,6 +74,13 @@ export class MemberClock {
   ticks(late: Millis): void {
     this.#tickAt = Number.NEGATIVE_INFINITY;
     this.#stoodStill ||= late > STALL;
+  }
+
+  /** Returns true for one tick in each EXPIRE_EVERY. */
+  takeExpiry(now: Millis): boolean {
+    if (now < this.#expiryAt) return false;
+    this.#expiryAt = nextBeat(now, EXPIRE_EVERY);
+    return true;
   }
 
   /** A late tick has shown a stall, and `takeStop` has not been called since. */

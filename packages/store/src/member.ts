@@ -11,7 +11,7 @@
 // Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/, and
 // the groups that come and go in shards/.
 import { type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
-import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
+import type { BeginEffect, NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupId, Wal } from '@reknit/wal';
 import { ClusterCoordinator } from './cluster/coordinator.js';
@@ -33,7 +33,7 @@ import { Scrubber } from './health/scrubber.js';
 import { isHashPart } from './housekeeping/hash-exchange.js';
 import { Housekeeping } from './housekeeping/housekeeping.js';
 import { MemberClock, TICK, type TickListener } from './member-clock.js';
-import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
+import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberEvents, type MemberOptions } from './options.js';
 import { CommitNotices } from './peers/commit-notices.js';
 import { PartKind, readAddress } from './peers/frames.js';
 import { peerDirectoryOf } from './peers/peer-directory.js';
@@ -44,16 +44,6 @@ import { StartError } from './start-error.js';
 import type { DataDirectory } from './storage/data-directory.js';
 import { openLog } from './storage/open-log.js';
 import { StoredStates } from './storage/stored-states.js';
-
-/** Request time-outs and other work that is not urgent are checked this often. */
-const EXPIRE_EVERY: Millis = 100;
-
-export interface MemberEvents {
-  /** A leader of every keyspace is known and this member's attributes are published. A learner has caught up, an added voter has its vote. */
-  ready(): void;
-  /** The member cannot continue, but has lost nothing. The host should end the process with this error. */
-  failed(error: StartError): void;
-}
 
 export class StoreMember {
   readonly self: ClusterMember;
@@ -84,7 +74,6 @@ export class StoreMember {
   readonly #diskSpacePolicy: DiskSpacePolicy;
   readonly #readiness: Readiness;
   #turnScheduled = false;
-  #nextExpiry: Millis = 0;
   #closed = false;
 
   /** Opens the data directory and the log, but listens on nothing yet. Throws StartError. */
@@ -176,7 +165,7 @@ export class StoreMember {
 
   #onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void {
     if (this.#closed || this.#coordinator.onPart(from, kind, reader, fresh)) return;
-    if (kind === PartKind.pulse) return this.#monitor.onPulse(from, reader, this.runtime.clock.now());
+    if (kind === PartKind.pulse) return this.#onPulse(from, reader);
     if (kind === PartKind.relay) return this.shards.relay.onPart(from, reader, fresh);
     if (kind === PartKind.quiet) return this.shards.sleep.onList(from, reader, fresh);
     const { group: id, branch, epoch } = readAddress(reader);
@@ -184,6 +173,12 @@ export class StoreMember {
     if (group === undefined || group.log.identity.branch !== branch) return;
     if (!isHashPart(kind)) group.onPart(from, kind, epoch, reader, fresh);
     else if (fresh) this.housekeeping.onPart(from, kind, group, reader);
+  }
+
+  #onPulse(from: NodeId, reader: ByteReader): void {
+    const now = this.runtime.clock.now();
+    this.#monitor.onPulse(from, reader, now);
+    if (this.#groups.onlyFollows(from) && this.#monitor.keepPace(now)) this.#scheduleTurn();
   }
 
   #scheduleTurn(): void {
@@ -199,6 +194,7 @@ export class StoreMember {
       return;
     }
     this.#turnScheduled = false;
+    if (this.#monitor.owesPacedPulse) return this.#tick();
     this.#clock.advance();
     this.#turn();
   };
@@ -276,9 +272,9 @@ export class StoreMember {
     this.#diskSpacePolicy.tick(now);
     this.#clock.ticks(late);
     this.shards.sleep.tick(now, this.#monitor.ownTime(now));
-    this.#groups.tick(now, this.#monitor.ownTime(now), now >= this.#nextExpiry ? 'all' : 'due');
-    if (now >= this.#nextExpiry) {
-      this.#nextExpiry = nextBeat(now, EXPIRE_EVERY);
+    const expires = this.#clock.takeExpiry(now);
+    this.#groups.tick(now, this.#monitor.ownTime(now), expires ? 'all' : 'due');
+    if (expires) {
       const { own } = this.#clock;
       for (const group of this.#groups.core) group.expire(own);
       this.shards.tick(own);

@@ -8,6 +8,7 @@ import type { LogEntry, WalGroupLog } from '@reknit/wal';
 import type { PasswordHasher, TokenOptions } from './auth/adapters.js';
 import type { InitialMember } from './cluster/identity.js';
 import type { Placement } from './shards/table.js';
+import type { StartError } from './start-error.js';
 
 /** Keyspaces that every member hosts. Numbers are part of the log's format. */
 export const KEYSPACES = [
@@ -33,6 +34,13 @@ export interface MemberObserver {
   /** The replica has handed out this entry as decided. Entries come in order. */
   decided(keyspace: GroupName, entry: LogEntry): void;
   applied(keyspace: GroupName, entry: LogEntry): void;
+}
+
+export interface MemberEvents {
+  /** A leader of every keyspace is known and this member's attributes are published. A learner has caught up, an added voter has its vote. */
+  ready(): void;
+  /** The member cannot continue, but has lost nothing. The host should end the process with this error. */
+  failed(error: StartError): void;
 }
 
 /** The meters receive durations in ms as they are measured. */

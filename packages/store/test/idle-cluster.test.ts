@@ -8,6 +8,13 @@ const SECONDS = 10;
 const PULSES_PER_SECOND = 20;
 const RECEIPTS_PER_SECOND = 4;
 
+function withOneLeader(): TestCluster {
+  const cluster = new TestCluster(MEMBERS).started();
+  for (const { member } of cluster.members) member.group('_system')!.transfer(cluster.leader().member.self.nodeId);
+  cluster.run(5000);
+  return cluster;
+}
+
 describeOverProtocols('a cluster at rest', () => {
   it('wakes up as often as its members send their pulses, and no more', () => {
     const cluster = new TestCluster(MEMBERS).started();
@@ -21,6 +28,26 @@ describeOverProtocols('a cluster at rest', () => {
     expect((frame - before.frame) / SECONDS).toBeLessThanOrEqual(
       links * (PULSES_PER_SECOND + RECEIPTS_PER_SECOND) + 2 * 2 * 10 + 10,
     );
+  });
+
+  it('needs no timer at its followers, whose pulses share a frame with the answers to heartbeats', () => {
+    const cluster = withOneLeader();
+    const before = cluster.world.traceCounts();
+    cluster.run(SECONDS * 1000);
+    const { timer, frame } = cluster.world.traceCounts();
+    expect((timer - before.timer) / SECONDS).toBeLessThanOrEqual(PULSES_PER_SECOND + 3);
+    expect((frame - before.frame) / SECONDS).toBeLessThanOrEqual(
+      MEMBERS * (MEMBERS - 1) * (PULSES_PER_SECOND + RECEIPTS_PER_SECOND),
+    );
+  });
+
+  it.each(['leader', 'follower'])('suspects a hung %s within 240 ms, and nobody else', (role) => {
+    const cluster = withOneLeader();
+    const hung = role === 'leader' ? cluster.leader() : cluster.others(cluster.leader())[0]!;
+    const { nodeId } = hung.member.self;
+    hung.machine.pause();
+    cluster.run(240);
+    expect(cluster.others(hung).map(({ member }) => member.vitals.suspected)).toEqual([[nodeId], [nodeId]]);
   });
 
   it('notices a leader that falls silent as soon as ever', () => {

@@ -1,6 +1,7 @@
 // The groups that a member hosts: `_system` and `default` for its whole life, and replicas of shards that come and go. The set exists
 // before any group does, so the member's other parts can hold it from the start.
 import type { Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import type { GroupId } from '@reknit/wal';
 import type { Timed } from '../member-clock.js';
 import { ShardSchedule } from '../shards/schedule.js';
@@ -37,6 +38,12 @@ export class GroupSet implements Iterable<Group> {
   /** Returns a core group. */
   named(keyspace: string): Group | undefined {
     return this.#byName.get(keyspace);
+  }
+
+  /** Tells whether that peer leads `default`, while this member has no heartbeats to send. */
+  onlyFollows(peer: NodeId): boolean {
+    const leadsNoCore = this.core.every(({ status }) => status.role !== 'leader');
+    return this.named('default')?.status.leader === peer && leadsNoCore && this.shards.allAsleep;
   }
 
   wakeCore(id: GroupId): void {

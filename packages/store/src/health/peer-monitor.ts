@@ -2,6 +2,9 @@
 // is a sign of life. A peer that is silent for longer than its rhythm explains is suspected, which the replicas get as a hint. A
 // pulse reports how late its sender's loop has been, so that a peer short of CPU is not taken for dead. It also reports how much
 // the sender blocks itself, so that a slow leader can find a better successor.
+//
+// Waking up costs an idle member more than its work does. So a member that leads nothing sends its pulses when its leader's arrives:
+// they share a frame with the answer to the heartbeat, and all input of an interval comes at once.
 
 import { type ByteReader, FIRST_LEVEL, type Millis, speaks } from '@reknit/base';
 import { type NodeId, nextBeat } from '@reknit/consensus';
@@ -60,6 +63,8 @@ export interface Vitals {
 /** A second pulse per heartbeat costs a few bytes and reveals silence sooner. With very short heartbeats there is only one. */
 const PULSES_PER_HEARTBEAT = 2;
 const PULSE_INTERVAL_MIN: Millis = 20;
+/** A member waits this share of an interval longer for its leader's pulse, and then returns to its own beat. */
+const PACE_SLACK = 0.1;
 /**
  * With the default heartbeat of 100 ms, a steady leader is suspected about 230 ms after its last frame. See
  * docs/concepts/phi-accrual.md.
@@ -112,6 +117,8 @@ export class PeerMonitor {
   readonly #usedLevels = new Map<NodeId, number>();
   readonly #pulseInterval: Millis;
   #pulseAt: Millis;
+  /** The own time at which a leader's pulse last caused this member's. */
+  #pacedAt: Millis = Number.NEGATIVE_INFINITY;
   /** No hand-over is tried before this time, so that the last one can show its effect. */
   #handOverAfter: Millis;
 
@@ -171,6 +178,20 @@ export class PeerMonitor {
     if (echo !== 0) this.#options.meters?.peerRoundTrip?.(peer, Math.max(0, (timestamp(now) - echo) | 0) / 1000);
   }
 
+  /** Call this at the leader's pulse. Returns true if this member's pulse has become due, which needs a tick. */
+  keepPace(now: Millis): boolean {
+    const own = this.ownTime(now);
+    // Two members that take each other for the leader must not answer each other without a pause.
+    if (own - this.#pacedAt < this.#pulseInterval / 2) return false;
+    this.#pacedAt = own;
+    this.#pulseAt = own;
+    return true;
+  }
+
+  get owesPacedPulse(): boolean {
+    return this.#pulseAt === this.#pacedAt;
+  }
+
   onLogSynced(took: Millis, now: Millis): void {
     this.#logSync.add(took, now);
     this.#logSyncs.add(took, now);
@@ -187,7 +208,7 @@ export class PeerMonitor {
     const own = this.ownTime(now);
     if (own >= this.#pulseAt) {
       // Pulses leave on the beat of the groups' heartbeats, so that both share their frames.
-      this.#pulseAt = nextBeat(own, this.#pulseInterval);
+      this.#pulseAt = this.owesPacedPulse ? own + this.#pulseInterval * (1 + PACE_SLACK) : nextBeat(own, this.#pulseInterval);
       for (const peer of this.#host.links.upPeers) this.#sendPulse(peer, now);
     }
     this.#handOverIfBlocked(now);
