@@ -16,6 +16,7 @@ import { openLogger } from './logger.js';
 import { collectProcessMetrics } from './metrics/process-metrics.js';
 import { type MemberHost, openMember } from './open-member.js';
 import { withStopSignal } from './shutdown.js';
+import { tuneCompiler } from './tune-compiler.js';
 import { tuneHeap } from './tune-heap.js';
 
 export const isLaunchedByAgent = (): boolean => process.env.REKNIT_LAUNCH !== undefined;
@@ -24,6 +25,7 @@ export const isLaunchedByAgent = (): boolean => process.env.REKNIT_LAUNCH !== un
 export async function serveMember(settings: MemberSettings, warnings: FlagWarning[], release: string): Promise<number> {
   const { dataDirectory } = settings;
   tuneHeap();
+  tuneCompiler();
   // A member that an agent has launched is not the unit's main process.
   const systemd = isLaunchedByAgent() ? undefined : takeSystemd(process.env);
   systemd?.feedWatchdog();
