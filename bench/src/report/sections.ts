@@ -91,7 +91,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   idle: {
     title: 'What does an idle cluster cost?',
-    how: "Reknit's members run under an agent that polls each four times a second. The figures are from the first 90 s, in which V8 still compiles.",
+    how: "Reknit's members report to an agent. The rounds take 30 s each, and follow each other from a minute after the start.",
     unit: '% of one core',
     figures: idleFigures,
     render: renderIdle,

@@ -11,28 +11,28 @@ import { median } from '../report/statistics.js';
 import type { Common } from './rounds.js';
 
 const MEMBERS = 3;
-/** The measurement waits for the garbage of the start. V8 goes on compiling for minutes. */
-const SETTLE_SECONDS = 30;
+/** The measurement waits for the garbage of the start, and for most of V8's compiling. */
+const SETTLE_SECONDS = 60;
 /** The kernel counts in hundredths of a second. */
-const SECONDS = 60;
+const SECONDS = 30;
 
-/** Idle systems leave each other the processors, so they are measured side by side. */
+/** Idle systems leave each other the processors, so they are measured side by side. All rounds share one start. */
 export async function measureIdle({ systems, rounds, directory, report }: Common): Promise<readonly IdleSample[]> {
   const samples: IdleSample[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    const running: Running[] = [];
-    try {
-      for (const system of systems) running.push(await start(system, join(directory, system.name)));
-      await sleep(SETTLE_SECONDS * 1000);
+  const running: Running[] = [];
+  try {
+    for (const system of systems) running.push(await start(system, join(directory, system.name)));
+    await sleep(SETTLE_SECONDS * 1000);
+    for (let round = 1; round <= rounds; round++) {
       for (const [at, shares] of (await Promise.all(running.map(sharesOf))).entries()) {
         const { name } = systems[at]!;
         const agent = shares.agent === undefined ? '' : `, agent ${percent(shares.agent)}`;
         report(`round ${round}  ${name.padEnd(10)} one member ${percent(median(shares.members))}${agent}`);
         samples.push({ system: name, round, ...shares });
       }
-    } finally {
-      await Promise.all(running.map(({ stop }) => stop()));
     }
+  } finally {
+    await Promise.all(running.map(({ stop }) => stop()));
   }
   return samples;
 }
