@@ -13,6 +13,8 @@ import { OBSERVER_LATE, OWN_LOOP_LATE, STARVED } from './shared/silence.js';
 import { lastingVotesOn, namesOf, votesOn } from './shared/votes.js';
 
 const ACCUSERS_MIN = 2;
+/** When a cut ends, the members report it at different moments within this time. */
+const REPORTS_APART_MS = 1000;
 
 /** Returns the finding of the detectors that take a client's path. */
 const clientsSay = (f: Facts): string | undefined => {
@@ -22,6 +24,11 @@ const clientsSay = (f: Facts): string | undefined => {
 };
 
 const accusers = (f: Facts) => lastingVotesOn(f).filter(({ vote }) => vote === 'down');
+
+/** The subject does not hear that peer, or has heard it only for a moment. */
+const misses = ({ subject, vitals, reach }: Facts, peer: string): boolean =>
+  vitals?.suspectedPeers.includes(peer) === true ||
+  reach.some(({ from, to, forMs }) => from === subject && to === peer && forMs < REPORTS_APART_MS);
 
 export const GRAY: FaultDefinition = {
   name: 'gray',
@@ -59,7 +66,7 @@ export const GRAY: FaultDefinition = {
       means: 'it cannot hear those that cannot hear it, so the link between them is at fault',
       weight: -4,
       finding: (f) => {
-        const mutual = accusers(f).filter(({ name }) => f.vitals?.suspectedPeers.includes(name) === true);
+        const mutual = accusers(f).filter(({ name }) => misses(f, name));
         return mutual.length === 0 ? undefined : `it does not hear ${namesOf(mutual)} either`;
       },
     },

@@ -91,6 +91,11 @@ const SITUATIONS: Readonly<Record<FaultName, Readonly<Record<string, Situation>>
       ...alive,
       votes: [...downVotes('n2'), ...upVotes('n3')],
     },
+    'Its isolation has just ended, and it has reported that before its peers.': {
+      ...alive,
+      votes: downVotes('n2', 'n3').map((vote) => ({ ...vote, forMs: 9000 })),
+      reach: ['n2', 'n3'].map((to) => ({ from: 'n1', to, ok: true, forMs: 100 })),
+    },
     'Both peers miss it for a moment, since their own loops are late.': {
       ...alive,
       votes: downVotes('n2', 'n3').map((vote) => ({ ...vote, forMs: 400 })),
