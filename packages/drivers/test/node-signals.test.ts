@@ -67,6 +67,14 @@ describe('signals of a member', () => {
     expect(signal('n1', 'disk-latency')).toMatchObject({ slow: true, p99Ms: 3000 });
   });
 
+  test('a report that comes together with the answer to a probe is no further look', () => {
+    for (let round = 0; round < 3; round++) {
+      signs.note('n1', { ...WELL, logSyncP99Ms: 3000 }, now, 'report');
+      look('n1', { logSyncP99Ms: 3000 });
+    }
+    expect(signal('n1', 'disk-latency')).toMatchObject({ slow: false });
+  });
+
   test('a sync that does not end is slow, though none that ended was', () => {
     for (let round = 0; round < 4; round++) look('n1', { logPendingMs: 1000 });
     expect(signal('n1', 'disk-latency')).toMatchObject({ slow: true });

@@ -30,7 +30,7 @@ import type { HttpOutcome } from './http-get.js';
 import { NodeActions } from './node-actions.js';
 import { replaceLostMember } from './node-move.js';
 import { createNodePlatform, type NodePlatform } from './node-platform.js';
-import { NodeSignals } from './node-signals.js';
+import { NodeSignals, type VitalsSource } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
 import { proofRefusal, provingPlatform } from './proving-platform.js';
 import { lackWithout } from './remaining-majority.js';
@@ -131,8 +131,8 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   const keyspacesOf = new Map<string, readonly string[]>();
   const keyspaces = (): readonly string[] => [...new Set([...keyspacesOf.values()].flat())].sort();
   const streams = new Map<string, VitalsStream>();
-  const noteVitals = (subject: string, said: NodeVitals, askedAt: Millis): void => {
-    signs.note(subject, said, askedAt);
+  const noteVitals = (subject: string, said: NodeVitals, askedAt: Millis, source: VitalsSource): void => {
+    signs.note(subject, said, askedAt, source);
     clusterFacts.note(subject, said);
     keyspacesOf.set(subject, said.keyspaces ?? []);
   };
@@ -188,7 +188,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
       signs.lookAtDisk(subject, dataDir);
       const outcome = await lines.get(subject)!.get(timeoutMs);
       const said = outcome.kind === 'answered' ? parseVitals(outcome.body) : undefined;
-      if (said !== undefined) noteVitals(subject, said, askedAt);
+      if (said !== undefined) noteVitals(subject, said, askedAt, 'probe');
       if (said?.streams === true) streams.get(subject)?.openIfDue();
       const tlsFailure = outcome.kind === 'silent' ? outcome.tlsFailure : undefined;
       if (tlsFailure !== undefined && tlsFailure !== tlsFailures.get(subject))
@@ -212,7 +212,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
         connect: (handlers) => platform.stream!(`${specOf(subject).clientUrl}${VITALS}?everyMs=${everyMs}`, handlers),
         onVitals: (said, askedAt) => {
           signs.lookAtDisk(subject, specOf(subject).dataDir);
-          noteVitals(subject, said, askedAt);
+          noteVitals(subject, said, askedAt, 'report');
           onReport({ connect: 'accepted', health: 'good', vitals: said.vitals });
         },
       });

@@ -37,6 +37,11 @@ const ROOM_EVERY_MS = 2000;
 /** Clocks are compared only if all readings are recent, because clocks drift and this one may have been set meanwhile. */
 const CLOCK_FRESH_MS = 2000;
 
+/** After a stall a member answers the waiting probe and reports at once. Within this time the two count as one look. */
+const SAME_LOOK_MS = 125;
+
+export type VitalsSource = 'probe' | 'report';
+
 export class NodeSignals {
   readonly #options: NodeSignalsOptions;
   readonly #stamp: () => number;
@@ -59,11 +64,11 @@ export class NodeSignals {
   }
 
   /** @param askedAt the monotonic time at which the probe was sent */
-  note(subject: string, said: NodeVitals, askedAt: number): void {
+  note(subject: string, said: NodeVitals, askedAt: number, source: VitalsSource = 'probe'): void {
     const { clock } = this.#options;
     const signs = this.#of(subject);
     const read = { now: clock.now(), wall: clock.wall() };
-    signs.note(said, { ...read, tookMs: read.now - askedAt, at: this.#stamp() });
+    signs.note(said, { source, ...read, tookMs: read.now - askedAt, at: this.#stamp() });
     this.#alarms.set(subject, { at: this.#stamp(), alarms: said.alarms });
     if (said.tornAtStart !== undefined)
       this.#inherited.set(subject, { kind: 'store', at: this.#stamp(), alarm: 'torn', detail: said.tornAtStart });
@@ -129,6 +134,7 @@ export class NodeSignals {
 }
 
 interface Moment {
+  readonly source: VitalsSource;
   readonly now: number;
   readonly wall: number;
   readonly tookMs: number;
@@ -142,6 +148,7 @@ class MemberSignals {
   readonly #step = new WallStep();
   readonly #signals: Map<string, Signal> = new Map();
   #roomAt = 0;
+  #lastLook: Moment | undefined;
   clock: { readonly offsetMs: number; readonly uncertaintyMs: number; readonly readAt: number } | undefined;
 
   get signals(): readonly Signal[] {
@@ -159,7 +166,10 @@ class MemberSignals {
   }
 
   note({ vitals, logSyncP99Ms, logPendingMs, wall }: NodeVitals, moment: Moment): void {
-    const { at } = moment;
+    const { at, now, source } = moment;
+    const last = this.#lastLook;
+    if (last !== undefined && last.source !== source && now - last.now < SAME_LOOK_MS) return;
+    this.#lastLook = moment;
     const { loopDelayMs } = vitals;
     this.#late.note(loopDelayMs > LATE_LOOP_MS ? 'bad' : 'good');
     this.set({ kind: 'loop', at, delayMs: loopDelayMs, late: this.#late.failing });
