@@ -94,7 +94,8 @@ describe('the recovery of a shard', () => {
   it('mends a shard with two damaged replicas', () => {
     const { cluster, lost } = beforeLoss();
     cluster.must('Hold', { held: true });
-    cluster.run(7000);
+    // A flush is due within 7 s, and a sleeping replica looks once a second.
+    cluster.run(8100);
     for (const each of lost) {
       each.changeStored(`replica-${cluster.replica(each)!.id}`, 'key3');
       cluster.client(each).range({ key: ALL, rangeEnd: ALL });
