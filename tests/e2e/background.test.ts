@@ -1,6 +1,7 @@
 // What `up -d` leaves behind, and what that does for the agent, on real processes.
 import { readFileSync } from 'node:fs';
 import { describe } from 'vitest';
+import { childrenOf, readProcFile } from '../../packages/drivers/src/process/proc-table.js';
 import { type Site, test } from '../support/apply-site.js';
 
 const detach = (site: Site) => site.command('up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit'));
@@ -36,6 +37,20 @@ describe.concurrent('after up -d', () => {
     expect(environment()).not.toMatch(/REKNIT_KEEPER|REKNIT_WATCHDOG/);
     await site.command('down');
     await expect.poll(() => site.processes()).toEqual([]);
+  });
+
+  test('agents that keep dying are started after a pause', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') });
+    await detach(site);
+    const killUntilPause = (): boolean => {
+      const [keeper] = keepers(site);
+      if (keeper === undefined) return false;
+      if (parentOf(keeper) === site.agent()) process.kill(site.agent(), 'SIGKILL');
+      return childrenOf({ pid: keeper, startTime: 0 }).some(({ pid }) => readProcFile(pid, 'comm') === 'sleep\n');
+    };
+    await expect.poll(killUntilPause, { interval: 250 }).toBe(true);
+    await expect.poll(() => keepers(site).map(parentOf).includes(site.agent())).toBe(true);
+    await site.command('down');
   });
 
   test.for(['alone', 'and the agent'])('SIGTERM to the keeper %s stops everything', async (whom, { site, expect }) => {

@@ -125,7 +125,7 @@ test('a removed file to which a program has sent its output by itself is left al
 test('each rotation is reported, a lasting failure or removal once, and no failure keeps another log from its turn', async () => {
   const due: (() => void)[] = [];
   const said: string[] = [];
-  const clock = { after: (_ms: number, callback: () => void) => due.push(callback) } as unknown as Runtime['clock'];
+  const clock = { now: () => 0, after: (_ms: number, callback: () => void) => due.push(callback) } as unknown as Runtime['clock'];
   new LogRotator({
     runtime: { clock, log: { log: (_level, text) => void said.push(text) } },
     logs: () => ['bad', 'good'].map((name) => ({ ...LIMITS, subject: name, path: name })),

@@ -16,15 +16,26 @@ import { quoted, SUCCESSOR } from './watchdog.js';
 /** A keeper that cannot be started is tried again after this pause, which doubles. */
 const RETRY_MS = { first: 500, max: 300_000 };
 
-/** A line on the pipe dismisses it. If the file of the successor has changed, the watchdog is becoming the next agent. */
+/** After this many short-lived agents in a row, each further one adds a second before the next start. */
+const EXITS_WITHOUT_PAUSE = 3;
+const PAUSE_SECONDS_MAX = 10;
+const STEADY_MS: Millis = 10_000;
+
+/**
+ * An empty line on the pipe dismisses it, and any other says that the agent has lasted. If the file of the successor has changed, the
+ * watchdog is becoming the next agent.
+ */
 const SCRIPT = `
 unset REKNIT_KEEPER_SCRIPT
-trap 'true >> "$2/${STOP_MARK}"; unset REKNIT_KEEPER; stop < /dev/null > /dev/null' HUP INT TERM
+trap 'true >> "$2/${STOP_MARK}"; unset REKNIT_KEEPER REKNIT_KEEPER_EXITS; stop < /dev/null > /dev/null' HUP INT TERM
 { read -r reknit_before < "$2/${SUCCESSOR}"; } 2> /dev/null
-read -r reknit_line && exit
+while read -r reknit_line; do [ -n "$reknit_line" ] || exit; REKNIT_KEEPER_EXITS=0; done
 { read -r reknit_after < "$2/${SUCCESSOR}"; } 2> /dev/null
-[ "$reknit_before" = "$reknit_after" ] && [ ! -e "$2/${STOP_MARK}" ] || exit
-start < /dev/null`;
+[ "$reknit_before" = "$reknit_after" ] || exit
+reknit_pause=$(((REKNIT_KEEPER_EXITS += 1) - ${EXITS_WITHOUT_PAUSE}))
+[ $reknit_pause -le ${PAUSE_SECONDS_MAX} ] || reknit_pause=${PAUSE_SECONDS_MAX}
+[ $reknit_pause -le 0 ] || command eval 'command -p sleep $reknit_pause & wait'
+[ -e "$2/${STOP_MARK}" ] || start < /dev/null`;
 
 export interface KeeperOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>;
@@ -46,12 +57,13 @@ export const keeperEnvironment = (environment: NodeJS.ProcessEnv): Readonly<Reco
  * @returns the variables that a successor needs besides, or undefined if no keeper is wanted
  */
 export function takeKeeperRequest(environment: NodeJS.ProcessEnv): Readonly<Record<string, string>> | undefined {
-  const { REKNIT_KEEPER, REKNIT_WATCHDOG = 'off' } = environment;
+  const { REKNIT_KEEPER, REKNIT_KEEPER_EXITS = '0', REKNIT_WATCHDOG = 'off' } = environment;
   if (REKNIT_KEEPER === undefined) return undefined;
   delete environment.REKNIT_KEEPER;
+  delete environment.REKNIT_KEEPER_EXITS;
   const dropped: unknown = attempt(() => JSON.parse(REKNIT_KEEPER));
   Object.assign(environment, dropped);
-  return { REKNIT_KEEPER, REKNIT_WATCHDOG };
+  return { REKNIT_KEEPER, REKNIT_KEEPER_EXITS, REKNIT_WATCHDOG };
 }
 
 /** @returns a function that dismisses the keeper */
@@ -77,7 +89,9 @@ export function startKeeper({ runtime, dataDir, commands, environment }: KeeperO
     }
   };
   start(RETRY_MS.first);
+  const steady = runtime.clock.after(STEADY_MS, () => keeper?.stdin?.write('steady\n'));
   return () => {
+    steady.cancel();
     timer?.cancel();
     keeper?.stdin?.write('\n');
   };
