@@ -20,7 +20,8 @@ import {
 const INSTANCES = 150;
 /** V8 has given back the memory of the start by then. */
 const WARM_UP_MS = 60_000;
-const ROUND_MS = 20_000;
+/** pm2 does its periodic work every 30 s, and the agent every 5 s. */
+const ROUND_MS = { idle: 30_000, probed: 10_000 };
 
 interface Case {
   readonly title: string;
@@ -89,13 +90,14 @@ async function measure({ title, supervisor, programs, url }: Case, round: number
         );
   const [before, requestsBefore] = [processesOf(supervisor), await requests()];
   const [cpuBefore, begunAt] = [sum(before.own, exactCpuSeconds), performance.now()];
-  await sleep(ROUND_MS);
+  const roundMs = url === undefined ? ROUND_MS.idle : ROUND_MS.probed;
+  await sleep(roundMs);
   const after = processesOf(supervisor);
   const share = (1000 * (sum(after.own, exactCpuSeconds) - cpuBefore)) / (performance.now() - begunAt);
   const faults = [
-    share <= 0 && 'it has not run throughout',
+    !before.own.some((pid) => after.own.includes(pid)) && 'it has not run throughout',
     (after.programs.length !== programs || `${after.programs}` !== `${before.programs}`) && 'a program has not run throughout',
-    url !== undefined && (await requests()) - requestsBefore < ROUND_MS / 1000 && 'requests are missing',
+    url !== undefined && (await requests()) - requestsBefore < roundMs / 1000 && 'requests are missing',
   ];
   const fault = faults.find((each) => each !== false);
   return { title, supervisor: supervisor.name, round, share, megabytes: sum(after.own, residentMegabytes), fault };
