@@ -4,17 +4,32 @@
 // Only the main thread counts. The garbage collector and the thread pool may be busy while the event loop is stuck, and
 // idle while it works.
 
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { Effort, Seen } from '@reknit/recovery';
-import { readProcLine } from '@reknit/runtime/node';
 import { listDirectory } from '../process/proc-table.js';
 
 /** `schedstat` holds the nanoseconds on a processor, the nanoseconds in the run queue and the time slices; see proc(5). */
 export function readEffort(pid: number): Omit<Effort, 'at'> | undefined {
-  const [ran, queued] = (readProcLine(pid, 'schedstat') ?? '').split(' ').map(Number);
+  const [ran, queued] = readLine(`/proc/${pid}/schedstat`).split(' ').map(Number);
   if (ran === undefined || queued === undefined || !Number.isFinite(ran) || !Number.isFinite(queued)) return undefined;
   return { ranMs: ran / 1e6, queuedMs: queued / 1e6 };
+}
+
+const LINE = Buffer.allocUnsafe(128);
+
+/** It is read for each process several times a second, and `readFileSync` would allocate 64 KiB each time. */
+function readLine(path: string): string {
+  try {
+    const file = openSync(path, 'r');
+    try {
+      return LINE.toString('latin1', 0, readSync(file, LINE, 0, LINE.length, 0));
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return '';
+  }
 }
 
 /** Each source is cut to the length that a person would read. */

@@ -3,7 +3,6 @@ export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
 export { borrowLock, lockWarning } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
-export { readProcLine } from './proc-lines.js';
 export { createNodeProcesses, supervisionObstacle } from './processes.js';
 export { createNodeRandom } from './random.js';
 export { type ReplaceNodeFileOptions, replaceNodeFile } from './replace-file.js';

@@ -1,7 +1,7 @@
 // Reads /proc/PID/stat; see proc_pid_stat(5). The command's name stands in parentheses and may itself hold spaces and
 // parentheses, so the fields are counted from the last ')'.
 import type { ProcessState } from '../processes.js';
-import { readProcLine } from './proc-lines.js';
+import { readStatLine } from './stat-line.js';
 
 export interface ProcessStatus {
   /** The kernel's state letter. */
@@ -15,7 +15,7 @@ export interface ProcessStatus {
 const FIELDS = /(\S) (?:\S+ ){16}(\d+) \S+ (\d+)/y;
 
 export function readProcessStatus(pid: number): ProcessStatus | undefined {
-  const line = readProcLine(pid, 'stat');
+  const line = readStatLine(pid);
   return line === undefined ? undefined : parseProcessStatus(line);
 }
 
