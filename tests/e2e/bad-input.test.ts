@@ -46,16 +46,18 @@ test('a used port is named with its holder', async () => {
   expect(existsSync(bench.path('.reknit'))).toBe(false);
 });
 
-test('directories that cannot be written, or that are not ours', () => {
+test('directories that cannot be written, or that are not ours', async () => {
+  const port = String(await freePortBlock());
+  const upIn = (data: string) => bench.run('up', '--client-port', port, '--data', data);
   bench.write('file');
-  refused(bench.run('up', '--data', join('file', 'below')), 1, /cannot write to .*not a directory; choose another/);
-  refused(bench.run('up', '--data', 'file'), 1, /cannot write to .*a file with that name exists; choose another/);
+  refused(upIn(join('file', 'below')), 1, /cannot write to .*not a directory; choose another/);
+  refused(upIn('file'), 1, /cannot write to .*a file with that name exists; choose another/);
   mkdirSync(bench.path('foreign', 'n1'), { recursive: true });
-  refused(bench.run('up', '--data', 'foreign'), 2, /holds "n1" but no cluster.json/);
+  refused(upIn('foreign'), 2, /holds "n1" but no cluster.json/);
   expect(readdirSync(bench.path('foreign'))).toEqual(['n1']);
   mkdirSync(bench.path('broken'));
   writeFileSync(bench.path('broken', 'cluster.json'), '{');
-  refused(bench.run('up', '--data', 'broken'), 2, /does not describe a cluster/);
+  refused(upIn('broken'), 2, /does not describe a cluster/);
 });
 
 test("the data directory of a node of another cluster is refused with the node's own words", async () => {
