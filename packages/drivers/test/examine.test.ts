@@ -74,6 +74,16 @@ test('an exit is explained by the output of that process, while the next one run
     expect(examination?.rootCause).toMatchObject({ summary: 'the program absent-tool is missing', confidence: 'confirmed' });
 });
 
+test('the next agent explains an exit by the output of that process alone', async () => {
+  const bench = new DriverBench();
+  const causeUnderNextAgent = async (script: string) => {
+    await examineExit(bench, script);
+    return (await bench.driver({ command: ['sh', 'run.sh'] }).examine(SUBJECT, { exit: {} }))?.rootCause?.summary ?? '';
+  };
+  expect(await causeUnderNextAgent('echo "Error: boom"; exit 1')).toContain('boom');
+  expect(await causeUnderNextAgent('kill -9 $$')).not.toContain('boom');
+});
+
 test('a kill is a cause only if the agent did not send it', async () => {
   const bench = new DriverBench();
   const driver = bench.driver({});

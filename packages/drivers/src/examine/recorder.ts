@@ -12,6 +12,7 @@ import {
   Trend,
 } from '@reknit/recovery/causes';
 import type { ProcessComponent } from '../process/component.js';
+import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
 import { countDescriptors } from './descriptors.js';
 import { Habits } from './habits.js';
@@ -65,15 +66,16 @@ export class Recorder {
   constructor({ managed }: SubjectView, instruments: Instruments, stamp: () => number) {
     this.#instruments = instruments;
     this.#stamp = stamp;
-    this.run = { startedAt: stamp(), component: managed.component, from: managed.outputFrom, lastGood: undefined };
+    this.run = { startedAt: stamp(), component: managed.component, from: ownOutputFrom(managed), lastGood: undefined };
   }
 
   /** It does no I/O, because it is part of the start after a crash. */
   noteStart(view: SubjectView): void {
-    const { component, outputFrom: from } = view.managed;
+    const { component } = view.managed;
+    const from = ownOutputFrom(view.managed);
     const ended = this.run;
     const lastGood = hasServed(ended) ? { startedAt: ended.startedAt, component: ended.component } : ended.lastGood;
-    ended.to = from;
+    ended.to = view.managed.outputFrom;
     this.previous = ended;
     this.run = { startedAt: this.#stamp(), component, from, lastGood };
     this.#trends = { memory: new Trend(), descriptors: new Trend() };

@@ -12,7 +12,7 @@ import { ChangeHistory } from './change-history.js';
 import { changedFields, databaseUpdate } from './changed-fields.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
 import type { InstanceSlot } from './instantiate.js';
-import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration } from './managed-instance.js';
+import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration, ownOutputFrom } from './managed-instance.js';
 import { PortAssignments } from './port-assignments.js';
 import type { ProcessPlatform } from './process-platform.js';
 import { keep, readStateFile } from './state-file.js';
@@ -24,7 +24,7 @@ export interface InstanceRegistryOptions {
   readonly directory: string;
 }
 
-type StartRecord = Pick<ManagedInstance, 'component' | 'place'> & NonNullable<ManagedInstance['started']>;
+type StartRecord = Pick<ManagedInstance, 'component' | 'place' | 'outputFrom'> & NonNullable<ManagedInstance['started']>;
 
 export class InstanceRegistry {
   readonly #options: InstanceRegistryOptions;
@@ -181,6 +181,7 @@ export class InstanceRegistry {
       isSurplus: false,
       watched: undefined,
       outputFrom: undefined,
+      earlierOutputFrom: (record ?? this.#lastRecord(subject))?.outputFrom,
     };
     this.#registry.set(subject, managed);
     return managed;
@@ -198,10 +199,14 @@ export class InstanceRegistry {
     return join(this.#options.directory, `${subject}.started.json`);
   }
 
+  #lastRecord(subject: string): StartRecord | undefined {
+    const record = readStateFile(this.#options.runtime.disk, this.#recordPath(subject));
+    return isStartRecord(record) ? record : undefined;
+  }
+
   #livingRecord(subject: string): StartRecord | undefined {
-    const { disk, processes } = this.#options.runtime;
-    const record = readStateFile(disk, this.#recordPath(subject));
-    return isStartRecord(record) && processes.state(record.process) !== 'gone' ? record : undefined;
+    const record = this.#lastRecord(subject);
+    return record !== undefined && this.#options.runtime.processes.state(record.process) !== 'gone' ? record : undefined;
   }
 
   #record(managed: ManagedInstance): void {
@@ -209,7 +214,7 @@ export class InstanceRegistry {
     if (started === undefined) return;
     const unlisted = component.config.filter((path) => started.files[path] === undefined);
     managed.started = { ...started, files: { ...this.filesOf({ ...component, config: unlisted }), ...started.files } };
-    const record: StartRecord = { ...managed.started, component, place };
+    const record: StartRecord = { ...managed.started, component, place, outputFrom: ownOutputFrom(managed) };
     this.#bestEffort(instance.subject, () => keep(this.#options.runtime.disk, this.#recordPath(instance.subject), record));
   }
 
@@ -224,7 +229,12 @@ export class InstanceRegistry {
   }
 }
 
-const startIn = ({ component: _, place: __, ...started }: StartRecord): NonNullable<ManagedInstance['started']> => started;
+const startIn = ({
+  component: _,
+  place: __,
+  outputFrom: ___,
+  ...started
+}: StartRecord): NonNullable<ManagedInstance['started']> => started;
 
 const NO_DRIFT = {
   outdatedFields: [],

@@ -33,6 +33,8 @@ export interface ManagedInstance {
   watched: string | undefined;
   /** The position at which the current incarnation's output begins. */
   outputFrom: TailPosition | undefined;
+  /** The same for the last process of an earlier agent. Detectors do not use it, as they would judge old lines again. */
+  readonly earlierOutputFrom?: TailPosition | undefined;
   /** Why the current incarnation was last found not ready. */
   notReady?: string | undefined;
   /** It was last found not ready although it accepts HTTP requests. */
@@ -60,3 +62,7 @@ export function nextDeclaration(managed: ManagedInstance): Declaration {
 export function takeNextDeclaration(managed: ManagedInstance): void {
   Object.assign(managed, nextDeclaration(managed));
 }
+
+/** What its log has before this position was written by other processes. */
+export const ownOutputFrom = (managed: ManagedInstance): TailPosition | undefined =>
+  managed.outputFrom ?? managed.earlierOutputFrom;

@@ -299,14 +299,14 @@ export class ProcessDriver implements Driver {
   }
 
   lastWords(subject: string): string | undefined {
-    const { instance, outputFrom, hasDaemonised } = this.#managed(subject);
+    const { instance, earlierOutputFrom, outputFrom = earlierOutputFrom, hasDaemonised } = this.#managed(subject);
     return hasDaemonised
       ? DAEMONISED
       : tellingLine(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
   }
 
   lastLines(subject: string): readonly string[] {
-    const { instance, outputFrom, hasDaemonised } = this.#managed(subject);
+    const { instance, earlierOutputFrom, outputFrom = earlierOutputFrom, hasDaemonised } = this.#managed(subject);
     const lines = shownLines(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
     return hasDaemonised === true ? [...lines, DAEMONISED] : lines;
   }
