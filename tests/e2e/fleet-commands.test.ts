@@ -74,6 +74,18 @@ test('a command goes to the hosts that have its target', async () => {
   expectFailure(await onA('status', '--host', 'c'), 2, /there are a, b/);
 });
 
+test('a command says so if its target runs on a host that it does not reach', async () => {
+  expectFailure(await onA('pause', 'web-2', '--for', '1m'), 1, /web-2 runs on b; use --fleet/);
+  expect((await onA('pause', 'web-2', '--for', '1m', '--fleet')).output).toContain('reknit resume web-2 --fleet');
+  expect(await onA('resume', 'web')).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('nothing is paused on host a'),
+    errors: expect.stringContaining('web-2 runs on b'),
+  });
+  expect(await onA('resume', 'web', '--fleet')).toMatchObject({ code: 0, errors: '' });
+  expect((await onA('logs', 'web-1', '--host', 'b')).errors).toContain('host b has no matching log lines of web-1');
+});
+
 test('another host sends its bundle here, and a test page through its own agent', async () => {
   const fetched = await onA('bundle', '--host', 'b', '--json');
   expect(fetched).toMatchObject({ code: 0, errors: '' });
@@ -179,6 +191,7 @@ test.each(['web-2', 'web'])('the restart of %s on another host is followed acros
 test('a host is stopped from another, and takes no command while it is down or has not allowed it', async () => {
   const stopped = await onA('down', '--host', 'b');
   expect(stopped).toMatchObject({ code: 0, output: expect.stringMatching(/Stopped.*reknit up +on that host/s) });
+  expect(stopped.output).not.toContain('web-1: stays down');
   expect(await hostB.ended()).toMatchObject({ code: 0, output: expect.stringContaining('stopped by another command') });
   await expect.poll(() => site.processes(site.path('b/agent'))).toEqual([]);
   expect(readFileSync(agentLogPath(site.path('b')), 'utf8'), 'no command has come as arguments').not.toContain('runs \\"reknit');

@@ -1,12 +1,14 @@
 // `reknit down` and a process that no signal ends, like one that is stuck in the kernel. The process is real; the waiting is virtual.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { componentsDirectory } from '@reknit/host/agent';
+import { mkdirSync } from 'node:fs';
+import { agentConfigPath, componentsDirectory } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { capture } from '../../../tests/support/output.js';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { down } from '../src/commands/down.js';
+import { status } from '../src/commands/status.js';
 import { scriptedAgent, writeDeployment } from './scripted-agent.js';
 
 let dataDir: string;
@@ -69,4 +71,20 @@ test('it fails if a process survives the stop of its agent, and names it', async
   const message = expect.stringContaining(`process ${process.pid} has not exited`);
   await expect(down({})).rejects.toMatchObject({ code: 'failed', message });
   expect(output).not.toContain('Stopped.');
+});
+
+test('status names it while programs run without an agent', async () => {
+  writeDeployment(dataDir, {});
+  await startInstance();
+  expect(await status({})).toBe(3);
+  expect(output).toMatch(/still run, unsupervised.*reknit down/);
+});
+
+test('in a deleted directory it names the processes to end, and so does a start', async () => {
+  const agent = spawn('sh', ['-c', 'read line', 'agent', '--config', agentConfigPath(dataDir)]);
+  onTestFinished(() => void agent.kill());
+  const cure = `kill ${agent.pid} ${await startInstance()} `;
+  await expect(down({ data: dataDir })).rejects.toThrow(cure);
+  mkdirSync(`${dataDir}/agent`);
+  expect(() => writeDeployment(dataDir, {})).toThrow(cure);
 });

@@ -162,6 +162,11 @@ describe('a rung that runs a command', () => {
 });
 
 describe('a reload', () => {
+  it('that is not declared is refused in favour of a restart', async () => {
+    const { engine } = await declared({}, { actions: [] });
+    await expect(engine.mend('n2', { action: 'reload', ...ADA })).rejects.toThrow('reknit restart n2');
+  });
+
   it('is ordered once and verified, and ends no process', async () => {
     const all = await declared({});
     void all.engine.mend('n2', { action: 'reload', ...ADA });

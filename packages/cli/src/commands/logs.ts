@@ -5,11 +5,11 @@ import { invalidError, orElse, unreachableError } from '@reknit/operations/commo
 import { type LogLine, type LogSource, logSources, readLogs } from '@reknit/operations/logs';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
-import type { JsonFlag } from '../flag-values.js';
+import type { RoutedFlags } from '../flag-values.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 
-export interface LogsFlags extends JsonFlag {
+export interface LogsFlags extends RoutedFlags {
   readonly follow?: boolean;
   readonly lines?: number;
   readonly since?: number;
@@ -46,7 +46,9 @@ export async function logs(name: string | undefined, flags: LogsFlags): Promise<
   if (/\.ya?ml$/.test(name ?? '')) throw invalidError('here -f means --follow', `name the file with  --file ${name}`);
   const { line, paint } = createTerminal();
   const undated = new Set<string>();
+  let isEmpty = true;
   await LOGS.run({ ...flags, name }, ({ subject, at, text, width }) => {
+    isEmpty = false;
     if (flags.since !== undefined && at === undefined && !undated.has(subject)) {
       undated.add(subject);
       console.error(`warning: ${subject} has lines without a time; they may be older than --since`);
@@ -54,5 +56,7 @@ export async function logs(name: string | undefined, flags: LogsFlags): Promise<
     if (flags.json === true) jsonLine<'logs'>({ format: 1, subject, at: at ?? null, text });
     else line(`${paint.cyan(subject.padEnd(width))} | ${text}`);
   });
+  if (isEmpty && name !== undefined && flags.host !== undefined)
+    console.error(`host ${flags.host} has no matching log lines of ${name};  reknit status  shows where it runs`);
   return EXIT.ok;
 }

@@ -1,7 +1,7 @@
 // `reknit pause`, `resume` and `mode`: how much the engine may do, of one component or of everything. A pause always has an end:
 // one that is forgotten must not leave a cluster unhealed for good.
-import type { AgentConnection, AgentStatus, ModeSetting, PauseScope } from '@reknit/host/agent';
-import { changeRestraints } from '@reknit/operations/cluster';
+import { type AgentConnection, type AgentStatus, type ModeSetting, originIn, type PauseScope } from '@reknit/host/agent';
+import { changeRestraints, readAgentConfig, siteOf } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -13,23 +13,44 @@ import { userName } from '../user-name.js';
 export const MODES = ['observe', 'passive', 'active', 'maintenance', 'declared'] as const;
 
 /** `for` is a duration in milliseconds. */
-type Flags = QueryOptions & { readonly for?: number };
+type Flags = QueryOptions & { readonly for?: number; readonly fleet?: boolean };
 type Change<Answer> = (agent: AgentConnection, scope: PauseScope) => Promise<Answer>;
 type InForce = Pick<AgentStatus, 'pauses'> | Pick<AgentStatus, 'modes'>;
 
-const restrain = <Answer>(target: string | undefined, flags: Flags, change: Change<Answer>) =>
-  changeRestraints(flags.remote ?? flags.endpoints, target, (agent, scope) => change(agent, { ...scope, by: userName(flags) }));
+function fleetOf(flags: Flags) {
+  const site = siteOf(flags.remote ?? flags.endpoints);
+  return typeof site === 'string' ? readAgentConfig(site)?.gossip : undefined;
+}
+
+/** Lifting never fails for an instance that is elsewhere, because that is how one is released from a lost host. */
+async function restrain<Answer>(kind: 'set' | 'lift', target: string | undefined, flags: Flags, change: Change<Answer>) {
+  const changed = await changeRestraints(flags.remote ?? flags.endpoints, target, (agent, scope) =>
+    change(agent, { ...scope, by: userName(flags) }),
+  );
+  const named = changed.status.subjects.filter(({ subject }) => changed.subjects.includes(subject));
+  const away = named.filter(({ state }) => state === 'elsewhere');
+  if (away.length === 0 || flags.fleet === true || originIn(process.env) !== undefined) return changed;
+  const where = away.map(({ subject, reason = 'is elsewhere' }) => `${subject} ${reason}`).join(', ');
+  const cure = flags.remote !== undefined || fleetOf(flags)?.remoteCommands === true ? 'use --fleet' : 'type it there too';
+  const text = `this changes no pause or mode on other hosts, and ${where}; ${cure}`;
+  if (kind === 'set' && away.length === named.length && flags.host === undefined) return { ...changed, shortfall: text };
+  createTerminal(process.stderr).line(`reknit: warning: ${text}`);
+  return changed;
+}
 
 export async function pause(target: string | undefined, flags: Flags): Promise<number> {
-  const { answer: pauses, shortfall } = await restrain(target, flags, (agent, scope) => agent.pause(flags.for!, scope));
+  const { answer: pauses, shortfall } = await restrain('set', target, flags, (agent, scope) => agent.pause(flags.for!, scope));
   return show({ pauses }, 'Automatic repairs have resumed.', flags, shortfall);
 }
 
 export async function resume(target: string | undefined, flags: Flags): Promise<number> {
-  const { answer: pauses, shortfall, status } = await restrain(target, flags, (agent, scope) => agent.resume(scope));
+  const { answer: pauses, shortfall, status } = await restrain('lift', target, flags, (agent, scope) => agent.resume(scope));
   const obstacle = whyNotResumed(status);
   const isObserving = status.modes.some(({ mode }) => mode === 'observe' || mode === 'passive');
-  const none = obstacle === undefined && !isObserving ? 'Automatic repairs are on: nothing is paused.' : 'Nothing is paused.';
+  const host = flags.host ?? fleetOf(flags)?.host;
+  const here = host === undefined ? '' : ` on host ${host}`;
+  const none =
+    obstacle === undefined && !isObserving ? `Automatic repairs are on: nothing is paused${here}.` : `Nothing is paused${here}.`;
   return show({ pauses }, none, flags, obstacle ?? shortfall);
 }
 
@@ -37,7 +58,7 @@ export async function mode(name: ModeSetting['mode'], target: string | undefined
   if (name === 'maintenance' && flags.for === undefined) throw invalidError('a maintenance needs a duration', 'add  --for 2h');
   if (name !== 'maintenance' && flags.for !== undefined)
     throw invalidError(`--for goes with maintenance, not with ${name}`, 'leave it out');
-  const { answer: modes, shortfall } = await restrain(target, flags, (agent, scope) =>
+  const { answer: modes, shortfall } = await restrain(name === 'declared' ? 'lift' : 'set', target, flags, (agent, scope) =>
     agent.setMode({ ...scope, mode: name, ...(flags.for !== undefined && { until: Date.now() + flags.for }) }),
   );
   return show({ modes }, 'Every component is in the mode that is declared for it.', flags, shortfall);
@@ -58,7 +79,8 @@ export function whyNotResumed({
 /** Prints the shortfall, if there is one, on standard error. @returns the exit code */
 function show(inForce: InForce, none: string, flags: Flags, shortfall: string | undefined): number {
   const { line, paint } = terminalFor(flags);
-  const lines = restraintLines(paint, inForce);
+  const ofHost = flags.host === undefined ? '' : ` --host ${flags.host}`;
+  const lines = restraintLines(paint, inForce, flags.fleet === true ? ' --fleet' : ofHost);
   if (flags.json === true) jsonDocument<'pauses' | 'modes'>({ format: 1, ...inForce });
   for (const text of lines.length === 0 ? [`  ${none}`] : lines) line(text);
   if (shortfall === undefined) return EXIT.ok;

@@ -3,9 +3,14 @@ import type { AgentStatus } from '@reknit/host/agent';
 import { clockTime, formatElapsed } from '@reknit/operations/common';
 import type { Paint } from './sanitize.js';
 
-export const restraintLines = (paint: Paint, { pauses = [], modes = [] }: Partial<AgentStatus> = {}): readonly string[] => [
-  ...pauses.map((each) => `  ${paint.yellow('paused')}  ${pauseSentence(each, Date.now())}`),
-  ...modes.map((each) => `  ${paint.yellow('mode')}  ${modeSentence(each)}`),
+/** @param where the flags that the command at the end of each line needs */
+export const restraintLines = (
+  paint: Paint,
+  { pauses = [], modes = [] }: Partial<AgentStatus> = {},
+  where = '',
+): readonly string[] => [
+  ...pauses.map((each) => `  ${paint.yellow('paused')}  ${pauseSentence(each, Date.now())}${where}`),
+  ...modes.map((each) => `  ${paint.yellow('mode')}  ${modeSentence(each)}${where}`),
 ];
 
 /** @param now the wall-clock time */

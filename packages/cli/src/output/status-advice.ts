@@ -3,7 +3,14 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import type { AgentStatus } from '@reknit/host/agent';
-import { DATA_DEFAULT, type FoundCluster, type Layout, lastRefusal, type MemberView } from '@reknit/operations/cluster';
+import {
+  DATA_DEFAULT,
+  type FoundCluster,
+  hasRunningPrograms,
+  type Layout,
+  lastRefusal,
+  type MemberView,
+} from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
 import { isClosed, isFailover, isPlannedChange } from '@reknit/recovery';
 
@@ -52,6 +59,8 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
       ? 'No agent is known here: only the members were asked.'
       : 'Start a cluster with  reknit up , or name the client URLs of one that runs with --endpoints.';
   if (layout === undefined) return `${dataDir} is empty or missing: start a cluster with  reknit up`;
+  if (layout.nodes.length === 0 && hasRunningPrograms(dataDir))
+    return `Programs of ${dataDir} still run, unsupervised: adopt them with the same  reknit run  or  reknit up -f  command, or stop them with  reknit down`;
   if (layout.nodes.length === 0)
     return `Reknit has been stopped in ${dataDir}: start it again with the same  reknit run  or  reknit up -f  command.`;
   const refusal = lastRefusal(dataDir);

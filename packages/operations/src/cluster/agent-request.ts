@@ -42,6 +42,8 @@ export interface ChangedRestraints<Answer> {
   /** Why the change does not have its whole effect. It stays in force on this host all the same. */
   readonly shortfall: string | undefined;
   readonly status: AgentStatus;
+  /** The subjects that the target names. */
+  readonly subjects: readonly string[];
 }
 
 /** Sets or lifts a restraint of everything, or of each subject that the target names. A controller that could not be told may still move this host's instances. */
@@ -50,12 +52,13 @@ export function changeRestraints<Answer>(
   target: string | undefined,
   change: (agent: AgentConnection, scope: { readonly subject?: string }) => Promise<Answer>,
 ): Promise<ChangedRestraints<Answer>> {
-  const [first, ...others] = target === undefined ? [] : instancesNamed(siteOf(endpoints), target);
+  const subjects = target === undefined ? [] : instancesNamed(siteOf(endpoints), target);
+  const [first, ...others] = subjects;
   return askAgent(endpoints, target, async (agent) => {
     let answer = await change(agent, first === undefined ? {} : { subject: first });
     for (const subject of others) answer = await change(agent, { subject });
     const status = await agent.status();
-    return { answer, shortfall: status.unsharedRestraints, status };
+    return { answer, shortfall: status.unsharedRestraints, status, subjects };
   });
 }
 

@@ -7,6 +7,7 @@ import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
 import { chooseLastUp, DATA_DEFAULT } from './default-choice.js';
 import { type Layout, readLayout } from './layout.js';
+import { refuseOrphanedAgent } from './left-running.js';
 import { NoDeployment } from './nearby-fleet.js';
 import { adviceToStart } from './require-linux.js';
 import { readSettingsFile } from './settings.js';
@@ -52,6 +53,7 @@ export function deploymentIn(directory: string): Deployment {
   const dataDir = resolve(directory);
   const [layout, config] = [readLayout(dataDir), readAgentConfig(dataDir)];
   if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
+  if (layout === undefined) refuseOrphanedAgent(dataDir, 'unreachable');
   throw new NoDeployment(
     `nothing was started in ${dataDir}`,
     adviceToStart('name the data directory with --data, or start one with  reknit up -f FILE'),

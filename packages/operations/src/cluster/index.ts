@@ -34,6 +34,7 @@ export {
   readLayout,
   secretPath,
 } from './layout.js';
+export { hasRunningPrograms } from './left-running.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
 export type { OrderKind } from './order-outcome.js';

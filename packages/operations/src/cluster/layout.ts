@@ -26,6 +26,7 @@ import { replaceNodeFile } from '@reknit/runtime/node';
 import { orElse } from '../common/files.js';
 import { formatBytes } from '../common/format.js';
 import { hasCode, invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { refuseOrphanedAgent } from './left-running.js';
 
 /** This repeats the store's list, so that printing the help does not load the store. */
 export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
@@ -180,6 +181,7 @@ function refuseForeign(dataDir: string): void {
   const entries = orElse(() => readdirSync(dataDir), []);
   const foreign = entries.find((name) => /^n\d+$/.test(name) || name === 'agent' || name === 'secret');
   if (foreign === undefined) return;
+  refuseOrphanedAgent(dataDir, 'invalid');
   throw invalidError(
     `${dataDir} holds "${foreign}" but no cluster.json: it is not a directory that "reknit up" made`,
     'choose another with --data',

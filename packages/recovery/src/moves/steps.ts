@@ -50,7 +50,7 @@ export function stepsOf(origins: readonly Origin[], request: MoveRequest, fleet:
 export function describeOrder(subject: string, fleet: FleetView): string {
   const policy = fleet.policyOf(subject);
   if (policy === undefined) return 'it moves';
-  if (policy.whenCutOff === 'run') return 'the new process starts first';
+  if (policy.whenCutOff === 'run') return 'the new process starts first, unless the old one holds its port';
   return `the old process stops first${fleet.siblingsOf(subject).length === 0 ? ', which interrupts the service' : ''}`;
 }
 

@@ -85,7 +85,10 @@ function whyRefused(step: Step, order: RepairOrder, risk: Results['ask-voters'])
   const obstacle = order.force || action === undefined ? undefined : repair.whyNoSuccessor(step, action);
   if (obstacle !== undefined) return `${refusalOf(step, order)}: ${obstacle}`;
   if (order.kind === 'restart') return whyNotRestartedNow(step);
-  return action === undefined ? `${refusalOf(step, order)}: ${CANNOT[order.kind]}` : whyNotMendedNow(step, order);
+  if (action !== undefined) return whyNotMendedNow(step, order);
+  const name = step.view.role.condition === 'member' ? step.subject : step.view.policy.group;
+  const cure = order.kind === 'reload' ? `, so use  reknit restart ${name}  instead` : '';
+  return `${refusalOf(step, order)}: ${CANNOT[order.kind]}${cure}`;
 }
 
 function whyNotRestartedNow({ subject, state, open }: Step): string | undefined {

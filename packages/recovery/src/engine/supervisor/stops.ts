@@ -44,7 +44,7 @@ export function announceStop(step: Step, mark: PlannedStopMark): void {
   record.expire(step, `planned stop by ${mark.by}`);
   const process = processOf(step.state);
   if (process !== undefined) return step.enter({ kind: 'stopping', process, next: 'park' });
-  step.tell(`stays down: planned stop by ${mark.by}`);
+  if (step.state.kind !== 'elsewhere') step.tell(`stays down: planned stop by ${mark.by}`);
   park(step);
 }
 
