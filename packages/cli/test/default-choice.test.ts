@@ -158,14 +158,17 @@ test("on the operator's machine, a question goes over ssh unless something was s
   writeFileSync('ssh', '#!/bin/sh\nexit 255', { mode: 0o755 });
   vi.stubEnv('PATH', process.cwd());
   for (const line of ['status', 'why', 'history', 'logs -f web', 'incidents', 'host drain b', 'rebalance'])
-    await expect(type(line), line).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining('no host of fleet') });
+    await expect(type(line), line).rejects.toMatchObject({
+      exitCode: 3,
+      message: expect.stringContaining('no running host of fleet'),
+    });
   await expect(type('host drain')).rejects.toThrow('reknit host drain HOST');
   await expect(type('logs --host d')).rejects.toThrow('there are a, b, c');
   await start('tutorial');
   enter('desk');
   expect(await type('history')).toBe(0);
   for (const flag of ['--fleet', '--host b', '-f fleet/reknit.yaml'])
-    await expect(type(`history ${flag}`), flag).rejects.toThrow('no host of fleet');
+    await expect(type(`history ${flag}`), flag).rejects.toThrow('no running host of fleet');
 });
 
 test("the fleet's folder is found from beside it and from inside, and its file may end its lines with CR", async () => {
