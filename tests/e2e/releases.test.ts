@@ -48,3 +48,40 @@ test('every view names the release and who deployed it, and a terminal is asked 
     output: expect.stringContaining('withdrawn release r42'),
   });
 });
+
+test('a start keeps a restored release, and a good one deploys after the agent has gone back from a bad one', async ({
+  site,
+}) => {
+  const link = (name: string, settings: string): void => {
+    mkdirSync(site.path(name));
+    site.write(`${name}/settings`, settings);
+    rmSync(site.path('current'), { force: true });
+    symlinkSync(name, site.path('current'));
+  };
+  const running = async () => (await site.served(1))[0]?.settings;
+  const up = () => site.command('up', '-d', '-f', 'reknit.yaml');
+  const apply = () => site.command('apply', '-f', 'reknit.yaml');
+  const kept = { code: 0, output: expect.stringContaining('web keeps release r1') };
+  link('r1', 'first');
+  site.declare({ web: site.web('v1', { cwd: 'current', instances: 1 }) });
+  await site.begin();
+  try {
+    link('r2', 'second');
+    await apply();
+    await site.change('rollback');
+    expect(await up()).toMatchObject(kept);
+    await site.command('down');
+    expect([await up(), await running()]).toMatchObject([kept, 'first']);
+
+    await site.command('down');
+    link('r3', 'broken');
+    await up();
+    await expect.poll(running, COMMAND_PACE).toBe('first');
+    expect((await site.command('status')).output).toMatch(/release +web: r1, .*instead of r3/);
+    expect(await apply()).toMatchObject({ code: 1, errors: expect.stringContaining('r3 has failed') });
+    link('r4', 'fourth');
+    expect([(await apply()).code, await running()]).toEqual([0, 'fourth']);
+  } finally {
+    await site.command('down');
+  }
+});

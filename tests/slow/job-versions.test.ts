@@ -106,7 +106,8 @@ test('a rollback after an undone deploy does not run the earlier version', () =>
   withRuns({}, async (fleet, runs) => {
     await fleet.apply(release('v2'));
     await fleet.apply(release('crash'));
-    await fleet.run(() => rollOutInFleet({ name: 'rollback', fleet: true }, '')!);
+    const { changes } = await fleet.run(() => rollOutInFleet({ name: 'rollback', fleet: true }, '')!);
+    expect(changes.map(({ component }) => component)).toEqual(['web']);
     expect([runs, await fleet.versions()]).toEqual([
       ['v2', 'crash'],
       ['v1', 'v1'],
@@ -138,6 +139,16 @@ describe('a job that runs once for the fleet', () => {
       expect((await fleet.apply(release('v1', ONCE))).changes).toEqual([]);
       await fleet.apply(release('v3', ONCE));
       expect(runs).toEqual(['v2', 'v3']);
+    }));
+
+  test('is announced with a warning if it goes back behind a failed version', () =>
+    withRuns(ONCE, async (fleet, runs) => {
+      await fleet.apply(release(UNMIGRATED, ONCE));
+      await fleet.apply(release(UNMIGRATED, ONCE));
+      expect(fleet.warnings.join()).not.toContain('earlier version');
+      await fleet.apply(release('v1', ONCE));
+      expect([runs.at(-1), fleet.warnings.join()]).toEqual(['v1', expect.stringContaining('runs an earlier version of migrate')]);
+      await fleet.settled();
     }));
 
   test('runs to its end on the next host if its own is lost halfway', () =>

@@ -37,6 +37,8 @@ export class VirtualFleet {
   readonly world: VirtualWorld;
   readonly hosts: readonly Host[];
   readonly log: string[] = [];
+  /** The warnings of all plans. */
+  readonly warnings: string[] = [];
   onLine: ((line: string) => unknown) | undefined;
   /** Each version of `web` that has served. */
   readonly served: Set<string> = new Set();
@@ -75,7 +77,8 @@ export class VirtualFleet {
 
   /** The operation gets the options of a change of all hosts. */
   async run(operation: (options: ChangeOptions) => Promise<FleetOutcome>, on: Host = 'a'): Promise<ChangeResult> {
-    const outcome = await this.world.runOn(on, () => operation({ ...OPERATOR, fleet: this.hosts.length > 1 }));
+    const onPlanned = (_: unknown, warnings: readonly string[]): void => void this.warnings.push(...warnings);
+    const outcome = await this.world.runOn(on, () => operation({ ...OPERATOR, onPlanned, fleet: this.hosts.length > 1 }));
     if ('loop' in outcome) throw new Error(`it needs the loop: ${outcome.loop}`);
     return outcome;
   }

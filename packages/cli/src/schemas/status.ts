@@ -102,6 +102,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
     rows({
       ...DEPLOYED_RELEASE,
       leadsTo: v.optional(text('the target of the link, if that has changed')),
+      insteadOf: v.optional(text('the declared release, if the agent has gone back from it')),
       leadsToWithdrawn: v.optional(flag()),
     }),
   ),

@@ -4,6 +4,7 @@
 // Only settings that have once been ready are kept as a target. A declaration that never ran well is forgotten at the
 // next one, so that a roll-back after two mistakes in a row still ends at what worked.
 import { createHash } from 'node:crypto';
+import { attempt } from '@reknit/base';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
 import type { ProcessComponent } from './component.js';
@@ -24,6 +25,8 @@ interface Kept {
   readonly sound?: RunSettings;
   /** The declaration was undone: `sound` runs in its place until it changes again. */
   readonly isRolledBack?: true;
+  /** The target of the link in the declaration that was undone. Older versions recorded none. */
+  readonly undoneRelease?: string | undefined;
 }
 
 export interface ChangeHistoryOptions {
@@ -47,8 +50,9 @@ export class ChangeHistory {
     this.#options = options;
     const declared = digestOf(component);
     const kept = keptIn(readStateFile(disk, file));
-    if (kept?.declared === declared) {
+    if (kept?.declared === declared && !hasLinkMoved(kept, component)) {
       this.#kept = kept;
+      if (kept.isRolledBack && kept.undoneRelease !== component.release) attempt(() => this.rollBack());
       return;
     }
     const sound = kept?.sound === undefined ? {} : { sound: kept.sound };
@@ -72,14 +76,15 @@ export class ChangeHistory {
   }
 
   /**
-   * Returns the declaration as it would be run. A roll-back lasts until the command, the directory or the environment
-   * changes.
+   * Returns the declaration as it would be run. A roll-back lasts until the command, the directory, the target of its
+   * link or the environment changes.
    */
   inForce(component: ProcessComponent): ProcessComponent {
     const { isRolledBack, sound, declared } = this.#kept;
-    return isRolledBack === true && sound !== undefined && component.rollBack !== false && digestOf(component) === declared
-      ? { ...component, ...sound }
-      : component;
+    if (isRolledBack !== true || sound === undefined || component.rollBack === false) return component;
+    if (digestOf(component) !== declared || hasLinkMoved(this.#kept, component)) return component;
+    const { release: _, ...withoutRelease } = component;
+    return { ...(sound.cwd === component.cwd ? component : withoutRelease), ...sound };
   }
 
   /** The time of the last change of its settings or of a file that it was declared to read. */
@@ -130,7 +135,7 @@ export class ChangeHistory {
 
   /** Calling this again has no further effect. */
   rollBack(): void {
-    this.#write({ ...this.#kept, isRolledBack: true });
+    this.#write({ ...this.#kept, isRolledBack: true, undoneRelease: this.#component.release });
   }
 
   #write(kept: Kept): void {
@@ -138,6 +143,9 @@ export class ChangeHistory {
     this.#kept = kept;
   }
 }
+
+const hasLinkMoved = ({ undoneRelease }: Kept, { release }: ProcessComponent): boolean =>
+  undoneRelease !== undefined && undoneRelease !== release;
 
 const filesReadBy = ({ config, envFiles = [] }: ProcessComponent): readonly string[] => [...config, ...envFiles];
 

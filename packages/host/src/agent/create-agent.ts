@@ -27,6 +27,7 @@ import { FleetRollouts } from './desired/fleet-rollouts.js';
 import { knownNames, rememberLevel } from './desired/instance-names.js';
 import { versionOfJob } from './desired/job-versions.js';
 import { findObstacle } from './desired/obstacles.js';
+import { inForce } from './desired/releases.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
@@ -186,7 +187,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       ...othersOf(gossip),
       backup: backup.report(),
       dashboardUrl: dashboard?.url,
-      releases: specification.releases,
+      releases: specification.releases((declared) => inForce(declared, processDriver())),
     }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),
     stop: () => drivers.afterDown(agent.stop),

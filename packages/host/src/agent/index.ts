@@ -45,7 +45,7 @@ export { agentConfigPath, digestOfSource, writeConfigFile } from './desired/conf
 export type { FleetReply } from './desired/fleet-messages.js';
 export { componentsOfRevision, type Revision, readHistory, readReleases } from './desired/history.js';
 export { type InstanceName, type KnownNames, knownNames, type RememberedNames, rememberNames } from './desired/instance-names.js';
-export { type NamedRelease, nameOfRelease, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
+export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type ProcessComponent, subjectsOf, withReleases } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import {
   type AgentConfig,
   agentConfigPath,
@@ -31,6 +31,7 @@ import {
   secretPath,
 } from './layout.js';
 import { configuredPlacementFlags, type PlacementFlags } from './placement-flags.js';
+import { withStartReleases } from './restored-releases.js';
 import { areSameComponents } from './same-components.js';
 import { configuredStorageFlags } from './storage-flags.js';
 
@@ -72,7 +73,7 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
   const config = agentConfigOf(dataDir, layout, {
     backup: last?.backup,
     ...settings,
-    components: source?.outlived === undefined ? withReleases(components) : components,
+    components: source?.outlived === undefined ? withStartReleases(dataDir, components, last?.components ?? []) : components,
     storageFlags,
     placementFlags,
     keyspacePorts,

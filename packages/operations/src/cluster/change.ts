@@ -7,9 +7,11 @@ import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
 import { type Running, restartedInPlace, warningsOfDatabases } from './database-warnings.js';
 import { fileWarnings } from './file-warnings.js';
 import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
+import { queryAgent } from './query-agent.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { followRollout, type RolloutCallbacks } from './rollout-client.js';
 import { warningsOfMoves, warningsOfRestarts } from './rollout-warnings.js';
+import { warningsOfEarlierJobs } from './undone-job.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
 export interface ChangeOptions extends RolloutCallbacks {
@@ -51,11 +53,13 @@ export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOption
   if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
   const releases = plannedReleases(hosts, preview);
-  const risks = [...warningsOf(dataDir, preview), ...warnings, ...warningsOfWithdrawn(releases)];
+  const ofJobs = wanted.readsLinks ? warningsOfEarlierJobs(dataDir, preview) : [];
+  const risks = [...warningsOf(dataDir, preview), ...warnings, ...ofJobs, ...warningsOfWithdrawn(releases)];
   const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };
   const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
   const { revision, changes, rollout, subjects, shares } = begun;
   if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);
+  if (rollout === undefined && !dryRun && wanted.readsLinks) await refuseFailedRelease(dataDir);
   options.onPlanned?.({ dataDir, revision, changes, ...prepared }, changes.length === 0 ? [] : risks);
   return { ...(await follow(hosts, begun, options)), ...prepared };
 }
@@ -85,6 +89,17 @@ function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answe
     ...warningsOfRestarts(components, changes, subjects),
     ...warningsOfDatabases({ components, subjects }, restarted, 'refuse', restartedInPlace(dataDir, components)),
   ];
+}
+
+/** @throws OperationError if the engine of this host has gone back from a declared release */
+async function refuseFailedRelease(dataDir: string): Promise<void> {
+  const { answer } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
+  const running = answer?.releases?.find(({ insteadOf }) => insteadOf !== undefined);
+  if (running === undefined) return;
+  throw new OperationError(
+    `the declaration is unchanged, but ${running.component} runs release ${running.name}, because ${running.insteadOf} has failed`,
+    'let cwd lead to a release that works, and apply the file again',
+  );
 }
 
 /** The same file again must not look like a success while a program is given up. @throws OperationError */

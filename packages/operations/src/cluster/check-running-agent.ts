@@ -6,6 +6,7 @@ import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } fro
 import { changesKeyspacePorts } from './keyspace-ports.js';
 import type { Layout } from './layout.js';
 import { changesPlacementFlags } from './placement-flags.js';
+import { withDeclaredLinks } from './restored-releases.js';
 import { areSameComponents } from './same-components.js';
 import { changesStorageFlags } from './storage-flags.js';
 
@@ -39,7 +40,8 @@ export function checkRunningAgent(
     if (onOtherComponents !== 'attach') throw invalidError(cause, cure);
     tell(`${cause}; ${cure}`);
   }
-  if (components.length === 0 || areSameComponents(configuredComponents(dataDir), components)) return;
+  const configured = withDeclaredLinks(dataDir, configuredComponents(dataDir), components);
+  if (components.length === 0 || areSameComponents(configured, components)) return;
   if (onOtherComponents === 'attach')
     return tell('the running agent keeps its components; change them with  reknit apply -f FILE');
   throw invalidError(

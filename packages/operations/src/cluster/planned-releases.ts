@@ -13,7 +13,7 @@ export interface PlannedRelease {
   readonly withdrawn?: Withdrawal | undefined;
 }
 
-export function plannedReleases({ dataDir, own }: Hosts, { shares, changes }: Answer): readonly PlannedRelease[] {
+export function plannedReleases({ dataDir, own }: Hosts, { shares, changes, hosts }: Answer): readonly PlannedRelease[] {
   const known = readReleases(agentConfigPath(dataDir));
   const isChanged = ({ name }: ProcessComponent): boolean => changes.some(({ component }) => component === name);
   // This host remembers its own paths, so its share comes last.
@@ -22,6 +22,9 @@ export function plannedReleases({ dataDir, own }: Hosts, { shares, changes }: An
     .filter(isChanged);
   const next = withDeploy(known, { components, revision: 0, by: '', at: 0 });
   return releasesOf(components, next).map(({ component, name, path }) => {
+    // Another host may have gone back alone.
+    const returning = hosts.flatMap(({ returns = [] }) => returns).find((each) => each.component === component);
+    if (returning !== undefined) return returning;
     const earlier = known.filter((each) => each.component === component);
     const present = earlier.at(-1);
     const from = present && { name: nameOfRelease(present, next) ?? present.path, path: present.path, by: present.by };

@@ -13,6 +13,7 @@ import { pinned } from '@reknit/recovery/rollout';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { type ChangeOptions, type ChangeResult, change } from './change.js';
 import { componentsIn, type Hosts, hostsFor, type Share, sharedIn, withUnknownHosts } from './changed-hosts.js';
+import { withCommonVersions } from './common-versions.js';
 import type { Running } from './database-warnings.js';
 import { deploymentIn, nearestDirectory } from './deployment.js';
 import { hostsOf, onPresentHosts } from './present-hosts.js';
@@ -96,10 +97,13 @@ type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: reado
 
 /** What the hosts ran before a revision counts too, because they may have got that one by one. */
 function earlierRevisions({ dataDir, own: host, isFleet }: Pick<Hosts, 'dataDir' | 'own' | 'isFleet'>): readonly Earlier[] {
-  return readHistory(agentConfigPath(dataDir)).flatMap(({ revision, outcome, components, fleet }) => {
+  const history = readHistory(agentConfigPath(dataDir));
+  const states = history.flatMap(({ revision, outcome, components, fleet }) => {
     const { shares, before } = (isFleet ? fleet : { shares: [{ host, components, pages: [] }] }) ?? {};
     return [...(before ? [{ ...before, outcome: 'applied' as const }] : []), ...(shares ? [{ revision, outcome, shares }] : [])];
   });
+  const seen = history.flatMap(({ components }) => components);
+  return isFleet ? withCommonVersions(states, seen) : states;
 }
 
 /** An earlier version of a job, a migration for example, would not undo what the later one has done, so jobs stay as they are. */

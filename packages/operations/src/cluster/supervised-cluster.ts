@@ -20,7 +20,14 @@ import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
-import { type AgentSettings, configuredSecret, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
+import {
+  type AgentSettings,
+  configuredComponents,
+  configuredSecret,
+  readAgentConfig,
+  specOf,
+  writeAgentConfig,
+} from './agent-config.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
@@ -46,6 +53,7 @@ import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 import { requireLinux } from './require-linux.js';
+import { notesOfKeptReleases } from './restored-releases.js';
 import { failureOf, waitingFor } from './start-failures.js';
 
 export interface ClusterCallbacks {
@@ -170,6 +178,7 @@ export class SupervisedCluster {
       else if (isPerHost(layout) || movesToTls || layout.store !== undefined) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else checkRunningAgent(dataDir, { ...settings, layout }, watcher.onNote);
+    for (const note of notesOfKeptReleases(dataDir, configuredComponents(dataDir))) watcher.onNote(note);
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);

@@ -16,6 +16,7 @@ export const describeRootCause = ({ summary, confidence }: RootCause): string =>
 
 export const DISK_IS_FULL = 'disk full';
 export const JOB_NOT_RETRIED = 'a changed job is not retried; correct it, and apply the file again';
+export const JOB_ADVICE: string = `${JOB_NOT_RETRIED}, or apply the previous version, which then runs again`;
 
 /** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
 const commandAfter = (reason: string, subject: string): string =>

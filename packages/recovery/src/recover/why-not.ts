@@ -8,7 +8,7 @@ import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { computes } from '../faults/shared/silence.js';
-import { DISK_IS_FULL, JOB_NOT_RETRIED } from '../incidents/advice.js';
+import { DISK_IS_FULL, JOB_ADVICE } from '../incidents/advice.js';
 import type { Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
 import type { Action, DataLoss, Policy } from './actions.js';
@@ -413,7 +413,7 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   if (action === 'restart' && policy.restart === 'never')
     return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
   if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
-    return [...repairs, { kind: 'repair-budget', text: JOB_NOT_RETRIED, next }];
+    return [...repairs, { kind: 'repair-budget', text: JOB_ADVICE, next }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a stable run is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];

@@ -14,7 +14,7 @@ export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './exe
 export { reportingExits } from './exits.js';
 export { FleetController, type KnownHost } from './fleet/controller.js';
 export { FleetFollower } from './fleet/follower.js';
-export type { FleetAnswer, FleetRequest, HostAnswers, HostOrder, WantedShare } from './fleet/protocol.js';
+export type { FleetAnswer, FleetRequest, HostAnswers, HostOrder, WantedShare, WithdrawnRelease } from './fleet/protocol.js';
 export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
 export {

@@ -15,6 +15,7 @@ import {
   type RolloutRecord,
   type Step,
 } from './record.js';
+import { isRollback } from './releases.js';
 import { restraintOn } from './restraint.js';
 
 interface Plan {
@@ -29,6 +30,8 @@ interface Remains {
   readonly leftOver?: readonly Step[] | undefined;
   /** They get no requests, so they count as instances that do not serve. */
   readonly drained?: readonly string[] | undefined;
+  /** A rollback leaves a job as an undone deploy has left it. */
+  readonly sparesJobs?: boolean;
 }
 
 /** @param scope `declaration` leaves out what `config` files and env files contain */
@@ -37,16 +40,17 @@ export function plan(
   before: Declaration,
   after: Declaration,
   scope: ApplyRequest['scope'] | 'declaration',
-  { leftOver = [], drained = [] }: Remains = {},
+  { leftOver = [], drained = [], sparesJobs = false }: Remains = {},
 ): Plan {
   const { subjects } = view.status();
   const isUnchanged = isSame(view.rules, before, after);
   // An instance that has moved to another host needs no update, whatever it last ran here.
   const isLeftAlone = ({ subject }: InstanceDrift): boolean =>
     scope === 'instances' || (isUnchanged && subjects.some((each) => each.subject === subject && each.state === 'elsewhere'));
+  const isSpared = (subject: string): boolean => sparesJobs && subjects.some((each) => each.spentJob && each.subject === subject);
   // The last run of such a job differs from its declaration until the next release.
   const isPassed = ({ subject, component }: InstanceDrift): boolean => {
-    if (!subjects.some((each) => each.isPassedJob && each.subject === subject)) return false;
+    if (!isSpared(subject) && !subjects.some((each) => each.isPassedJob && each.subject === subject)) return false;
     const [old, next] = [before, after].map(({ components }) => components.find(({ name }) => name === component));
     return old !== undefined && next !== undefined && view.rules.changedFields(old, next).every(({ cost }) => cost === 'refresh');
   };
@@ -65,8 +69,9 @@ export function plan(
   const interrupted = leftOver[0]?.subject;
   const primaries = new Set(subjects.filter(({ isPrimary }) => isPrimary).map(({ subject }) => subject));
   const situation = { primaries, before: before.components, after: after.components, changes, drift, interrupted, unverified };
+  const ofHosts = (view.fleet?.changes ?? []).filter((each) => each.kind !== 'restarted' || !each.subjects.some(isSpared));
   return {
-    changes: withChangesOfHosts(changes, view.fleet?.changes ?? []),
+    changes: withChangesOfHosts(changes, ofHosts),
     drift,
     steps: planSteps(view.rules, { ...situation, unwell: new Set(unwell.map(({ subject }) => subject)) }),
   };
@@ -161,7 +166,8 @@ export function admit(
   const active = isUnderWay(latest) ? latest : undefined;
   const leftOver = active?.steps?.filter(({ outcome }) => outcome === undefined);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
-  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, { leftOver, ...inherited });
+  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by }) };
+  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, remains);
   if (active !== undefined && !dryRun) {
     const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
     const response = unlessReplaced(view, active, { isNew, canReplace: scope !== 'instances' && !isBusy });

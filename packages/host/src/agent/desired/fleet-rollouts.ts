@@ -60,6 +60,7 @@ export class FleetRollouts {
     this.#follower = new FleetFollower({
       ...{ clock: runtime.clock, host, dataDir, rollouts, journal: specification, driver: processDriver },
       status: () => engine.status(),
+      returnsOf: (given: Declaration) => specification.returnsOf(given.components),
       withReleases: (given: Declaration) => ({ ...given, components: withReleases(given.components) }),
     });
     this.#controller = new FleetController({

@@ -4,7 +4,7 @@ import { realpathSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { DeployedRelease } from '@reknit/recovery';
-import type { Progress, Rollout, RolloutJournal, RolloutRecord } from '@reknit/recovery/rollout';
+import type { Progress, Rollout, RolloutJournal, RolloutRecord, WithdrawnRelease } from '@reknit/recovery/rollout';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
@@ -25,8 +25,12 @@ export interface RolloutReport extends Progress {
   readonly ofFleet?: Rollout;
 }
 
-/** `leadsTo` is the present target of its link, if that has changed. */
-export type CurrentRelease = NamedRelease & { readonly leadsTo?: string | undefined; readonly leadsToWithdrawn?: true };
+/** `leadsTo` is the present target of its link, if that has changed. `insteadOf` names the declared release, if that has failed. */
+export type CurrentRelease = NamedRelease & {
+  readonly leadsTo?: string | undefined;
+  readonly leadsToWithdrawn?: true;
+  readonly insteadOf?: string;
+};
 
 const sharesIn = ({ fleet }: RolloutRecord): string => (fleet?.declaration.shares ?? []).map(({ id }) => id).join();
 
@@ -66,16 +70,30 @@ export class Specification implements RolloutJournal {
     return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...this.#progress };
   }
 
-  /** The releases that this host declares, and those of the components that run only on others. */
-  get releases(): readonly CurrentRelease[] {
+  /** The releases that this host runs, and those of the components that run only on others. */
+  releases(inForce: (declared: ProcessComponent) => ProcessComponent): readonly CurrentRelease[] {
     // The agent's configuration has checked each share.
     const ofFleet = (this.record.fleet?.declaration.shares ?? []).flatMap(({ components }) => components) as ProcessComponent[];
-    return releasesOf([...ofFleet, ...this.declaration.components], this.#releases).map((release) => {
-      const { link, path } = release;
+    const { components } = this.declaration;
+    const declared = releasesOf(components, this.#releases);
+    return releasesOf([...ofFleet, ...components.map(inForce)], this.#releases).map((release) => {
+      const { component, link, path } = release;
+      const failed = declared.find((each) => each.component === component && each.path !== path);
+      if (failed !== undefined) return { ...release, insteadOf: failed.name };
       const target = link && attempt(() => realpathSync(link));
       if (target === path) return release;
       const isWithdrawn = this.#releases.some((each) => each.path === target && each.withdrawn !== undefined);
       return { ...release, leadsTo: target, ...(isWithdrawn && { leadsToWithdrawn: true }) };
+    });
+  }
+
+  /** Returns the withdrawn releases to which these components would return this host. */
+  returnsOf(components: readonly ProcessComponent[]): readonly WithdrawnRelease[] {
+    return releasesOf(components, this.#releases).flatMap(({ component, name, path, withdrawn }) => {
+      const from = releasesOf(this.declaration.components, this.#releases).find((each) => each.component === component);
+      return withdrawn
+        ? { component, name, path, withdrawn, from: from && { name: from.name, path: from.path, by: from.by } }
+        : [];
     });
   }
 

@@ -6,7 +6,7 @@ import type { Examination } from '../../causes/root-cause.js';
 import type { ExitStatus } from '../../detect/facts.js';
 import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
-import { describeRootCause, JOB_NOT_RETRIED } from '../../incidents/advice.js';
+import { describeRootCause, JOB_ADVICE, JOB_NOT_RETRIED } from '../../incidents/advice.js';
 import {
   type Amendment,
   amend,
@@ -319,7 +319,7 @@ export function escalate(step: Step, cause: string): void {
   const { incident } = step;
   // The command that a page or a record advises follows from this text.
   const isRepeatedJob = step.policy.oneShot === true && step.view.hostView(step.state, step.memory).isRepeatedJob === true;
-  const reason = isRepeatedJob && !cause.includes(JOB_NOT_RETRIED) ? `${cause}; ${JOB_NOT_RETRIED}` : cause;
+  const reason = isRepeatedJob && !cause.includes(JOB_NOT_RETRIED) ? `${cause}; ${JOB_ADVICE}` : cause;
   step.emit({ kind: 'page', incident, text: reason, turn: `${incident.attempt}` });
   close(step, { kind: 'escalated', at: step.now, reason }, `escalated to a human: ${reason}`);
 }

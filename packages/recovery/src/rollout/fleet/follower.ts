@@ -25,6 +25,7 @@ interface FleetFollowerOptions {
   driver(): RolloutDriver;
   /** Records where the links in `cwd` point on this machine now. */
   withReleases(declaration: Declaration): Declaration;
+  returnsOf?(declaration: Declaration): HostSurvey['returns'];
 }
 
 /** A controller that has been deposed leaves no call behind for longer than this. */
@@ -74,6 +75,7 @@ export class FleetFollower {
     return {
       ...{ host, dataDir, revision, isFollowing, target, subjects, backAgoMs, isAttempting, finished },
       ...checked,
+      returns: check && this.#options.returnsOf?.(target),
       stamp: fleet?.stamp ?? NO_STAMP,
       newer: fleet !== undefined && compareStamps(fleet.stamp, stamp) > 0 ? fleet : undefined,
       busyWith: isUnderWay(rollout) && !isFollowing ? ownKind : undefined,

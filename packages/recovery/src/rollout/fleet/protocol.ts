@@ -21,7 +21,7 @@ export type FleetRequest = FleetApply | Extract<Input, { readonly kind: 'restart
 
 export interface FleetAnswer extends Omit<ApplyAnswer, 'newPorts'> {
   /** The hosts that have answered. */
-  readonly hosts: readonly Pick<HostSurvey, 'host' | 'dataDir' | 'revision' | 'changes'>[];
+  readonly hosts: readonly Pick<HostSurvey, 'host' | 'dataDir' | 'revision' | 'changes' | 'returns'>[];
   /** The hosts that do not answer, or cannot take the revision. */
   readonly behind: readonly { readonly host: string; readonly reason: string }[];
   /** What each host is to run, as far as that is known. After `apply` it is what was asked for. */
@@ -60,6 +60,15 @@ export interface HostAnswers {
   readonly progress: object;
 }
 
+export interface WithdrawnRelease {
+  readonly component: string;
+  readonly name: string;
+  readonly path: string;
+  /** The release that the host runs now. */
+  readonly from: { readonly name: string; readonly path: string; readonly by: string } | undefined;
+  readonly withdrawn: { readonly by?: string | undefined; readonly at: number };
+}
+
 export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly host: string;
   readonly dataDir: string;
@@ -79,6 +88,8 @@ export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly drift: readonly InstanceDrift[];
   readonly changes: readonly Change[];
   readonly refusal?: string | undefined;
+  /** The releases in `target` that this host has withdrawn. Older agents name none. */
+  readonly returns?: readonly WithdrawnRelease[] | undefined;
   readonly subjects: readonly SubjectStatus[];
   readonly restraints: Restraints;
   readonly drained: readonly string[];
