@@ -49,7 +49,7 @@ test('a thread that dies costs the task that killed it, and no other', async () 
   // Too large to be compiled: that is noticed only where it is tried.
   const deadly = '[a-c]x'.repeat(500_000);
   const [died, read, other] = await Promise.all([tryOn(deadly, 'a'), reader.read(), tryOn('b', 'b')]);
-  expect(died).toMatch(/ended: .*too large/);
+  expect(died).toMatch(/exited: .*too large/);
   expect([read.matched, other]).toEqual([1, 'matches']);
   reader.close();
 });
