@@ -67,6 +67,7 @@ describe('a suite in CI', () => {
     expect(sum(0)).toEqual({
       status: 0,
       lines: [
+        'first failure in flaky-rejection.test.mjs: an unhandled error: nobody waits for it',
         'first failure in flaky-test.test.mjs: passes when it is repeated: once',
         'flaky: flaky-process.test.mjs',
         'flaky: flaky-rejection.test.mjs',
