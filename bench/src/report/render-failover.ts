@@ -26,7 +26,7 @@ export function renderFailover(result: FailoverResult): string {
       : `The measured sites kept the processors up to ${whole(100 * busyShare)} % busy on average.`;
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
-    `${load} Other work lengthens the pauses, the short ones most.`,
+    load,
     pauseTable(result, 'postgres'),
     pauseTable(result, 'redis'),
     proxyTable(result),
@@ -42,24 +42,28 @@ function pauseTable({ series }: FailoverResult, database: Contender['database'])
       series.find((each) => each.database === database && each.system === system && each.fault === fault)?.pausesMs ?? [];
     const cell = (pauses: readonly number[]): string =>
       pauses.length === 0 ? '' : `${seconds(median(pauses))} / ${seconds(Math.max(...pauses))} (${pauses.length})`;
-    const ours = pausesOf('reknit');
-    const beside = (theirs: readonly number[]): string[] => [
+    const beside = (ours: readonly number[], theirs: readonly number[]): string[] => [
+      cell(ours),
       cell(theirs),
       ours.length === 0 || theirs.length === 0 ? '' : fixed(median(ours) / median(theirs), 2),
     ];
-    return [ROWS[fault], cell(ours), ...beside(pausesOf('default')), ...beside(pausesOf('fastest'))];
+    return [
+      ROWS[fault],
+      ...beside(pausesOf('reknit'), pausesOf('default')),
+      ...beside(pausesOf('reknit-fastest'), pausesOf('fastest')),
+    ];
   });
-  return table([title, 'Reknit', `${peer}, default`, 'ratio', `${peer}, fastest`, 'ratio'], rows);
+  return table([title, 'Reknit', `${peer}, default`, 'ratio', 'Reknit, lease 3 s', `${peer}, fastest`, 'ratio'], rows);
 }
 
 function proxyTable({ proxy }: FailoverResult): string {
   const rows = [...new Set(proxy.map(({ load }) => load))].map((load) => {
     const samples = proxy.filter((sample) => sample.load === load);
-    const [direct, proxied] = [medianBy(samples, 'direct'), medianBy(samples, 'proxied')];
-    return [load, whole(direct), whole(proxied), fixed(proxied / direct, 2)];
+    const [proxied, haproxy] = [medianBy(samples, 'proxied'), medianBy(samples, 'haproxy')];
+    return [load, whole(medianBy(samples, 'direct')), whole(proxied), whole(haproxy), fixed(proxied / haproxy, 2)];
   });
   return table(
-    [`pgbench, transactions per second, ${proxy.length / rows.length} rounds`, 'direct', 'through the proxy', 'ratio'],
+    [`pgbench, transactions per second, ${proxy.length / rows.length} rounds`, 'direct', "Reknit's proxy", 'HAProxy', 'ratio'],
     rows,
   );
 }

@@ -267,7 +267,7 @@ export type FailoverFault = (typeof FAILOVER_FAULTS)[number];
 /** Reknit, or the database's peer (Patroni or Sentinel) with these settings. */
 export interface Contender {
   readonly database: 'postgres' | 'redis';
-  readonly system: 'reknit' | 'default' | 'fastest';
+  readonly system: 'reknit' | 'reknit-fastest' | 'default' | 'fastest';
 }
 
 /** The pauses of one contender after one kind of fault. */
@@ -281,6 +281,7 @@ export interface ProxySample {
   readonly load: string;
   readonly direct: number;
   readonly proxied: number;
+  readonly haproxy: number;
 }
 
 export interface FailoverResult extends Run {

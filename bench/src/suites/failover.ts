@@ -27,11 +27,12 @@ interface Sites {
  * The sites for each database. A fault and the return of redundancy take from 15 s with Reknit to 55 s with Sentinel's defaults.
  * More sites would measure the wait for a processor, and so would all contenders at once.
  */
-const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, default: 4, fastest: 3 };
+const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, 'reknit-fastest': 1, default: 4, fastest: 3 };
+const LEASE_MS: Readonly<Partial<Record<Contender['system'], number>>> = { reknit: 10_000, 'reknit-fastest': 3000 };
 const PROXY_RUN = { rounds: 3, seconds: 3 };
 /** A contender whose sites fail this often is given up. */
 const FAILURES_MAX = 3;
-const WAVES: readonly (readonly Contender[])[] = (['reknit', 'fastest', 'default'] as const).map((system) =>
+const WAVES: readonly (readonly Contender[])[] = (['reknit', 'reknit-fastest', 'fastest', 'default'] as const).map((system) =>
   (['postgres', 'redis'] as const).map((database) => ({ database, system })),
 );
 
@@ -41,7 +42,12 @@ interface Run {
 }
 
 export async function measureFailovers(options: Common): Promise<Body<'failover'>> {
-  const programs = [versionOf('PostgreSQL', 'pgbench'), versionOf('Patroni', 'patroni'), versionOf('Redis', 'redis-sentinel')];
+  const programs = [
+    versionOf('PostgreSQL', 'pgbench'),
+    versionOf('Patroni', 'patroni'),
+    versionOf('Redis', 'redis-sentinel'),
+    versionOf('HAProxy', '/usr/sbin/haproxy', '-v'),
+  ];
   // The databases run as their own users.
   chmodSync(options.directory, 0o755);
   const module = await import(new URL('../../../scripts/failover-sites.mjs', import.meta.url).href);
@@ -49,8 +55,14 @@ export async function measureFailovers(options: Common): Promise<Body<'failover'
   try {
     const program = await sites.bundleReknit('with fencing');
     const open = ({ database, system }: Contender, hasProxy: boolean): Promise<Site> => {
-      const reknit = { program, mode: database === 'postgres' ? 'sync' : 'async', store: 'etcd', hasProxy };
-      return sites.open({ database, system: system === 'reknit' ? reknit : system }, options.directory);
+      const reknit = {
+        program,
+        mode: database === 'postgres' ? 'sync' : 'async',
+        store: 'etcd',
+        hasProxy,
+        leaseMs: LEASE_MS[system],
+      };
+      return sites.open({ database, system: system in LEASE_MS ? reknit : system }, options.directory);
     };
     const runs: Run[] = [];
     let busyShare = 0;
@@ -85,7 +97,7 @@ async function runContender(
   { rounds, report }: Common,
 ): Promise<Run> {
   const { database, system } = contender;
-  const hasStore = database === 'postgres' || system === 'reknit';
+  const hasStore = database === 'postgres' || system in LEASE_MS;
   const faults = FAILOVER_FAULTS.filter((fault) => fault !== 'store' || hasStore);
   const pauses = new Map(faults.map((fault): [FailoverFault, number[]] => [fault, []]));
   const queue = Array.from({ length: rounds }, () => faults).flat();
@@ -115,10 +127,10 @@ async function runContender(
   return { series: [...pauses].map(([fault, pausesMs]) => ({ ...contender, fault, pausesMs })), failures };
 }
 
-function versionOf(name: string, program: string): string {
+function versionOf(name: string, program: string, flag: string = '--version'): string {
   try {
-    return `${name} ${/\d+(\.\d+)+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))![0]}`;
+    return `${name} ${/\d+(\.\d+)+/.exec(execFileSync(program, [flag], { encoding: 'utf8' }))![0]}`;
   } catch {
-    throw new Error(`${program} is missing: apt-get install postgresql patroni etcd-server redis-server redis-sentinel`);
+    throw new Error(`${program} is missing: apt-get install postgresql patroni etcd-server redis-server redis-sentinel haproxy`);
   }
 }
