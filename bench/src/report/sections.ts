@@ -42,7 +42,7 @@ export interface Section<R> {
 export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   put: {
     title: 'How many writes are accepted?',
-    how: 'Keys of 16 bytes and values of 256 bytes go to the leader, and every write is synced.',
+    how: 'Keys of 16 bytes and values of 256 bytes go to the leader, and every write is synced. A single writer waits for the syncs, and for about seven wake-ups of each member.',
     unit: 'per second',
     figures: rateFigures,
     render: renderThroughput,
