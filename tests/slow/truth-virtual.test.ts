@@ -83,8 +83,10 @@ test.each([12, 85, 128])('the walk of seed %i is reported truly', async (seed) =
 });
 
 test.each([
+  [247, 'an outage is paged once, although the plans that have reported it change'],
   [277, 'a rollout spares the last instance that serves, beside one that has just begun to hang'],
   [306, 'a repaired member starts again after its host is lost during the verification'],
+  [310, 'a keyspace is not called down on the word of a member that is just back from a cut'],
   [375, 'a full member is not called ok while its agent is away'],
 ])('seed %i: %s', async (seed) => {
   await expectTruth(drawPlan(seed, 100_000, 'virtual'));

@@ -117,12 +117,29 @@ async function askMembers(cluster: FoundCluster, patience: number): Promise<Memb
   ]);
   // Without a quorum the question about the shards only waits for its time-out. Closing the client ends it.
   if (!answers.some(isLed)) client.close();
-  const shards = await asked;
+  const first = await asked;
   client.close();
+  const shards = await confirmShards(first, answers, cluster, patience * SHARDS_TIMEOUT_MS);
   if (shards.failure === undefined) return { answers, configuration, shards };
   const answering = answers.filter(({ role }) => role !== 'unreachable').map(({ endpoint }) => endpoint);
   const keyspaces = (await keyspacesKnownAt(cluster, answering)).map((name) => ({ name }));
   return { answers, configuration, shards: { ...shards, keyspaces } };
+}
+
+/** A member that is just back from a cut misses the shards of others. If one that it misses has a leader, that one is asked too. */
+async function confirmShards(
+  first: ShardsReport,
+  answers: readonly MemberView[],
+  cluster: FoundCluster,
+  timeoutMs: number,
+): Promise<ShardsReport> {
+  const missed = first.keyspaces.flatMap(({ down = [], unavailable = [] }) => (down.length === 0 ? [] : unavailable));
+  const witness = answers.find((member) => isLed(member) && missed.includes(member.name));
+  if (witness === undefined) return first;
+  const client = connectTo({ ...cluster, endpoints: [witness.endpoint] });
+  const second = await askShards(client, timeoutMs);
+  client.close();
+  return second.failure === undefined ? second : first;
 }
 
 const CONFIGURATION_TIMEOUT_MS = 1500;

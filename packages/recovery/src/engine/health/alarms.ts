@@ -238,7 +238,9 @@ export class Alarms {
   #scopeOfUnheld(page: Page): PageScope {
     const { host } = this.#options;
     const conditions = deriveConditions(this.#options.evidence());
-    if (!this.#isCovered(page, this.#open, conditions)) return pageScope(scopeOf(host, page.subject, conditions));
+    // Pages that were sent together cover each other, so their successors would all drop the outage.
+    const hasReported = this.#open.some(({ incident, isOutage }) => incident === page.incident && isOutage);
+    if (hasReported || !this.#isCovered(page, this.#open, conditions)) return pageScope(scopeOf(host, page.subject, conditions));
     return { conditions: [conditionIdOf(host, page.subject) ?? []].flat() };
   }
 
