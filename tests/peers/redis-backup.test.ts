@@ -60,6 +60,23 @@ test('a snapshot from a replica is verified elsewhere, and takes the place of ne
   expect(leftovers()).toEqual(['mine']);
 });
 
+test('a server without persistence loads the restored data again if it is killed before its promotion', async () => {
+  const [a] = await redisInstances({ appendonly: false, save: '' });
+  await a.found();
+  await a.send('SET', 'kept', 'backed up');
+  const backup = backupOf(a);
+  await backup.prepare(call());
+  await backup.backUp(FROM_PRIMARY, call());
+  const { dataset } = await backup.restore({ target: { generation: 7 } }, call());
+  await a.stop();
+  await a.driver.installRestored!(dataset, call());
+  await a.start();
+  await a.stop();
+  expect(await a.start()).toMatchObject({ dataset, isVolatile: true });
+  await a.promote();
+  expect(await a.send('GET', 'kept')).toBe('backed up');
+});
+
 test('a server at maxmemory is backed up to S3, and only what precedes the verified snapshot expires', async () => {
   const [[a], s3] = await Promise.all([redisInstances({ 'repl-diskless-sync': false, databases: 32 }), S3Mock.start()]);
   await a.found();

@@ -64,6 +64,8 @@ export class Database {
   /** It has started as a primary, and admits no client yet. */
   #isClosed = false;
   #isRestored = false;
+  /** A restore installs a snapshot on the disk, also without persistence. The model keeps it until the promotion. */
+  #hasSnapshot = false;
   #readyAt = 0;
 
   constructor(world: FailoverWorld, name: string, kind: DatabaseKind) {
@@ -119,8 +121,8 @@ export class Database {
     if (this.kind === 'durable') return;
     this.#history = undefined;
     this.#incarnation = undefined;
-    this.#isRestored = this.kind === 'restoring' && this.data === 'present';
-    if (this.kind === 'volatile') this.wipe();
+    this.#isRestored = this.data === 'present';
+    if (this.kind === 'volatile' && !this.#hasSnapshot) this.wipe();
   }
 
   wipe(): void {
@@ -128,6 +130,7 @@ export class Database {
     this.#history = undefined;
     this.#incarnation = undefined;
     this.#isRestored = false;
+    this.#hasSnapshot = false;
     this.#isCleanlyStopped = false;
   }
 
@@ -152,6 +155,7 @@ export class Database {
     this.setAside();
     this.initialize();
     this.staged.delete(dataset);
+    this.#hasSnapshot = true;
     Object.assign(this, { dataset, log: [...log] });
   }
 
@@ -189,6 +193,7 @@ export class Database {
     if (this.isPrimary) return;
     if (!this.#isClosed) [this.#forkedFrom, this.#history] = [this.position, this.#newId()];
     this.#isClosed = false;
+    this.#hasSnapshot = false;
     Object.assign(this, { isPrimary: true, upstream: undefined, isStreaming: false, data: 'present' });
   }
 

@@ -109,6 +109,15 @@ export const RESTORE_SCENARIOS = {
     await site.world.run(15_000);
     await restores(site, third(site), 20_000);
   }),
+  'a restore without persistence survives a kill of its server before the promotion': scenario(VOLATILE, async (site) => {
+    const { database } = site.primary;
+    const dataset = site.restore(site.primary);
+    const isLoading = () => database.dataset === dataset && database.process !== undefined;
+    demand((await site.world.runUntil(isLoading, 10_000)) && !database.isPrimary, 'the server starts on the restored data');
+    database.end('killed');
+    await site.settle();
+    demand(allHave(site, dataset) && site.approvals === 0, 'the restore is completed');
+  }),
   'a restore needs no primary': scenario(VOLATILE, async (site) => {
     for (const { database } of site.hosts) database.end('killed');
     await site.world.run(10_000);

@@ -7,16 +7,21 @@ test.each(Object.entries(SCENARIOS))('%s', async (_, run) => {
   await expect(run(1)).resolves.toBeUndefined();
 });
 
-test('random faults never give two primaries or an undeclared loss, and the database becomes whole again', async () => {
-  let promotions = 0;
-  const seeds = searchSize({ short: 14, long: 1400 });
-  for (let seed = 0; seed < seeds; seed++) {
-    const { violations, log, epochs } = await runFailover(seed);
-    expect(violations, `seed ${seed}:\n${log.slice(-40).join('\n')}`).toEqual([]);
-    promotions += epochs - 1;
-  }
-  expect(promotions).toBeGreaterThan(seeds);
-}, 3_600_000);
+/** This many seeds in a row cover each kind of database with both leases. */
+const BATCH = 14;
+
+test.each(Array.from({ length: searchSize({ short: 1, long: 100 }) }, (_, at) => at * BATCH))(
+  'random faults never give two primaries or an undeclared loss, and the database becomes whole again (from seed %i)',
+  async (first) => {
+    let promotions = 0;
+    for (let seed = first; seed < first + BATCH; seed++) {
+      const { violations, log, epochs } = await runFailover(seed);
+      expect.soft(violations, `seed ${seed}:\n${log.slice(-40).join('\n')}`).toEqual([]);
+      promotions += epochs - 1;
+    }
+    expect(promotions).toBeGreaterThan(BATCH);
+  },
+);
 
 test('a seed gives the same run twice', async () => {
   expect(await runFailover(3, 30_000)).toEqual(await runFailover(3, 30_000));
