@@ -38,7 +38,7 @@ test('a lock whose holder has died under a long lease goes to who waits for it, 
     plan: { blastRadius: `jobs/nightly goes from lease ${holder.lease.toString(16)} to the next of 1` },
   });
   const { id, phase } = incident()!;
-  expect(bench.run('approve', id, '--plan', (phase as { fingerprint: string }).fingerprint).output).toMatch(/mended, verified/);
+  expect(bench.run('approve', id, '--plan', (phase as { fingerprint: string }).fingerprint).output).toMatch(/repaired, verified/);
   const { kvs } = await client.kv.range({ key: 'jobs/', prefix: true });
   expect(kvs.map(({ key }) => utf8Decode(key))).toEqual([waiter.key]);
   client.close();
