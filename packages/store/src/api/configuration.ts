@@ -71,8 +71,11 @@ function isMet({ plan, members }: Configuration): boolean {
   return needed === undefined || members.some(({ id, incarnation }) => id === needed && incarnation !== undefined);
 }
 
-/** Lists the members that the pre-flight of `_system` waits for. Only its leader knows them. */
-function missing(member: ApiMember, { plan, members }: Configuration): readonly string[] {
+/** Lists what the plan waits for: a shard, or the members in the pre-flight of `_system`, which only its leader knows. */
+function missing(member: ApiMember, configuration: Configuration): readonly string[] {
+  const { plan, members } = configuration;
+  const need = member.reconfiguration.whyNeeded(configuration);
+  if (need !== undefined) return [need.message.replace('reknit: ', '')];
   const preflight = member.group('_system')?.status.preflight;
   if (preflight === undefined || !concerns(plan, preflight.stage.plan)) return [];
   return preflight.missing.map(({ id, why }) => `${members.find((each) => each.id === id)?.name || id} ${why}`);

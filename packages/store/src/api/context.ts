@@ -29,7 +29,7 @@ export interface ApiMember {
   readonly authEnabled: boolean;
   readonly groups: Iterable<Group>;
   readonly slices: Slices;
-  readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants'>;
+  readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants' | 'whyNeeded'>;
   readonly scrubber: Pick<DamageReports, 'note'>;
   readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;
   readonly housekeeping: Pick<Housekeeping, 'defragment' | 'defragmenting' | 'holdsClients'>;

@@ -19,6 +19,10 @@ export function newcomer({ change }: Plan): NodeId | undefined {
   }
 }
 
+/** Returns the member that loses its vote. */
+export const leaver = ({ change }: Plan): NodeId | undefined =>
+  change.kind === 'remove' || change.kind === 'replace' ? change.member : undefined;
+
 export const voterIds = (members: readonly MemberRecord[]): readonly NodeId[] =>
   members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 

@@ -10,12 +10,13 @@ import type { Group } from '../group/group.js';
 import { mostUpToDate } from '../group/leadership.js';
 import { KEYSPACES, type KeyspaceName } from '../options.js';
 import type { ReportOf } from '../shards/placement.js';
+import { removalFailure } from '../shards/table-changes.js';
 import { ChangeRequests, type ChangeWaiter } from './change-requests.js';
 import { closed, closedUnchanged, type Request, resumed, stopping } from './changes.js';
 import { learnersOf } from './epoch-at-start.js';
 import { groupRecordOf } from './group-record.js';
 import { LearnerProgress } from './learner-progress.js';
-import { aimOf, newcomer } from './plans.js';
+import { aimOf, leaver, newcomer } from './plans.js';
 import type { Configuration, Plan } from './record.js';
 import { risesTo, type UpgradeParticipant } from './upgrade.js';
 
@@ -47,6 +48,8 @@ export class Reconfiguration {
   #proposing = false;
   /** The groups whose next epoch has answered a read, which proves that a majority has begun it and decided an entry (rule S9). */
   readonly #proven = new Set<string>();
+  /** The plan whose leaving member has been reachable. A restart of that member must not let the plan pass a shard's need of it. */
+  #reachedIn: string | undefined;
 
   constructor(host: ReconfigurationHost) {
     this.#host = host;
@@ -93,6 +96,13 @@ export class Reconfiguration {
     ];
   }
 
+  /** Returns why a shard needs the member that the plan removes. That can arise long after the request was checked. */
+  whyNeeded(configuration: Configuration): Failure | undefined {
+    const { plan } = configuration;
+    const member = plan?.phase === 'catching-up' && plan.id === this.#reachedIn ? leaver(plan) : undefined;
+    return member && removalFailure(configuration, member, (node) => node === member || this.#host.reaches(node));
+  }
+
   onProgress(from: NodeId, reader: ByteReader): void {
     this.#progress.onReport(from, reader);
   }
@@ -120,6 +130,8 @@ export class Reconfiguration {
     const configuration = this.applied;
     const plan = configuration?.plan;
     if (configuration === undefined || plan === undefined) return this.#cancelPreparations();
+    const leaving = leaver(plan);
+    if (leaving !== undefined && this.#host.reaches(leaving)) this.#reachedIn = plan.id;
     let turn = plan.phase === 'stopping';
     for (const keyspace of ORDER) {
       const group = this.#host.group(keyspace);
@@ -181,7 +193,7 @@ export class Reconfiguration {
   /** A plan only moves forward: from catching up to stopping, and from there to its end. */
   #advance(configuration: Configuration, plan: Plan): void {
     if (plan.phase === 'catching-up') {
-      if (this.#mayStop(configuration, plan)) this.#step(plan, stopping);
+      if (this.#mayStop(configuration, plan) && this.whyNeeded(configuration) === undefined) this.#step(plan, stopping);
     } else if (KEYSPACES.every(({ name }) => this.#isProven(configuration, plan, name))) this.#step(plan, this.#outcome(plan));
   }
 

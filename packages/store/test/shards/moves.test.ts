@@ -1,5 +1,7 @@
+import { utf8Decode, utf8Encode } from '@reknit/base';
 import { createRangeRequest, encodeRangeRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
+import { nodeIdOf } from '../../src/cluster/identity.js';
 import type { PlannedMove } from '../../src/index.js';
 import { forceNewCluster, MEMBER_DEFAULTS } from '../../src/index.js';
 import { change, settled } from '../support/changes.js';
@@ -182,6 +184,32 @@ describe('guards', () => {
     settled(cluster);
     cluster.untilQuiet(() => !holds(cluster, self));
     expect(cluster.placement()[0]).toHaveLength(3);
+    cluster.expectFilled(KEYS);
+  });
+
+  it.each(['runs', 'restarts'])('keeps a replaced member that %s while a shard has come to need it', (state) => {
+    const cluster = filled(5, 1, 3, { rebuildReplicasAfter: 300_000 });
+    const [old, down] = cluster.holders() as [TestMember, TestMember];
+    const [asked, { self }] = [cluster.outsider(), old.member];
+    const hold = (held: boolean) => change(cluster, asked, { kind: 'shards', table: { kind: 'hold', held } });
+    const shown = () =>
+      JSON.parse(utf8Decode(cluster.settle(asked.call('/reknit.v1.Configuration/Show', utf8Encode('{}'))).response!));
+    hold(true);
+    change(cluster, asked, { kind: 'replace', member: self.nodeId, id: nodeIdOf(0xabcn), peerUrls: ['http://n6:2380'] });
+    down.machine.kill();
+    cluster.newcomer('n6').start();
+    cluster.run(5000);
+    if (state === 'restarts') {
+      old.machine.kill();
+      cluster.run(5000);
+      old.start();
+      cluster.run(5000);
+    }
+    expect(cluster.client(asked).put({ key: utf8Encode('meanwhile') }).failure).toBeUndefined();
+    expect(shown().plan?.missing).toEqual([expect.stringMatching(/^without n\d, shard orders\/0 would have no majority/)]);
+    hold(false);
+    cluster.until(() => shown().plan === undefined, 'the member has left, after its replica');
+    cluster.untilQuiet(() => !old.up);
     cluster.expectFilled(KEYS);
   });
 

@@ -61,15 +61,17 @@ export class ShardOperator {
     this.#anyMember().call(`/reknit.v1.Keyspaces/${method}`, utf8Encode(JSON.stringify(request)), 'default', answered, ignore);
   }
 
-  /** A member that is being replaced takes no replicas, so a replacement whose new member is out for good holds up repairs. */
-  cancelHopelessReplacement(): void {
+  /** A leaving member takes no replicas, so a plan holds up repairs if a shard needs that member, or its successor is out for good. */
+  cancelHopelessPlan(): void {
     const { members } = this.#options;
     for (const asked of members) {
-      const { plan, members: records = [] } = asked.member?.directory.configuration ?? {};
-      if (plan?.change.kind !== 'replace') continue;
-      const { by } = plan.change;
-      const urls = records.find(({ id }) => id === by)?.peerUrls ?? [];
-      if (!members.some(({ name, lost }) => lost && urls.includes(`http://${name}:2380`))) continue;
+      const configuration = asked.member?.directory.configuration;
+      if (configuration?.plan === undefined) continue;
+      const { plan } = configuration;
+      const by = plan.change.kind === 'replace' ? plan.change.by : undefined;
+      const urls = configuration.members.find(({ id }) => id === by)?.peerUrls ?? [];
+      const isOut = members.some(({ name, lost }) => lost && urls.includes(`http://${name}:2380`));
+      if (!isOut && asked.member?.reconfiguration.whyNeeded(configuration) === undefined) continue;
       const request = { id: `cancel of ${plan.id}`, change: { kind: 'cancel', plan: plan.id } };
       asked.call('/reknit.v1.Configuration/Change', utf8Encode(JSON.stringify(request)), 'default', ignore, ignore);
     }

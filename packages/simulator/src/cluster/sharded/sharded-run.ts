@@ -91,7 +91,7 @@ export class ShardedRun {
     const table = newestTable(members);
     for (const member of table?.draining ?? []) this.#operator.ask('Drain', { member, cancel: true });
     if (table?.held === true) this.#operator.ask('Hold', { held: false });
-    this.#operator.cancelHopelessReplacement();
+    this.#operator.cancelHopelessPlan();
     this.#scrub();
     world.after(RELEASE_EVERY, () => this.#release());
   }
