@@ -18,4 +18,14 @@ describe('an engine under random inputs', { timeout: 600_000 }, () => {
     });
     await fc.assert(property, { numRuns, unbiased: true });
   });
+
+  it('pages for a finished job whose program is missing when a planned stop ends', async () => {
+    const events = [
+      { kind: 'fault', fault: 'missing', afterMs: 2000, subject: 'n1' },
+      { kind: 'planned-stop', afterMs: 0, subject: 'n1' },
+    ] as const;
+    const { violations, log } = await play({ kind: 'programs', slowMs: 1, policies: [{ oneShot: true }, {}], events });
+    expect(violations, log.join('\n')).toEqual([]);
+    expect(log.filter((line) => line.includes('escalated to a human: it cannot be started'))).toHaveLength(1);
+  });
 });

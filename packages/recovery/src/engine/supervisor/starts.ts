@@ -291,7 +291,8 @@ function stayElsewhere(step: Step, where: string): void {
 /** No process came into being, for example because the program is missing, and no incident is open. */
 export function retryRefusedStart(step: Step, reason: string): void {
   if (step.memory.halt !== undefined) return halt(step, step.memory.halt);
-  if (step.handedOver === undefined && reasonOf(step.whyNot('restart'), 'restart-budget') === undefined) {
+  const end = isJobThatHasFinished(step) ? whyNoRetry(step) : reasonOf(step.whyNot('restart'), 'restart-budget');
+  if (step.handedOver === undefined && end === undefined) {
     spendRestart(step);
     return launchAfter(step, nextDelay(step));
   }
