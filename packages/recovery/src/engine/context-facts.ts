@@ -78,9 +78,10 @@ function neighboursOf(host: HostContext, subject: string): readonly Neighbour[] 
   // An incident of the backup or of a condition causes no fault, and no driver knows its subject.
   const isOther = (incident: Incident): boolean => incident.subject !== subject && host.supervisors.has(incident.subject);
   const open = host.incidents().filter((incident) => isOther(incident) && !isFinal(incident) && counts(incident));
-  return open.map(({ id, subject: other, diagnosis, moments }) => {
+  return open.map(({ id, subject: other, diagnosis, moments, phase }) => {
     const theirs = host.policy(other).group;
-    const verdict = diagnosis?.verdict;
+    // A failed order or a refused start is paged without a diagnosis, so a dependant must not wait for one.
+    const verdict = diagnosis?.verdict ?? (phase.kind === 'escalated' ? 'unhealthy' : undefined);
     return {
       subject: other,
       incident: id,

@@ -28,4 +28,17 @@ describe('an engine under random inputs', { timeout: 600_000 }, () => {
     expect(violations, log.join('\n')).toEqual([]);
     expect(log.filter((line) => line.includes('escalated to a human: it cannot be started'))).toHaveLength(1);
   });
+
+  it('diagnoses the dependant of a program whose ordered restart has failed', async () => {
+    const events = [
+      { kind: 'restart', afterMs: 0, subject: 'n1' },
+      { kind: 'fault', fault: 'ill', afterMs: 0, subject: 'n2' },
+      { kind: 'fault', fault: 'exits', afterMs: 0, subject: 'n1' },
+      { kind: 'pause', afterMs: 0, subject: 'n1' },
+    ] as const;
+    const policies = [{ restart: 'never' }, { dependsOn: ['n1'] }] as const;
+    const { violations, log } = await play({ kind: 'programs', slowMs: 1, policies, events });
+    expect(violations, log.join('\n')).toEqual([]);
+    expect(log.join('\n')).toContain('it depends on n1, which failed before it');
+  });
 });
