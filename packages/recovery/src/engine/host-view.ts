@@ -121,6 +121,10 @@ export class LiveView implements SubjectView {
     return this.#host.beside(this.#subject);
   }
 
+  isRecorded(id: string): boolean {
+    return this.#host.journal.memory.incidents.has(id);
+  }
+
   isOpen(id: string): boolean {
     const incident = this.#host.journal.memory.incidents.get(id);
     return incident !== undefined && !isClosed(incident);

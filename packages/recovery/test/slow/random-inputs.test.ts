@@ -41,4 +41,16 @@ describe('an engine under random inputs', { timeout: 600_000 }, () => {
     expect(violations, log.join('\n')).toEqual([]);
     expect(log.join('\n')).toContain('it depends on n1, which failed before it');
   });
+
+  it('records an order that supersedes a suspicion of the same millisecond', async () => {
+    const events = [
+      { kind: 'pause', afterMs: 500, subject: 'n1' },
+      { kind: 'fault', fault: 'ill', afterMs: 100, subject: 'n1' },
+      { kind: 'restart', afterMs: 400, subject: 'n1' },
+    ] as const;
+    const { violations, log } = await play({ kind: 'fleet', slowMs: 1, policies: [{ mode: 'passive' }], events });
+    expect(violations, log.join('\n')).toEqual([]);
+    const timeOf = (text: string) => Number.parseInt(log.find((line) => line.includes(text))!, 10);
+    expect(timeOf('superseded by a restart') - timeOf('suspected')).toBe(0);
+  });
 });

@@ -303,6 +303,8 @@ export interface SubjectView {
   peers(): readonly { readonly isWell: boolean }[];
   /** Whether this incident of another subject is known and not closed. */
   isOpen(incident: string): boolean;
+  /** Whether the journal has an incident with this id. */
+  isRecorded(incident: string): boolean;
 
   /** A uniform number in [0, 1), and a text that no other start has. */
   random(): number;

@@ -342,10 +342,16 @@ function create(step: Step, opening: OwnOpening): void {
   if (step.handedOver !== undefined) expire(step, SUPERSEDED);
   const observers = [{ name: view.observer, vote: opening.request === undefined ? 'down' : 'up', at: step.now } as const];
   const patient = { ...opening.patient, endpoint: view.endpoint };
-  const id = incidentId(subject, lifeOf(patient), opening.onset);
+  const id = unusedId(step, lifeOf(patient), opening.onset);
   const incident = openIncident({ ...opening, subject, owner: view.agentId, observers, patient }, id);
   const release = view.releaseOf(opening.request?.action === 'restart' ? 'next' : 'last');
   step.self.incident = release === undefined ? incident : { ...incident, release };
+}
+
+/** An incident may have the onset of the one that it supersedes. With the same id, the journal would keep only the closed one. */
+function unusedId(step: Step, life: string, onset: number): string {
+  const id = incidentId(step.subject, life, onset);
+  return step.view.isRecorded(id) ? unusedId(step, life, onset + 1) : id;
 }
 
 /** The store's clients tell when its members serve. A component serves if another instance does, or once its probes are good. */
