@@ -12,7 +12,6 @@ const COPIES = {
   LICENSE: 'LICENSE',
   'SECURITY.md': 'SECURITY.md',
   'dist/package': 'dist/package',
-  docs: 'docs',
   'packages/cli/deploy': 'deploy',
   'packages/cli/schemas': 'schemas',
 };
@@ -32,6 +31,8 @@ async function addProgram(home) {
   for (const [from, to] of Object.entries(COPIES))
     cpSync(join(root, from), join(home, to), { recursive: true, filter: (path) => path !== join(root, 'dist/package/types') });
   const { addRuntime, writeManifest } = await import('../packages/operations/dist/install/standalone.js');
+  const { addManual } = await import('../packages/operations/dist/install/manual.js');
+  addManual({ root, home });
   writeManifest({ root, home });
   await addRuntime({ root, home, arch });
 }

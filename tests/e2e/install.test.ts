@@ -15,7 +15,7 @@ import {
   tool,
 } from '../scenarios/installed-package.js';
 import { launchBrowser, openPage } from '../support/browser.js';
-import { deadLinksOf } from '../support/links.js';
+import { deadLinksIn } from '../support/links.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
@@ -173,11 +173,8 @@ describe('the manual in the tarball', () => {
   });
 
   test('no page has a dead link', () => {
-    const pages = readdirSync(installed('.'), { recursive: true, encoding: 'utf8' }).filter(
-      (path) => path.endsWith('.md') && !path.includes('node_modules'),
-    );
-    expect(pages).toContain('docs/runbooks/crash.md');
-    expect(pages.flatMap((page) => deadLinksOf(installed(page)).map((link) => `${page}: ${link}`))).toEqual([]);
+    expect(existsSync(installed('docs/runbooks/crash.md'))).toBe(true);
+    expect(deadLinksIn(installed('.'))).toEqual([]);
   });
 
   test('every page and schema that a help text names is there', () => {

@@ -1,5 +1,5 @@
 // Follows the relative links of Markdown pages, in the repository or in an installed package.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const proseOf = (file: string): string => readFileSync(file, 'utf8').replace(/^```.*?^```$/gms, '');
@@ -22,3 +22,9 @@ export function deadLinksOf(page: string): readonly string[] {
     return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
   });
 }
+
+/** Returns the dead links of all pages below a folder, except those of libraries. */
+export const deadLinksIn = (folder: string): readonly string[] =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.md') && !path.includes('node_modules'))
+    .flatMap((page) => deadLinksOf(join(folder, page)).map((link) => `${page}: ${link}`));

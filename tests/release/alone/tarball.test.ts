@@ -5,6 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync,
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { registryEnvironment } from '../../support/environment.js';
+import { deadLinksIn } from '../../support/links.js';
 import { installOneHost } from '../../support/machines/one-host.js';
 import { freePortBlock } from '../../support/ports.js';
 import { killQuietly, type Running, useBench } from '../../support/reknit-command.js';
@@ -44,6 +45,11 @@ test('it carries the units, the monitoring files, completion and the licences', 
   expect(readFileSync(`${home}/completion/reknit.bash`, 'utf8')).toContain('--config-dir');
   const licences = ['LICENSE', 'node/LICENSE', 'node_modules/lmdb/LICENSE', 'dist/package/THIRD-PARTY-LICENSES.txt'];
   expect(licences.filter((file) => !existsSync(`${home}/${file}`))).toEqual([]);
+});
+
+test('its manual has no dead link', () => {
+  expect(existsSync(`${image}/opt/reknit/docs/runbooks/crash.md`)).toBe(true);
+  expect(deadLinksIn(`${image}/opt/reknit`)).toEqual([]);
 });
 
 test('systemd-analyze finds nothing wrong with the units that it writes', () => {

@@ -1,6 +1,7 @@
 // The three commands of docs/operating.md on the smallest fleet, for each way in which Reknit is distributed.
 import { appendFileSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { expect, onTestFinished } from 'vitest';
+import { deadLinksIn } from '../links.js';
 import { Site } from './site.js';
 
 export async function installOneHost(command: string): Promise<void> {
@@ -22,6 +23,7 @@ export async function installOneHost(command: string): Promise<void> {
   expect(JSON.parse(await site.type('reknit install --json'))).toMatchObject({ outcome: 'unchanged' });
   for (const file of ['secret', 'certs/key.pem'])
     expect(statSync(site.fileOn('a', `/etc/reknit/${file}`)).mode & 0o777).toBe(0o600);
+  expect(deadLinksIn(site.fileOn('a', '/opt/reknit/docs'))).toEqual([]);
   const commands = readFileSync(site.fileOn('a', '/var/log/commands'), 'utf8');
   expect(commands).toContain('key.pem');
   expect(commands).not.toMatch(/the-secret-of|PRIVATE KEY/);

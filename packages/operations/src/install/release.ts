@@ -11,6 +11,7 @@ import { constants, createGzip } from 'node:zlib';
 import { MAIN } from '../cluster/installation.js';
 import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
 import { type Build, digestOf } from './inspect.js';
+import { addManual } from './manual.js';
 import { addRuntime, manifestIn, NODE_INTEGRITY, writeManifest } from './standalone.js';
 
 export interface Release extends Build {
@@ -71,8 +72,9 @@ async function ownRelease(scratch: string): Promise<Release> {
   const tarballFor = async (arch: string): Promise<string> => {
     const home = join(scratch, arch, 'reknit');
     cpSync(common, home, { recursive: true });
-    for (const part of ['LICENSE', 'SECURITY.md', 'completion', 'deploy', 'docs', 'node/LICENSE', 'schemas'])
+    for (const part of ['LICENSE', 'SECURITY.md', 'completion', 'deploy', 'node/LICENSE', 'schemas'])
       if (existsSync(join(root, part))) cpSync(join(root, part), join(home, part), { recursive: true });
+    addManual({ root, home });
     await addRuntime({ root, home, arch, node: isPortableTo(arch) ? process.execPath : undefined });
     return await pack(home);
   };
