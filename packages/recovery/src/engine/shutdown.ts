@@ -67,28 +67,32 @@ export class Shutdown {
 
   /** A second request joins the one that is under way. */
   stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    this.#underWay ??= this.#stopUntilNoneIsLeft(by).finally(() => {
+    this.#underWay ??= this.#stopUntilNoneIsLeft(() => [...this.#host.supervisors.values()], by).finally(() => {
       this.#underWay = undefined;
     });
     return this.#underWay;
   }
 
+  stop(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+    return this.#stopUntilNoneIsLeft(() => subjects.flatMap((subject) => this.#host.supervisors.get(subject) ?? []), by);
+  }
+
   /** While some are being stopped, another may be added, or started again by an order. That one is stopped in a further round. */
-  async #stopUntilNoneIsLeft(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+  async #stopUntilNoneIsLeft(wanted: () => readonly Supervisor[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     const host = this.#host;
     const isLeft = ({ subject, state }: Supervisor): boolean =>
       state.kind !== 'released' && host.recall(subject).mark?.endsWithAgent !== true;
     const outcomes = new Map<string, StopOutcome>();
-    let left = [...host.supervisors.values()];
+    let left = wanted();
     while (left.length > 0) {
       const subjects = left.map(({ subject }) => subject);
-      for (const [subject, outcome] of await this.stop(subjects, by)) outcomes.set(subject, outcome);
-      left = [...host.supervisors.values()].filter(isLeft);
+      for (const [subject, outcome] of await this.#stopRound(subjects, by)) outcomes.set(subject, outcome);
+      left = wanted().filter(isLeft);
     }
     return outcomes;
   }
 
-  async stop(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+  async #stopRound(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     const { stopping, supervisors } = this.#host;
     const mark = this.#mark(by);
     const waiting = new Set(subjects.filter((subject) => supervisors.has(subject)));

@@ -53,4 +53,10 @@ describe('an engine under random inputs', { timeout: 600_000 }, () => {
     const timeOf = (text: string) => Number.parseInt(log.find((line) => line.includes(text))!, 10);
     expect(timeOf('superseded by a restart') - timeOf('suspected')).toBe(0);
   });
+
+  it('leaves no process of a program that is restarted while it is being removed', async () => {
+    const events = (['remove-or-add', 'restart', 'kill'] as const).map((kind) => ({ kind, afterMs: 0, subject: 'n1' }));
+    const { violations, log } = await play({ kind: 'programs', slowMs: 2000, policies: [{}, {}], events });
+    expect(violations, log.join('\n')).toEqual([]);
+  });
 });
