@@ -132,6 +132,8 @@ export class FaultyAgent {
       onStep: (trace) => this.alive && this.#noteStep(trace),
     });
     this.engine = engine;
+    // An acknowledgement writes an inherited step again, which does not begin it.
+    for (const { id, phase } of this.journal.memory.incidents.values()) this.#steps.add(JSON.stringify([id, phase]));
     void start(conditions).then(() => {
       this.hasStarted = true;
     });
