@@ -87,6 +87,11 @@ export class Membership {
     return this.#role === 'pending';
   }
 
+  /** It is a voter or a learner, and so neither pending nor removed. */
+  get isAdmitted(): boolean {
+    return this.#role !== undefined && !this.isPending;
+  }
+
   /** The object is replaced as a whole when it changes. */
   get cluster(): Cluster {
     return this.#cluster;

@@ -50,7 +50,7 @@ export class Readiness {
 
   check(): void {
     const { membership, groups, passedInitialCheck, ready } = this.#host;
-    if (this.#isReady || !this.#published || membership.isPending || !passedInitialCheck()) return;
+    if (this.#isReady || !this.#published || !membership.isAdmitted || !passedInitialCheck()) return;
     if (!groups.core.every((group) => group.hasLeader)) return;
     this.#isReady = true;
     ready();

@@ -344,8 +344,11 @@ export function removalFailure(now: Configuration, member: NodeId, reaches: Reac
       return precondition(
         `${namesOf(now, [member])} holds what is left of shard ${name}, which has no majority; ${lostShardCure(keyspace)}`,
       );
+    const down = shard.replicas.map((replica) => replica.member).filter((id) => !reaches(id));
+    const which = down.length === 0 ? '' : ` (${namesOf(now, down)})`;
+    const resume = tableOf(now).held ? 'end the pause or hold of rebalancing and ' : '';
     return precondition(
-      `without ${namesOf(now, [member])}, shard ${name} would have no majority; bring back its other members, move the replicas away with  reknit member drain , or delete the keyspace`,
+      `without ${namesOf(now, [member])}, shard ${name} would have no majority; bring back its other members${which}, ${resume}move the replicas away with  reknit member drain , or delete the keyspace`,
     );
   }
   return undefined;

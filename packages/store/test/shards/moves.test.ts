@@ -206,10 +206,40 @@ describe('guards', () => {
       cluster.run(5000);
     }
     expect(cluster.client(asked).put({ key: utf8Encode('meanwhile') }).failure).toBeUndefined();
-    expect(shown().plan?.missing).toEqual([expect.stringMatching(/^without n\d, shard orders\/0 would have no majority/)]);
+    expect(shown().plan?.missing).toEqual([
+      expect.stringMatching(
+        /^without n\d, shard orders\/0 would have no majority; bring back its other members \(n\d\), end the pause/,
+      ),
+    ]);
     hold(false);
     cluster.until(() => shown().plan === undefined, 'the member has left, after its replica');
     cluster.untilQuiet(() => !old.up);
+    cluster.expectFilled(KEYS);
+  });
+
+  it.each([3, 6])('never calls a successor ready whose waiting replacement is cancelled (seed %i)', (seed) => {
+    const cluster = new ShardedCluster(5, { rebuildReplicasAfter: 300_000 }, seed).create(1);
+    cluster.fill(KEYS);
+    const [old, down] = cluster.holders() as [TestMember, TestMember];
+    const asked = cluster.outsider();
+    cluster.must('Hold', { held: true });
+    change(cluster, asked, {
+      kind: 'replace',
+      member: old.member.self.nodeId,
+      id: nodeIdOf(0xabcn),
+      peerUrls: ['http://n6:2380'],
+    });
+    down.machine.kill();
+    const successor = cluster.newcomer('n6').start();
+    cluster.run(5000);
+    // A real process goes on for a moment after its failure.
+    const kill = successor.machine.kill.bind(successor.machine);
+    Object.assign(successor.machine, { kill: () => cluster.world.after(50, kill) });
+    change(cluster, asked, { kind: 'cancel', plan: undefined });
+    cluster.until(() => successor.failures.length > 0, 'it learns of its removal');
+    cluster.run(20);
+    expect(successor.ready).toBe(false);
+    cluster.until(() => !successor.up, 'it has exited');
     cluster.expectFilled(KEYS);
   });
 
