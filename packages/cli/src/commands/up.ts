@@ -64,7 +64,8 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
   const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && layout.nodes.length > 0;
   const hint = file !== undefined && hasUndeclaredNodes ? undeclaredNodesHint(file, dataDir) : unreadFileHint(file);
-  if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
+  const onlyAttaches = layout.nodes.length + components.length === 0 && host === undefined;
+  if (onlyAttaches) await requireAgent(dataDir, hint);
   const memberFlags = read.cluster && {
     storageFlags: storageFlagsOf(read.cluster),
     keyspacePorts: keyspacePortsOf(read.cluster),
@@ -80,7 +81,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
     },
     {
       command: 'reknit up',
-      about: aboutBoth(layout, components, dataDir),
+      about: onlyAttaches ? dataDir : aboutBoth(layout, components, dataDir),
       terminal: terminalFor({ json }),
       json,
       hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)),

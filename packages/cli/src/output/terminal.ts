@@ -85,9 +85,9 @@ export const succeed = ({ line, paint }: Terminal, text: string): void => line(`
 export const stepPrinter =
   (terminal: Terminal): OnStep =>
   (kind, text) => {
+    if (kind === 'waiting') return terminal.progress(`  … waiting: ${text}`);
     terminal.endProgress();
-    if (kind === 'waiting') terminal.progress(`  … waiting: ${text}`);
-    else if (kind === 'done') succeed(terminal, text);
+    if (kind === 'done') succeed(terminal, text);
     else terminal.line(kind === 'begun' ? `  ${terminal.paint.dim('…')} ${text}` : `  ${text}`);
   };
 

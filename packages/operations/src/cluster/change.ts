@@ -107,10 +107,11 @@ export function refuseHalted(components: Running['components'], subjects: Runnin
   const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
   const down = subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
   if (down === undefined) return;
+  const rerun = down.spentJob === 'superseded' ? '' : `to run it again as it is, use  reknit restart ${down.subject} ; `;
   throw new OperationError(
     `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,
     down.next === `reknit logs ${down.subject}`
-      ? `see  ${down.next}`
+      ? `${rerun}see  ${down.next}`
       : `correct that, and start it with  reknit restart ${down.subject}`,
   );
 }

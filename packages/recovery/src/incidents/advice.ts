@@ -15,8 +15,8 @@ export function nextCommand(incident: Incident): string | undefined {
 export const describeRootCause = ({ summary, confidence }: RootCause): string => `${summary} (${confidence})`;
 
 export const DISK_IS_FULL = 'disk full';
-export const JOB_NOT_RETRIED = 'a changed job is not retried; correct it, and apply the file again';
-export const JOB_ADVICE: string = `${JOB_NOT_RETRIED}, or apply the previous version, which then runs again`;
+export const JOB_NOT_RETRIED = 'job is not retried; correct it, and apply the file again';
+export const JOB_ADVICE: string = `a later run of a ${JOB_NOT_RETRIED}, or apply the previous version, which then runs again`;
 
 /** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
 const commandAfter = (reason: string, subject: string): string =>
