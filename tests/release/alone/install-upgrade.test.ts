@@ -1,28 +1,33 @@
-// `reknit install` upgrades a fleet that the last release has set up by hand, while its programs keep running.
-import { appendFileSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+// `reknit install` upgrades a fleet that an earlier release has set up by hand, while its programs keep running.
+import { appendFileSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { newestLevel } from '@reknit/base';
 import { expect, onTestFinished, test } from 'vitest';
 import { canHaveMachines, Site } from '../../support/machines/site.js';
 import { makeTarballs } from '../../support/machines/tarballs.js';
 import { releasedLauncher } from '../../support/released-version.js';
-import { RELEASES } from '../../support/releases.js';
+import { levelOfRelease, RELEASES } from '../../support/releases.js';
 
-const RELEASED = releasedLauncher(RELEASES['0.2.0']);
+const OLDER = (['0.2.0', '0.3.0'] as const).map((version) => [version, releasedLauncher(RELEASES[version])] as const);
 const HOSTS = ['a', 'b', 'c'] as const;
 const INSTALL = 'reknit/bin/reknit install --tarball new.tar.gz';
 const CURL = 'curl -sw "\\n" --cacert ca.pem --cert cert.pem --key key.pem';
 const WITHIN_MS = 1_200_000;
 
-test.skipIf(RELEASED === undefined || !canHaveMachines())(
-  'an interrupted upgrade from 0.2.0 deploys host by host meanwhile, stops at an unhealthy host, and restarts no program',
-  async () => {
+test.skipIf(OLDER.some(([, launcher]) => launcher === undefined) || !canHaveMachines()).each(OLDER)(
+  'an interrupted upgrade from %s deploys meanwhile, stops at an unhealthy host, and restarts no program',
+  async (version, launcher) => {
+    const level = levelOfRelease(RELEASES[version]);
     const site = new Site();
     onTestFinished(() => site.close());
     await site.open(...HOSTS);
-    await makeTarballs(site, { old: '0.2.0' }, resolve(realpathSync(RELEASED!), '../../../..'));
-    await makeTarballs(site, { new: '0.3.0' });
-    await site.type(`tar -xzf new.tar.gz; node ${RELEASED} init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3`);
-    const files = HOSTS.map((host) => site.atDesk('fleet/machines', host, 'reknit.yaml'));
+    await makeTarballs(site, { old: version }, resolve(realpathSync(launcher!), '../../../..'));
+    await makeTarballs(site, { new: '9.0.0' });
+    await site.type(`tar -xzf new.tar.gz; node ${launcher} init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3`);
+    // Version 0.2.0 writes no file for the whole fleet.
+    const files = ['fleet', ...HOSTS.map((host) => `fleet/machines/${host}`)]
+      .map((folder) => site.atDesk(folder, 'reknit.yaml'))
+      .filter(existsSync);
     const settings = readFileSync(files[0]!, 'utf8').replace('fleet:', 'fleet:\n  remoteCommands: true');
     for (const file of files)
       writeFileSync(file, `${settings}components:\n  old: { driver: process, command: sleep 1d, instances: 3 }\n`);
@@ -54,20 +59,22 @@ test.skipIf(RELEASED === undefined || !canHaveMachines())(
     for (const file of files) appendFileSync(file, '  new: { driver: process, command: sleep 2d, hosts: [c] }\n');
     const applied = await site.type('reknit/bin/reknit apply --fleet');
     const onNewHost = await site.type(`ssh ${first} 'reknit --version; reknit apply --fleet -f /etc/reknit/reknit.yaml'`);
-    for (const output of [applied, onNewHost]) expect(output.match(/^host \w$/gm)).toEqual(HOSTS.map((host) => `host ${host}`));
-    expect(onNewHost).toMatch(/^0\.3\.0/);
+    // Version 0.2.0 has no rollouts of a fleet, so it is changed host by host.
+    const headings = version === '0.2.0' ? HOSTS.map((host) => `host ${host}`) : null;
+    for (const output of [applied, onNewHost]) expect(output.match(/^host \w$/gm)).toEqual(headings);
+    expect(onNewHost).toMatch(/^9\.0\.0/);
     expect(await pids('sleep 2d')).toHaveLength(1);
 
     await site.type('ssh c reknit stop new');
     const stopped = await site.start(...INSTALL.split(' '), '--timeout', '15s').ended();
     expect(stopped).toMatchObject({ code: 1, errors: expect.stringMatching(/c: it is not healthy \(component\/new/) });
-    expect(await known()).toEqual([5, 5, 6]);
+    expect(await known()).toEqual([level, level, newestLevel()]);
     await site.type('ssh c reknit start new');
 
     await site.type('reknit/bin/reknit install --back');
-    expect(await known()).toEqual([5, 5, 5]);
+    expect(await known()).toEqual([level, level, level]);
     expect(await site.type(INSTALL)).toContain('The upgrade is not finished');
-    expect(await versions()).toMatchObject(HOSTS.map(() => ({ knows: 7, level: 5 })));
+    expect(await versions()).toMatchObject(HOSTS.map(() => ({ knows: newestLevel(), level })));
     expect(await pids('sleep 1d')).toEqual(before);
   },
   WITHIN_MS,
