@@ -39,8 +39,8 @@ const WARM_UP: Millis = 2000;
 const CONVERGE_WITHIN: Millis = 30_000;
 /** Abandoned leases get this extra time to expire, because a new leader gives each its full TTL again. */
 const SETTLE_WITHIN: Millis = 30_000;
-/** A member keeps the log for the receiver of a snapshot for 10 s, and does not sleep meanwhile. */
-const SLEEP_WITHIN: Millis = 15_000;
+/** A member keeps the log for the receiver of a snapshot for 10 s, again once that has caught up, and does not sleep meanwhile. */
+const SLEEP_WITHIN: Millis = 25_000;
 const DRAIN_PATIENCE: Millis = 10_000;
 const STEP: Millis = 50;
 const BOUNDS_EVERY: Millis = 500;
