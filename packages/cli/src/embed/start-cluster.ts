@@ -113,10 +113,14 @@ export async function startCluster(options: ClusterOptions = {}): Promise<LocalC
   }
 }
 
+/** The first keyspace waits for the new cluster's level, which on a busy machine can outlast a call's default time-out. */
+const CREATED_WITHIN_MS = 60_000;
+
 async function createKeyspaces(cluster: LocalCluster, { keyspaces = {} }: ClusterOptions): Promise<void> {
   await using client = cluster.client();
   const replicas = cluster.nodes.length < 3 ? 1 : 3;
-  for (const [name, layout] of Object.entries(keyspaces)) await client.keyspaces.create(name, { replicas, ...layout });
+  for (const [name, layout] of Object.entries(keyspaces))
+    await client.keyspaces.create(name, { replicas, timeoutMs: CREATED_WITHIN_MS, ...layout });
 }
 
 class EmbeddedCluster implements LocalCluster {
