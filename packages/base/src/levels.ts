@@ -90,6 +90,7 @@ export type Feature =
   | 'backup-histories'
   | 'restore-room'
   | 'copy-links'
+  | 'copy-positions'
   | 'deferred-voters'
   | 'fleet-rollouts'
   | 'hash-checks'
@@ -142,6 +143,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'backup-histories': 7,
   /** An older agent cannot read a report that asks a replica whether it has room for a restore. */
   'restore-room': 7,
+  /** An older agent would neither report nor record what tells the better copy of a database. */
+  'copy-positions': 8,
 };
 
 /** The level that this version speaks. */
