@@ -74,6 +74,17 @@ test('a member is replaced as its error advises, is removed, returns and leaves,
   await expect(third.leave()).rejects.toThrow('it is the only one');
 });
 
+test('a successor is ready only once its shards have all their copies', async () => {
+  const { start, startAll } = await plan(['a', 'b', 'c']);
+  const [a, , c] = await startAll();
+  const { keyspaces } = a.client;
+  await expect.poll(() => keyspaces.create('orders', { shards: 4 }), PATIENTLY).toBeDefined();
+  await c.stop('at-once');
+  const { client } = await start('c', { join: true });
+  const { shards } = await client.keyspaces.describe('orders');
+  expect(shards.map(({ members }) => members.toSorted().join(''))).toEqual(Array(4).fill('abc'));
+});
+
 test('a member compacts, keeps its quota, obeys further flags, and has metrics', async () => {
   const { start } = await plan(['a'], { autoCompaction: '1s', quota: '1MB', flags: ['--max-txn-ops=1'] });
   const { client, metrics, endpoint } = await start('a');

@@ -42,7 +42,10 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly name: string;
   /** The address at which clients reach it. With TLS it begins with `https://`. */
   readonly endpoint: string;
-  /** Settles once this member serves clients: it knows a leader. Rejects with StartError where it cannot go on. */
+  /**
+   * Resolves once this member serves clients, and the shards of a member that it replaces have their copies back. Rejects with
+   * StartError where it cannot go on.
+   */
   readonly ready: Promise<void>;
   /** Whether it leads the keyspace `default` as far as it knows. */
   readonly leads: boolean;
@@ -156,7 +159,7 @@ function handleOf({ name, tls, log }: EmbeddedMemberOptions, opened: OpenMember,
     });
     await ended.promise;
   };
-  opened.ready.then(ready.resolve, ready.reject);
+  opened.shardsCopied().then(ready.resolve, ready.reject);
   void opened.failed.then(withOptionNames).then(onFailure);
   return {
     name,

@@ -4,7 +4,7 @@ import type { Systemd } from '../systemd.js';
 import { splitUrl } from './flags/flag-values.js';
 import type { MemberSettings } from './flags/settings.js';
 
-export function announceReady(log: Logger, { listeners }: MemberSettings, id: bigint, systemd: Systemd | undefined): void {
+export function announceReady(log: Logger, { listeners }: MemberSettings, id: bigint): void {
   const memberId = id.toString(16);
   log.log('info', 'published local member to cluster through raft', { memberId });
   for (const { secure, address } of [...listeners.clientUrls, ...listeners.httpUrls].map(splitUrl)) {
@@ -15,10 +15,9 @@ export function announceReady(log: Logger, { listeners }: MemberSettings, id: bi
   }
   const clients = listeners.clientUrls.map((url) => splitUrl(url).address);
   log.log('info', 'ready to serve client requests', { clients, memberId });
-  if (systemd !== undefined) void notifySystemd(log, systemd);
 }
 
-async function notifySystemd(log: Logger, systemd: Systemd): Promise<void> {
+export async function notifySystemd(log: Logger, systemd: Systemd): Promise<void> {
   const cause = await systemd.notify('--ready');
   if (cause === undefined) log.log('info', 'sent READY=1 to systemd; if the unit keeps activating, it needs NotifyAccess=all');
   else log.log('error', 'cannot send READY=1 to systemd; put systemd-notify in PATH, or use Type=exec', { cause });

@@ -135,6 +135,12 @@ export class OpenMember {
     this.listening.catch(failed.resolve);
   }
 
+  /** Resolves after `ready`, once the shards of a member that this one replaces are copied. A learner gets none, so it does not wait. */
+  async shardsCopied(): Promise<void> {
+    await this.ready;
+    if (!this.member.isLearner) await new Promise<void>((done) => this.member.shards.replacement.whenComplete(done));
+  }
+
   /** A `graceful` stop lets the backup store what it holds, and hands over the lead. `at-once` may cut it short. */
   async stop(how: 'graceful' | 'at-once'): Promise<void> {
     this.#isStopping = true;

@@ -4,7 +4,7 @@ import type { Logger } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
 import type { StoreMember } from '@reknit/store';
 import { takeSystemd } from '../systemd.js';
-import { announceReady } from './announce-ready.js';
+import { announceReady, notifySystemd } from './announce-ready.js';
 import { checkDirectory } from './check-directory.js';
 import { checkPorts } from './check-ports.js';
 import { claimDirectory } from './claim-directory.js';
@@ -46,7 +46,8 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     if (typeof opened === 'string') return 0;
     member = opened.member;
     collectProcessMetrics(opened.metrics.registry);
-    void opened.ready.then(() => announceReady(log, settings, opened.member.self.id, systemd));
+    void opened.ready.then(() => announceReady(log, settings, opened.member.self.id));
+    void opened.shardsCopied().then(() => systemd && notifySystemd(log, systemd));
 
     const outcome = await Promise.race([opened.failed, signalled]);
     if (typeof outcome !== 'string') {

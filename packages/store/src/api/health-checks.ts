@@ -10,7 +10,7 @@ import type { ApiMember } from './context.js';
 /** Probes of load balancers and orchestrators give up after a second or two, so a later answer is useless. */
 const READ_WITHIN: Millis = 1000;
 
-type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group' | 'self'> & {
+type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group' | 'self' | 'shards'> & {
   readonly scrubber: { readonly stateDamaged: boolean };
 };
 
@@ -56,6 +56,7 @@ const CHECKS: Readonly<Record<'livez' | 'readyz', Readonly<Record<string, Check>
     serializable_read: serializableRead,
     linearizable_read: linearizableRead,
     non_learner: (member, done) => done(member.isLearner ? 'not supported for learner' : undefined),
+    shard_copies: (member, done) => done(member.shards.replacement.whyIncomplete),
   },
 };
 
@@ -74,7 +75,7 @@ export function healthRoutes(member: CheckedMember, observe: HealthObserver): Re
       });
     routes.set(`/${type}`, (query, respond) =>
       run(
-        checks.filter(([name]) => !excludes(query, name)),
+        checks.filter(([name]) => isListed(member, name) && !excludes(query, name)),
         query,
         respond,
       ),
@@ -83,6 +84,10 @@ export function healthRoutes(member: CheckedMember, observe: HealthObserver): Re
   }
   return routes;
 }
+
+/** Without sharded keyspaces, the list of checks is exactly etcd's. */
+const isListed = ({ shards }: CheckedMember, name: string): boolean =>
+  name !== 'shard_copies' || shards.table.keyspaces.length > 0;
 
 const excludes = (query: string, name: string): boolean => query.split('&').includes(`exclude=${name}`);
 

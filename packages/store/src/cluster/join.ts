@@ -1,6 +1,7 @@
 // A new member joins a running cluster with an empty directory, its own peer URLs and the addresses of other members. It asks
 // them in turn until one admits it, and stores the answer. From then on its directory is like any other.
 import { type ClusterSecret, MalformedBytesError, type Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import { addressOfUrl, DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
 import { PEER_PROTOCOL_VERSION } from '../peers/frames.js';
@@ -17,6 +18,7 @@ import {
 } from '../peers/handshake.js';
 import type { Applicant } from '../peers/incoming-link.js';
 import { isRestored } from '../restore/restored-record.js';
+import { shardsToAwait } from '../shards/replacement.js';
 import { StartError } from '../start-error.js';
 import { hasBeenUsed, hasNeverBegun, incarnationToJoin, unusable, writeJoined } from '../storage/data-directory.js';
 import { decodeAdmission } from './admission.js';
@@ -167,7 +169,8 @@ function tryDecode(bytes: Uint8Array): HandshakeFrame | undefined {
 
 function write(runtime: Runtime, path: string, admission: Uint8Array): StartError | undefined {
   try {
-    writeJoined(runtime.disk, path, decodeAdmission(admission));
+    const joined = decodeAdmission(admission);
+    writeJoined(runtime.disk, path, joined, shardsToAwait(joined.configuration, joined.memberId as NodeId));
     return undefined;
   } catch (error) {
     if (error instanceof DiskError) return unusable(runtime.disk, path, error);

@@ -16,6 +16,7 @@ import { logMoves, nameIn } from './move-log.js';
 import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
+import { Replacement } from './replacement.js';
 import { Replicas, type ReplicasHost } from './replicas.js';
 import { ShardSleep } from './sleep.js';
 import {
@@ -56,6 +57,7 @@ export interface ShardsHost extends Omit<ReplicasHost, 'introducePeers' | 'closi
 export class Shards implements MonitoredGroup {
   readonly replicas: Replicas;
   readonly relay: Relay;
+  readonly replacement: Replacement;
   readonly trust: TableTrust;
   readonly sleep: ShardSleep;
   readonly #host: ShardsHost;
@@ -95,6 +97,7 @@ export class Shards implements MonitoredGroup {
       ownTime: shared.ownTime,
       scheduleTurn: host.scheduleTurn,
     });
+    this.replacement = new Replacement(shared, (member) => this.view.silentFor(member));
     this.trust = new TableTrust(shared);
     this.#failedCopies = new FailedCopies(shared.runtime.log, (member) => nameIn(host.membership.cluster, member));
     const silentMax = 5000 + 2 * shared.options.electionTimeout;
@@ -151,6 +154,7 @@ export class Shards implements MonitoredGroup {
     this.#followed = table;
     this.#isSettled = false;
     this.#rebalanceAt = 0;
+    this.replacement.check();
     this.trust.tick(groups.named('_system'));
   }
 
@@ -162,6 +166,7 @@ export class Shards implements MonitoredGroup {
     this.trust.tick(this.#host.groups.named('_system'));
     this.replicas.tick();
     this.#noteSilence(own);
+    this.replacement.check();
     if (!this.#isSettled || this.replicas.hasDamaged) {
       this.#beginNextCopy(own);
       this.#drive(own);

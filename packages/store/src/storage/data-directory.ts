@@ -49,6 +49,17 @@ export interface Joined extends Omit<Identity, 'format'> {
   readonly configuration: Configuration;
 }
 
+/** A shard that lacked the replica of a removed member when this one joined. */
+export interface AwaitedShard {
+  readonly id: number;
+  /** It needs at least so many before this member is ready. */
+  readonly copies: number;
+}
+
+interface Joining extends Pick<Identity, 'incarnation'> {
+  readonly awaitedShards?: readonly AwaitedShard[];
+}
+
 /** The epoch that this member has confirmed in a pre-flight. */
 export interface Prepared {
   readonly epoch: number;
@@ -83,6 +94,7 @@ export class DataDirectory {
   readonly #runtime: Pick<Runtime, 'disk' | 'fatal'>;
   #genesis: Genesis | undefined;
   #configuration: Configuration | undefined;
+  #awaitedShards: readonly AwaitedShard[];
 
   private constructor(runtime: Pick<Runtime, 'disk' | 'fatal'>, path: string, identity: Identity) {
     const { disk } = runtime;
@@ -92,6 +104,7 @@ export class DataDirectory {
     this.restored = readOwn(disk, path, RESTORED, (value) => value as RestoredRecord);
     this.#genesis = readOwn(disk, path, 'genesis.json', (value) => value as Genesis);
     this.#configuration = readOwn(disk, path, 'configuration.json', configurationOf);
+    this.#awaitedShards = readOwn(disk, path, JOINING, (value) => (value as Joining).awaitedShards) ?? [];
   }
 
   /** Creates the directory when it is missing. Throws StartError; a directory that is not this member's is not touched. */
@@ -152,6 +165,15 @@ export class DataDirectory {
   writeConfiguration(configuration: Configuration): void {
     this.#write('configuration.json', storedConfiguration(configuration));
     this.#configuration = configuration;
+  }
+
+  get awaitedShards(): readonly AwaitedShard[] {
+    return this.#awaitedShards;
+  }
+
+  clearAwaitedShards(): void {
+    this.#write(JOINING, { incarnation: this.identity.incarnation });
+    this.#awaitedShards = [];
   }
 
   /** Returns the last pre-flight note written here, if any. */
@@ -324,7 +346,7 @@ export function incarnationToJoin(runtime: Runtime, path: string): string {
   // Its empty log belongs to that incarnation.
   if (hasNeverBegun(disk, path)) return readOwn(disk, path, 'identity.json', (value) => (value as Identity).incarnation)!;
   refuseForeign(disk, path);
-  const known = readOwn(disk, path, JOINING, (value) => (value as Pick<Identity, 'incarnation'>).incarnation);
+  const known = readOwn(disk, path, JOINING, (value) => (value as Joining).incarnation);
   if (known !== undefined) return known;
   const incarnation = toHex(runtime.random.bytes(16));
   replaceJsonFile(disk, path, JOINING, { incarnation });
@@ -332,8 +354,9 @@ export function incarnationToJoin(runtime: Runtime, path: string): string {
 }
 
 /** The directory belongs to a member once the last of these files exists. */
-export function writeJoined(disk: Disk, path: string, joined: Joined): void {
+export function writeJoined(disk: Disk, path: string, joined: Joined, awaitedShards: readonly AwaitedShard[]): void {
   const { genesis, configuration, ...identity } = joined;
+  if (awaitedShards.length > 0) replaceJsonFile(disk, path, JOINING, { incarnation: identity.incarnation, awaitedShards });
   replaceJsonFile(disk, path, 'genesis.json', { ...genesis, started: true });
   replaceJsonFile(disk, path, 'configuration.json', storedConfiguration(configuration));
   replaceJsonFile(disk, path, 'identity.json', { format: DATA_FORMAT, ...identity });
