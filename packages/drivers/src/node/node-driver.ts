@@ -34,7 +34,6 @@ import { NodeSignals, type VitalsSource } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
 import { proofRefusal, provingPlatform } from './proving-platform.js';
 import { lackWithout } from './remaining-majority.js';
-import { mayHoldShards } from './set-aside-data.js';
 import { readShardLayout } from './sharded-store.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 import { VitalsStream } from './vitals-stream.js';
@@ -232,8 +231,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
           : await withClient('default', (client) => lackWithout(client, specOf(subject)));
       return lack ?? (members.length === 1 || keyspaces().length === 0 ? undefined : shardRiskWithout(await layout(), subject));
     },
-    lossWithout: async (subject) =>
-      members.length > 1 && mayHoldShards(disk, specOf(subject).dataDir) ? shardLossWithout(await layout(), subject) : undefined,
+    lossWithout: async (subject) => (members.length > 1 ? shardLossWithout(await layout(), subject) : undefined),
     // Two voters on one machine would be lost together.
     roomFor: async (subject) => {
       const others = nodes.filter(({ name }) => name !== subject);

@@ -2,23 +2,12 @@
 // twice.
 import { basename, dirname } from 'node:path';
 import type { Order } from '@reknit/recovery';
-import { type Disk, DiskError } from '@reknit/runtime';
+import type { Disk } from '@reknit/runtime';
 
 const ASIDE = '.aside-';
 
 export const asidePath = (dataDir: string, { incident, step, attempt }: Order): string =>
   `${dataDir}${ASIDE}${incident}-${step}-${attempt}`;
-
-/** It reads the disk, because a member that is down cannot be asked, and one whose directory was wiped has nothing to lose. */
-export function mayHoldShards(disk: Disk, dataDir: string): boolean {
-  const states = `${dataDir}/keyspaces`;
-  try {
-    return disk.exists(states) && disk.list(states).some((name) => name.startsWith('replica-'));
-  } catch (error) {
-    if (error instanceof DiskError) return true;
-    throw error;
-  }
-}
 
 /** Renames the data directory, so that the next process starts with an empty one. */
 export function setAside(disk: Disk, dataDir: string, aside: string): void {

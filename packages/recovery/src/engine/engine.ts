@@ -85,6 +85,7 @@ export class Engine {
             election: this.#election,
             host: options.host,
             fleet: options.health?.fleet,
+            shards: options.health?.shards?.store,
             hosts: () => this.evidence()?.hosts ?? [],
             fencingWatchdog: options.fencingWatchdog ?? options.leash,
           });

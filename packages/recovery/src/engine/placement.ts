@@ -1,6 +1,7 @@
 // The engine's ties to where instances run: the hosts of each subject as its policy declares them, the supervisors that are told to begin
 // and to end, and the controller's orders.
 
+import { type Millis, messageOf } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../controller/election.js';
 import type { HostEvidence } from '../health/evidence.js';
@@ -17,7 +18,9 @@ import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import { HostPlacement } from '../placement/host-placement.js';
 import type { HostRestraint } from '../placement/host-restraint.js';
 import type { Movable } from '../placement/place.js';
+import type { DataLoss } from '../recover/actions.js';
 import { whyNot } from '../recover/why-not.js';
+import { type ShardedStore, shardLossWithout } from '../shards/layout.js';
 import type { Executor } from './executor.js';
 import type { FleetLink } from './health/options.js';
 import type { HostContext } from './host-context.js';
@@ -30,11 +33,24 @@ export interface PlacementOptions {
   readonly host: string;
   readonly fencingWatchdog: FencingWatchdog | undefined;
   readonly fleet: FleetLink | undefined;
+  readonly shards: ShardedStore | undefined;
   /** Lists all hosts with their last reports, this one too. */
   readonly hosts: () => readonly HostEvidence[];
   readonly executor: Executor;
   readonly reporter: Reporter;
 }
+
+/** A shard without a majority answers after an election time-out. */
+const SHARDS_ASK_MS: Millis = 4000;
+
+const findShardLoss = (shards: ShardedStore | undefined, member: string): Promise<DataLoss | undefined> | undefined =>
+  shards?.layout({ timeoutMs: SHARDS_ASK_MS }).then(
+    (layout) => shardLossWithout(layout, member),
+    (error: unknown) => ({
+      text: `could lose data, because the shards cannot be read (${messageOf(error)})`,
+      next: 'reknit status',
+    }),
+  );
 
 export class Placement {
   readonly dispatcher: Dispatcher;
@@ -82,6 +98,9 @@ export class Placement {
       hosts: options.hosts,
       answers: async (subject, endpoint) =>
         (await driver.identifyAt(subject, endpoint, settings.probeTimeoutMs).catch(() => undefined)) !== undefined,
+      // Only members have an endpoint. The controller's host may not declare this one, so the driver cannot be asked.
+      lossWithout: async ({ subject, endpoint }) =>
+        endpoint === undefined ? undefined : await findShardLoss(options.shards, subject),
       objectionTo: (subject) =>
         whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
       policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),

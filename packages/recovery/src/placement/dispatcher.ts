@@ -12,7 +12,7 @@ import type { HostEvidence } from '../health/evidence.js';
 import { enter, type Incident, isFinal } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';
-import type { Policy } from '../recover/actions.js';
+import type { DataLoss, Policy } from '../recover/actions.js';
 import type { CallOptions, KeyValue, Transaction, Write } from '../store-client.js';
 import { lastHostOf } from './declarations.js';
 import { incidentOfLoss, incidentOfStranding, type Loss } from './host-gone.js';
@@ -35,6 +35,8 @@ export interface DispatcherOptions extends RecordSource {
   readonly election: Pick<ControllerElection, 'epoch' | 'commit' | 'resign'>;
   /** Tells whether the instance still proves its identity at that endpoint, although its agent is gone. */
   readonly answers: (subject: string, endpoint: string) => Promise<boolean>;
+  /** Returns what would be lost if the subject began anew on another host. */
+  readonly lossWithout?: (place: Place) => Promise<DataLoss | undefined>;
   /** Why this agent may give no order at all. The restraints of hosts are read from the store. */
   readonly objectionTo: (subject: string) => string | undefined;
   readonly onWritten: (incident: Incident, text: string) => void;
@@ -64,6 +66,8 @@ export class Dispatcher {
 
   /** The incident for which this agent has paged, by subject. */
   readonly #paged: Map<string, string> = new Map();
+  /** The last loss for which each subject was left on its lost host. */
+  readonly #losses: Map<string, string | undefined> = new Map();
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -99,7 +103,8 @@ export class Dispatcher {
     };
     const isDue = async (place: Place): Promise<boolean> =>
       objectionTo(place.subject) === undefined && !(await this.#livesOn(place));
-    for (const move of planMoves(question)) if (await isDue(move.place)) await this.#order(move, controllerEpoch);
+    for (const move of planMoves(question))
+      if ((await isDue(move.place)) && !(await this.#wouldLoseData(move))) await this.#order(move, controllerEpoch);
     for (const stranded of strandedAmong(question))
       if (await isDue(stranded.place)) await this.#report(stranded, controllerEpoch);
     for (const place of places)
@@ -139,6 +144,16 @@ export class Dispatcher {
     for (const host of this.#missingSince.keys()) if (held.has(host) || !hosts.has(host)) this.#missingSince.delete(host);
     for (const host of hosts)
       if (!held.has(host) && !this.#missingSince.has(host)) this.#missingSince.set(host, this.#options.clock.now());
+  }
+
+  /** The subject keeps its place then, so that it runs with its data again if its host returns. */
+  async #wouldLoseData({ place, from, isHostGone }: PlannedMove): Promise<boolean> {
+    const { subject } = place;
+    const loss = isHostGone ? await this.#options.lossWithout?.(place) : undefined;
+    if (loss !== undefined && loss.text !== this.#losses.get(subject))
+      this.#options.tell(subject, `${subject} stays on ${from}: its move ${loss.text}; bring ${from} back, or run  ${loss.next}`);
+    this.#losses.set(subject, loss?.text);
+    return loss !== undefined;
   }
 
   async #livesOn({ subject, endpoint, where }: Place): Promise<boolean> {

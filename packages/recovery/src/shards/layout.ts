@@ -8,7 +8,9 @@ export interface ShardState {
   readonly members: readonly string[];
   /** Those of the members that are unreachable, or whose replica is damaged. */
   readonly unavailable: readonly string[];
-  readonly move?: { readonly from?: string | undefined; readonly to?: string | undefined } | undefined;
+  readonly move?:
+    | { readonly from?: string | undefined; readonly to?: string | undefined; readonly unreachable?: boolean | undefined }
+    | undefined;
   /** Why a linearizable read of the shard has failed. If it begins with `alarm`, the shard serves reads and refuses writes. */
   readonly error?: string | undefined;
 }
@@ -68,6 +70,12 @@ export const lacksMajority = ({ members, unavailable }: ShardState): boolean => 
 export const isShort = ({ members, unavailable }: ShardState, replicas: number): boolean =>
   members.length - unavailable.length < replicas;
 
+/** Returns the shard's voters before and after its move. */
+const voterSetsOf = ({ members, move }: Pick<ShardState, 'members' | 'move'>): readonly (readonly string[])[] => [
+  members,
+  [...members.filter((each) => each !== move?.from), ...(move?.to === undefined ? [] : [move.to])],
+];
+
 /**
  * Returns why a shard cannot spare the member, before or after its move. A keyspace with one replica has no majority to keep, and
  * guarding it would forbid every restart. Neither has a shard that is lost already.
@@ -77,8 +85,7 @@ export function shardRiskWithout(layout: ShardLayout, member: string): string | 
     (shard) => !(isDown(shard) && lacksMajority(shard)),
   )) {
     if (replicas === 1 || unavailable.includes(member)) continue;
-    const after = [...members.filter((each) => each !== move?.from), ...(move?.to === undefined ? [] : [move.to])];
-    for (const voters of [members, after].filter((each) => each.includes(member))) {
+    for (const voters of voterSetsOf({ members, move }).filter((each) => each.includes(member))) {
       const missing = voters.filter((each) => unavailable.includes(each));
       const left = voters.length - missing.length - 1;
       if (left * 2 > voters.length) continue;
@@ -89,14 +96,27 @@ export function shardRiskWithout(layout: ShardLayout, member: string): string | 
   return undefined;
 }
 
-/** A member that is unavailable is needed only by a shard that has no available replica to be recovered from. */
+/**
+ * The data of an unavailable member may only be unmounted, and its replacement would bar them for ever. So it is needed by every shard
+ * that has no majority without it, before or after its move. The store applies the same rule to a member that joins by name.
+ */
 export function shardLossWithout(layout: ShardLayout, member: string): DataLoss | undefined {
-  for (const shard of shardsIn(layout).filter(({ members }) => members.includes(member))) {
+  for (const shard of shardsIn(layout).filter(({ members, move }) => members.includes(member) || move?.to === member)) {
     const { name, members, unavailable } = shard;
     const recover = `reknit keyspace recover ${name.split('/')[0]}`;
+    const missing = shard.move?.unreachable === true ? [...unavailable, shard.move.to] : unavailable;
+    const isLost = voterSetsOf(shard).some(
+      (voters) => voters.filter((each) => missing.includes(each)).length * 2 >= voters.length,
+    );
+    const orReturn = `(if its data can return, put them back and run  reknit restart ${member} )`;
     if (unavailable.length === members.length)
-      return { text: `could lose the last replica of shard ${name}, which has none available`, next: `${recover} --from backup` };
-    if (unavailable.includes(member)) continue;
+      return {
+        text: `could lose the last replica of shard ${name}, which has none available ${orReturn}`,
+        next: `${recover} --from backup`,
+      };
+    if (missing.includes(member) && isLost)
+      return { text: `would give up a replica without which shard ${name} has no majority ${orReturn}`, next: recover };
+    if (missing.includes(member) || !members.includes(member)) continue;
     if (members.length === 1)
       return { text: `would lose the keys of shard ${name}, which has no other replica`, next: `reknit member drain ${member}` };
     if (isDown(shard) && lacksMajority(shard)) return { text: `would lose what is left of shard ${name}`, next: recover };

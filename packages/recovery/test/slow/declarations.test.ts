@@ -236,3 +236,15 @@ describe('the engine', () => {
     expect(hostsOf(world, 'n3')).toHaveLength(1);
   });
 });
+
+it('a subject keeps its place on a lost host while its move would lose data', async () => {
+  const all = await placementHosts({ a: [web], b: [web], c: [web] });
+  all.loss = { text: 'would give up a replica', next: 'reknit keyspace recover orders' };
+  all.on('c').lose();
+  await all.world.clock.advance(60_000);
+  expect(all.placeOf('web-1')?.where).toMatchObject({ kind: 'at', host: 'c' });
+  expect(all.on('a').told.filter((text) => text.includes('keyspace recover'))).toHaveLength(1);
+  all.loss = undefined;
+  await all.world.clock.advance(5000);
+  expect(all.hostsOf('web-1')).toHaveLength(1);
+});

@@ -1,11 +1,13 @@
 // The placement side of several agents, without engines: what each is told to run is a set, so that a test can change what a host
 // declares at any moment.
+
 import type { Runtime } from '@reknit/runtime';
 import { ControllerElection } from '../../src/controller/election.js';
 import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
 import { Dispatcher } from '../../src/placement/dispatcher.js';
 import { HostPlacement } from '../../src/placement/host-placement.js';
 import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
+import type { DataLoss } from '../../src/recover/actions.js';
 import { agentStore } from './agent-store.js';
 import { type Agent, World } from './world.js';
 
@@ -33,6 +35,8 @@ export const movable = (subject: string, more: Partial<Movable> = {}): Movable =
 export class PlacementHosts {
   readonly world: World = new World({ recordsElsewhere: true });
   readonly pages: { readonly incident: Incident; readonly text: string; readonly next: string }[] = [];
+  /** What a move from a lost host would lose. */
+  loss: DataLoss | undefined;
   readonly #hosts: Map<string, PlacementHost> = new Map();
 
   on(host: string): PlacementHost {
@@ -81,6 +85,7 @@ export class PlacementHosts {
       tell,
       policyOf: () => undefined,
       answers: () => Promise.resolve(false),
+      lossWithout: async () => this.loss,
       objectionTo: () => undefined,
       onWritten: (_incident, text) => void told.push(text),
       page: (incident, text, next) => void this.pages.push({ incident, text, next }),

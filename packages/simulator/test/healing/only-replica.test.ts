@@ -23,8 +23,6 @@ async function clusterWithOnlyReplicas() {
   expect(await settled(keyspaces.create('solo', { shards: 3, replicas: 1 }))).toBe('accepted');
   const victim = cluster.supervisedMembers[0]!;
   const { tree } = victim.member.machine.disk;
-  // A simulated member keeps its states in memory, where a real one has this directory.
-  tree.makeDirectory('/data/keyspaces/replica-17');
   const engine = agent.engine!;
   const repair = (force = false) => settled(engine.mend('n1', { ...ORDER, force, action: 'repair' }));
   const isSetAside = () => [...tree.files('entries').keys()].some((name) => name.includes('.aside-'));
@@ -48,9 +46,12 @@ test.each(['the shard is given up', 'its repair is forced'])('a damaged holder k
   expect(await cluster.until(60_000, () => isSetAside() && engine.status().subjects[0].state === 'living')).toBe(true);
 });
 
-test('a holder whose disk is lost is replaced without an operator', async () => {
-  const { cluster, victim } = await clusterWithOnlyReplicas();
+test('a holder whose disk is lost is replaced only once its shard is given up', async () => {
+  const { cluster, victim, engine, settled, keyspaces } = await clusterWithOnlyReplicas();
   LOST_DISK.strike({ victim });
+  await cluster.advance(30_000);
+  expect(engine.status().subjects[0]).toMatchObject({ next: 'reknit keyspace recover solo --from backup' });
+  expect(await settled(keyspaces.delete('solo'))).toBe('accepted');
   const runs = () => [...cluster.incidents.values()].flatMap((incident) => incident.runs);
   expect(
     await cluster.until(60_000, () => runs().some(({ action, outcome }) => action === 'replace' && outcome === 'succeeded')),

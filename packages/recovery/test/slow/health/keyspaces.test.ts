@@ -114,10 +114,17 @@ describe('the majority of a shard', () => {
     expect(shardRiskWithout(layoutOf([lost]), 'm1')).toBeUndefined();
   });
 
-  it('needs the data of its survivor, but not those of a lost member', () => {
+  it('needs the data of its survivor, and those of a lost member, which may return', () => {
     const layout = layoutOf([shard(0, 'm1 m2 m3', { unavailable: ['m2', 'm3'], error: 'no leader' })]);
     expect(shardLossWithout(layout, 'm1')?.next).toBe('reknit keyspace recover orders');
-    expect(shardLossWithout(layout, 'm2')).toBeUndefined();
+    expect(shardLossWithout(layout, 'm2')?.text).toMatch(/has no majority.*reknit restart m2/);
+  });
+
+  it('can spare a lost member only with a majority before and after its move', () => {
+    const lossOf = (member: string, move?: object) =>
+      shardLossWithout(layoutOf([shard(0, 'm1 m2 m3', { unavailable: ['m2'], move })]), member);
+    expect([lossOf('m2'), lossOf('m2', { from: 'm3', to: 'm4' })]).toEqual([undefined, undefined]);
+    for (const member of ['m2', 'm4']) expect(lossOf(member, { from: 'm3', to: 'm4', unreachable: true })).toBeDefined();
   });
 
   it('does not forbid the restart of an only replica', () => {
