@@ -1,9 +1,9 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { valuesOf } from '@reknit/config/read';
 import { expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { readFleetFolder, withDeclarationOf } from '../src/install/fleet-folder.js';
+import { readFleetFolder, withDeclarationOf, withMountsOf } from '../src/install/fleet-folder.js';
 import { digestOf, type HostFacts } from '../src/install/inspect.js';
 import { planHost, problemsOf, problemsOfFleet, type Situation } from '../src/install/plan.js';
 import { initMachines } from '../src/machines/init.js';
@@ -99,4 +99,18 @@ test('the hosts of a fleet with a proxy keep their positions until the upgrade i
   const reordered = yaml.replace(/( +a: .*\n)( +b: .*\n)/, '$2$1').replace('7401', '7500');
   const problems = (keepsNames: boolean) => plan({ yaml, keepsNames }, reordered).problems;
   expect([problems(false), problems(true)]).toEqual([[expect.stringMatching(/moves host a from position 1/)], []]);
+});
+
+test('the unit is ordered after each possible mount of the declared data, and requires none of them', () => {
+  const declaring = (data: string): string =>
+    `${SETTINGS}components: { db: { driver: redis, hosts: [a, b], ports: 6379, envFile: db.env, data: "${data}" } }\n`;
+  writeFileSync(join(dir, 'reknit.yaml'), declaring(`/mnt/my dätä/\${subject}`));
+  const unit = readFleetFolder(dir).machines[0]!.files.find(({ path }) => path === 'reknit.service')!;
+  const disk = String.raw`mnt-my\x20d\xc3\xa4t\xc3\xa4`;
+  expect(String(unit.content).match(/^.*mnt.*$/gm)).toEqual([
+    String.raw`After=${disk}-db\x2d1.mount ${disk}-db\x2d2.mount ${disk}.mount mnt.mount`,
+  ]);
+  const moved = withMountsOf(declaring('/srv'), unit, '/etc/reknit');
+  expect(String(moved.content).match(/^.*\.mount$/gm)).toEqual(['After=srv.mount']);
+  expect(withMountsOf(SETTINGS, moved, '/etc/reknit').content).toEqual(readFileSync(join(dir, 'machines/a/reknit.service')));
 });

@@ -16,7 +16,9 @@ export async function installOneHost(command: string): Promise<void> {
     reknit init --remote-commands --hosts a=10.0.0.1
     reknit install --user admin
     echo 'components: { nap: { driver: process, command: sleep 1d, verify: [{ soak: 100ms }] } }' >> fleet/reknit.yaml
+    echo 'backup: { to: /srv/backup }' >> fleet/reknit.yaml
     reknit apply --fleet
+    ssh a grep -x "'After=srv-backup.mount srv.mount'" /etc/reknit/reknit.service
     reknit history | grep 'nap added'
     ssh a "pgrep -fx 'sleep 1d'"
     ssh a cat /etc/reknit/reknit.yaml | cmp - fleet/reknit.yaml`);

@@ -12,6 +12,7 @@ import { hostAddressesOf } from '../cluster/fleet-host.js';
 import { describeProblems } from '../cluster/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
+import { declaredDirectories, withMountOrder } from '../machines/mount-order.js';
 import { knownMachines, machineFolder, readRecord, sharedYamlPath, yamlPath } from '../machines/plan-init.js';
 import type { InitSettings, Machine } from '../machines/settings.js';
 import type { Login } from './ssh.js';
@@ -39,6 +40,7 @@ export interface FleetFolder extends Pick<InitSettings, 'configDir' | 'data' | '
   readonly machines: readonly FleetMachine[];
 }
 
+export const UNIT = 'reknit.service';
 export const YAML = 'reknit.yaml';
 /** A host belongs to this cluster if it has one of these files as the folder has it. */
 export const IDENTITY_FILES: readonly string[] = ['secret', 'certs/key.pem'];
@@ -68,11 +70,19 @@ export function readFleetFolder(
     throw invalidError(`${file} lacks  data: ,  fleet:  or  nodes: per-host`, 'keep what  reknit init  wrote, and add to it');
   const machines = hostAddressesOf(settings.fleet)
     .filter(({ host }) => !leftOut.includes(host))
-    .map(({ host, address }) => readMachine(dir, { name: host, address: address.replace(/^\[|\]$/g, '') }));
+    .map(({ host, address }) => readMachine(dir, { name: host, address: address.replace(/^\[|\]$/g, '') }))
+    .map((machine) => ({ ...machine, files: machine.files.map((each) => withMountsOf(text, each, configDir)) }));
   for (const { name, copy = text } of named === undefined ? machines : [])
     if (copy !== text && statSync(yamlPath(dir, name)).mtimeMs > statSync(file).mtimeMs)
       warnings.publish(`warning: ${yamlPath(dir, name)} is not used; make your change in ${file}`);
   return { dir, file, text, settings, machines, configDir, program, data: settings.data };
+}
+
+/** Components are declared after `reknit init` has written the unit, so it gets their mounts on its way. Other files stay as they are. */
+export function withMountsOf(yaml: string, file: MachineFile, configDir: string): MachineFile {
+  const read = file.path === UNIT ? parseReknitFile(yaml, configDir) : undefined;
+  if (!read?.ok) return file;
+  return { ...file, content: Buffer.from(withMountOrder(Buffer.from(file.content).toString(), declaredDirectories(read.file))) };
 }
 
 /** Returns undefined if the file names a driver's module, which may exist only on the hosts. @throws OperationError */
@@ -94,7 +104,7 @@ function sharedFileIn(dir: string): string {
 
 export function readMachine(dir: string, machine: Machine): FleetMachine {
   const folder = machineFolder(dir, machine.name);
-  const missing = ['reknit.service', 'secret'].map((path) => join(folder, path)).find((path) => !existsSync(path));
+  const missing = [UNIT, 'secret'].map((path) => join(folder, path)).find((path) => !existsSync(path));
   if (missing !== undefined)
     throw invalidError(
       `${missing} is missing`,

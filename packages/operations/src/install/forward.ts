@@ -13,6 +13,7 @@ import {
   IDENTITY_FILES,
   readFleetFolder,
   readLogin,
+  UNIT,
   withDeclarationOf,
   YAML,
 } from './fleet-folder.js';
@@ -78,7 +79,7 @@ const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;
 async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: FleetMachine): Promise<readonly RemoteHost[]> {
   try {
     // Each file that is inspected costs some processes there.
-    const files = machine.files.filter(({ path }) => IDENTITY_FILES.includes(path));
+    const files = machine.files.filter(({ path }) => IDENTITY_FILES.includes(path) || path === UNIT);
     const host = await RemoteHost.open(await ssh.connect(machine), folder, { ...machine, files });
     if (isOfThisCluster(host.machine) && host.machine.facts.yaml !== undefined) return [host];
     warn(`${host.name}: the cluster of ${dir} is not installed there`);
@@ -138,6 +139,7 @@ async function applyThrough(
     const keep = async (host: RemoteHost): Promise<void> => {
       const isDeployed = code === 0 || (code === 1 && isActive(host) && (await host.differenceFrom(staged)) === undefined);
       if (isDeployed && (await commit(host, { staged, yaml: yamls.get(host)! }, folder))) leftOver.delete(host);
+      if (isDeployed) await host.orderAfterMounts(yamls.get(host)!);
     };
     if (use === 'deploy') await Promise.all(hosts.map((host) => keep(host).catch(tolerate)));
     return code;

@@ -4,10 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, shellWord, utf8Encode } from '@reknit/base';
 import type { HealthCondition } from '@reknit/recovery';
+import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
-import { type FleetFolder, type FleetMachine, type MachineFile, YAML } from './fleet-folder.js';
+import { type FleetFolder, type FleetMachine, type MachineFile, UNIT, withMountsOf, YAML } from './fleet-folder.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
-import { type InspectedMachine, inspect } from './inspect.js';
+import { digestOf, type InspectedMachine, inspect, isEdited } from './inspect.js';
 import { type Ended, failureOf, type RemoteShell, type RunOptions, UNTIL_RELEASED } from './ssh.js';
 
 /** `upgrade` keeps the replaced program for `back`, and `replace` deletes it. */
@@ -118,6 +119,22 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
     const staged = `${file.path}.partial`;
     const commit = `${COMMIT}\ncommit ${shellWord(staged)} ${shellWord(file.path)}`;
     await this.#run(`write ${file.path}`, `${receive({ ...file, path: staged })}\n${keepReaders(file)}\n${commit}`, file.content);
+  }
+
+  /** Orders the installed unit after the mounts of a deployed file. Other changes to the folder's unit are left to `reknit install`. */
+  async orderAfterMounts(yaml: string): Promise<void> {
+    const { files, facts } = this.machine;
+    const [shipped, digest] = [files.find(({ path }) => path === UNIT), facts.digests.get(UNIT)];
+    if (shipped === undefined || digest === undefined || digest === digestOf(shipped.content)) return;
+    const content = utf8Encode(`${(await this.#run(`read ${UNIT}`, `cat "$etc/${UNIT}"`)).trimEnd()}\n`);
+    const ordered = withMountsOf(yaml, { ...shipped, content }, this.#folder.configDir);
+    if (digestOf(ordered.content) === digestOf(content)) return;
+    if (isEdited(this.machine, UNIT))
+      return warnings.publish(
+        `warning: ${this.name}: ${UNIT} was edited on the host, so it is not ordered after the mounts of the data; run  reknit install`,
+      );
+    await this.write(ordered);
+    await this.#run('reload the unit', 'systemctl daemon-reload');
   }
 
   /** Lets the components of the host's file and of the folder's read what they name. A deploy keeps the rest, for its way back. */

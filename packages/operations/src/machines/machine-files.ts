@@ -8,6 +8,7 @@ import { keyspacePortsOf } from '../cluster/keyspace-ports.js';
 import { planLayout, withNodePerHost } from '../cluster/layout.js';
 import { placementFlagsOf } from '../cluster/placement-flags.js';
 import { completeSettings } from '../cluster/settings.js';
+import { declaredDirectories, withMountOrder } from './mount-order.js';
 import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
 
 /** The contents of files by their names. */
@@ -56,8 +57,9 @@ export function serviceFiles({ configDir, data, program }: InitSettings, { name 
   ]);
   const withPaths = (unit: URL): string =>
     read(unit).replace(new RegExp([...paths.keys()].join('|'), 'g'), (path) => paths.get(path) ?? path);
+  const agent = withPaths(AGENT_UNIT).replace(/^ExecStart=.*$/m, (line) => `${line} --host ${name}`);
   return {
-    'reknit.service': withPaths(AGENT_UNIT).replace(/^ExecStart=.*$/m, (line) => `${line} --host ${name}`),
+    'reknit.service': withMountOrder(agent, declaredDirectories(file)),
     'reknit-node@.service': withPaths(MEMBER_UNIT),
     [`${name}.env`]: memberVariables(file.data ?? data, name, file),
   };
