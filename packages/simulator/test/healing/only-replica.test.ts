@@ -57,3 +57,20 @@ test('a holder whose disk is lost is replaced only once its shard is given up', 
     await cluster.until(60_000, () => runs().some(({ action, outcome }) => action === 'replace' && outcome === 'succeeded')),
   ).toBe(true);
 });
+
+test('a holder that has started without its volume serves its shard again after the mount and the advised restart', async () => {
+  const { cluster, victim, engine, settled, keyspaces, isSetAside } = await clusterWithOnlyReplicas();
+  const { tree } = victim.member.machine.disk;
+  victim.member.kill();
+  tree.rename('/data', '/volume');
+  await cluster.advance(30_000);
+  expect(JSON.stringify(engine.status().subjects[0])).toContain('reknit restart n1');
+  tree.rename('/data', '/below-the-mount');
+  tree.rename('/volume', '/data');
+  expect(await settled(engine.restart('n1', ORDER))).toBe('accepted');
+  await cluster.advance(30_000);
+  const described = keyspaces.describe('solo');
+  await settled(described);
+  expect((await described).shards.flatMap(({ unavailable }) => unavailable)).toEqual([]);
+  expect(isSetAside()).toBe(false);
+});
