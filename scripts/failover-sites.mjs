@@ -1,5 +1,6 @@
-// Starts the sites of tests/failover. Each is a process with its own network, mounts and process ids, so sites never meet, and
-// the kernel removes all that a site has made when that process ends.
+// Starts the sites of tests/failover and tests/copies.
+// Each is a process with its own network, mounts and process ids, so sites never meet, and the kernel
+// removes all that a site has made when that process ends.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -27,14 +28,15 @@ export class Sites {
   #bundles = join(ROOT, 'tmp', `failover-${process.pid}-${Date.now()}`);
   #open = new Set();
 
-  static async create() {
+  /** @param {'failover' | 'copies'} harness a folder of tests */
+  static async create(harness = 'failover') {
     if (spawnSync('unshare', [...UNSHARE, 'true']).status !== 0)
       throw new Error('cannot make namespaces: run this as root, on Linux with util-linux and iproute2');
     const sites = new Sites();
     mkdirSync(sites.#bundles, { recursive: true });
     // The harness is TypeScript, which Node 20 cannot run.
     await build({
-      input: join(ROOT, 'tests/failover/index.ts'),
+      input: join(ROOT, 'tests', harness, 'index.ts'),
       platform: 'node',
       external: ['pg', 'ioredis'],
       transform: { target: 'node20' },
@@ -55,7 +57,7 @@ export class Sites {
     return join(output, 'main.js');
   }
 
-  /** @param options the `SiteOptions` of tests/failover/site.ts, without a directory */
+  /** @param options the `SiteOptions` of the harness's site.ts, without a directory */
   async open(options, parent = tmpdir()) {
     const directory = mkdtempSync(join(parent, 'reknit-failover-'));
     // The databases run as their own users.
@@ -69,7 +71,7 @@ export class Sites {
     child.stdin.on('error', () => undefined);
     const site = {
       directory,
-      /** Makes one request of tests/failover/index.ts at a time. */
+      /** Makes one request of the harness's index.ts at a time. */
       ask: async (name, argument) => {
         child.stdin.write(`${JSON.stringify([name, argument])}\n`);
         const { result, error } = JSON.parse((await answers.next()).value ?? '{ "error": "the site has ended" }');

@@ -1,6 +1,7 @@
 // Starts the soak that the first argument names, by default that of members.
 const SOAKS = {
   members: 'kills, stops and cuts off real members under checked load',
+  copies: 'reverts, tears and removes the volumes of databases and members',
   cuts: 'cuts the network between hosts',
   damage: 'damages stored files',
   drill: 'runs one drill after the other',

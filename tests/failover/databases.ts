@@ -10,7 +10,7 @@ export interface Connection {
   /** Creates what `write` needs, on a primary. */
   prepare(): Promise<void>;
   /** Resolves with the server's history (its timeline or replication id), which every promotion changes. */
-  write(id: number): Promise<string>;
+  write(id: number, value?: string): Promise<string>;
   /** Adds at least this many bytes to what the replicas must copy. */
   writeBallast(bytes: number): Promise<void>;
   has(id: number): Promise<boolean>;
@@ -46,7 +46,7 @@ async function connectPostgres(host: string, port: number): Promise<Connection> 
   const insert = 'insert into writes values ($1, $2) returning left(pg_walfile_name(pg_current_wal_lsn()), 8)';
   return {
     prepare: async () => void (await column('create table if not exists writes (id int primary key, padding text)')),
-    write: async (id) => (await column<string>(insert, [id, PADDING]))[0]!,
+    write: async (id, value = PADDING) => (await column<string>(insert, [id, value]))[0]!,
     writeBallast: async (bytes) =>
       void (await column(`select pg_logical_emit_message(true, 'ballast', repeat('x', $1))`, [bytes])),
     has: async (id) => (await column('select 1 from writes where id = $1', [id])).length > 0,
@@ -67,7 +67,7 @@ async function connectRedis(host: string, port: number): Promise<Connection> {
     return string.match(redis.call('info', 'replication'), 'master_replid:(%x+)')`;
   return {
     prepare: async () => void (await client.set('prepared', '')),
-    write: async (id) => String(await client.eval(script, 1, 'writes', id, PADDING)),
+    write: async (id, value = PADDING) => String(await client.eval(script, 1, 'writes', id, value)),
     writeBallast: async (bytes) => void (await client.set('ballast', 'x'.repeat(bytes))),
     has: async (id) => (await client.hexists('writes', String(id))) === 1,
     readAll: async () => (await client.hkeys('writes')).map(Number),

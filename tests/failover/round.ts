@@ -73,7 +73,7 @@ async function approveWhileDown(site: Site, reknit: Reknit, approved: string[], 
   }
 }
 
-function randomOf(seed: string): () => number {
+export function randomOf(seed: string): () => number {
   let drawn = 0;
   return () => createHash('sha256').update(`${seed} ${drawn++}`).digest().readUInt32BE() / 2 ** 32;
 }

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
-// A `reknit up --host` on each host, with one replicated database. The harness uses only the commands of an operator.
+// A `reknit up --host` on each host, with at most one replicated database. The harness uses only the commands of an operator.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import type { Ended, Undo } from '@reknit/drill/rig';
@@ -26,6 +26,10 @@ export interface ReknitOptions {
   readonly leaseMs?: number;
   /** It goes to the folder `backup` of the site. */
   readonly hasBackup?: boolean;
+  /** These go into reknit.yaml as they are, and `fields` into the database's component. */
+  readonly pages?: readonly object[];
+  readonly keyspaces?: object;
+  readonly fields?: object;
 }
 
 interface Status {
@@ -41,7 +45,7 @@ export class Reknit implements System {
   readonly #machines: Machines;
   #asked = 0;
 
-  constructor(machines: Machines, database: Database, options: ReknitOptions) {
+  constructor(machines: Machines, database: Database | undefined, options: ReknitOptions) {
     this.#machines = machines;
     this.options = options;
     this.leaseMs = options.leaseMs ?? 10_000;
@@ -79,7 +83,7 @@ export class Reknit implements System {
 
   /** The hosts are asked in turn, because each of them must tell the truth. */
   async whyNotReady(primary: Host): Promise<string | undefined> {
-    const status = await this.#status(HOSTS[this.#asked % HOSTS.length]!);
+    const status = await this.status(HOSTS[this.#asked % HOSTS.length]!);
     const reasons = status.conditions.filter(({ state }) => state !== 'ok').map(({ id, reason }) => `${id}: ${reason}`);
     if (status.health !== 'healthy') return `status is ${status.health} (${reasons.join('; ')})`;
     if (primariesIn(status).join() !== primary) return `status names [${primariesIn(status)}], but ${primary} acknowledges`;
@@ -87,7 +91,7 @@ export class Reknit implements System {
     return undefined;
   }
 
-  async #status(host: Host): Promise<Status> {
+  async status(host: Host): Promise<Status> {
     const { output, errors } = await this.run(host, ['status', '--json']);
     if (output === '') throw new Error(`status on ${host} printed nothing: ${errors}`);
     writeFileSync(this.#machines.path(`${host}-status.json`), output);
@@ -96,11 +100,11 @@ export class Reknit implements System {
 
   /** The hosts that `status` calls the primary. */
   async primariesSeenFrom(host: Host): Promise<string[]> {
-    return primariesIn(await this.#status(host));
+    return primariesIn(await this.status(host));
   }
 
   async whyNoFailover(host: Host): Promise<string | undefined> {
-    return (await this.#status(host)).conditions.find(({ id }) => id === 'component/db')?.whyNoFailover;
+    return (await this.status(host)).conditions.find(({ id }) => id === 'component/db')?.whyNoFailover;
   }
 
   /** The database's incidents that wait for an approval. */
@@ -122,11 +126,19 @@ export class Reknit implements System {
     return [process.execPath, this.options.program, ...words, '--data', host];
   }
 
-  #declaration({ name, port }: Database): object {
-    const { mode, store, hasProxy, hasBackup } = this.options;
+  #declaration(database: Database | undefined): object {
+    const { store, pages, keyspaces } = this.options;
     const hosts = Object.fromEntries(HOSTS.map((host) => [host, `${this.#machines.addressOf(host)}:${AGENT_PORT}`]));
     const fleet = { name: 'shop', hosts, secret: 'secret', insecure: true };
-    const db = {
+    const declared = { pages, components: database && { db: this.#component(database) } };
+    return store === 'members'
+      ? { fleet, cluster: { nodes: 'per-host', clientPort: ETCD_PORT, keyspaces }, ...declared }
+      : { fleet: { ...fleet, store: [`${this.#machines.addressOf('store')}:${ETCD_PORT}`] }, ...declared };
+  }
+
+  #component({ name, port }: Database): object {
+    const { mode, hasProxy, hasBackup, fields } = this.options;
+    return {
       driver: name,
       hosts: HOSTS,
       data: this.#machines.path('disks', '${subject}', 'data'),
@@ -136,10 +148,8 @@ export class Reknit implements System {
       settings: SETTINGS[name],
       ...(hasBackup && { backup: { to: 'backup', keyFile: 'db.key' } }),
       replication: { mode, lease: `${this.leaseMs}ms`, budget: 10_000, ...(hasProxy ? { proxy: PROXY_PORT } : {}) },
+      ...fields,
     };
-    return store === 'members'
-      ? { fleet, cluster: { nodes: 'per-host', clientPort: ETCD_PORT }, components: { db } }
-      : { fleet: { ...fleet, store: [`${this.#machines.addressOf('store')}:${ETCD_PORT}`] }, components: { db } };
   }
 }
 
