@@ -16,6 +16,7 @@ import { componentsIn, type Hosts, hostsFor, type Share, sharedIn, withUnknownHo
 import { withCommonVersions } from './common-versions.js';
 import type { Running } from './database-warnings.js';
 import { deploymentIn, nearestDirectory } from './deployment.js';
+import { keptForBackups, withPresentBackups } from './present-backups.js';
 import { hostsOf, onPresentHosts } from './present-hosts.js';
 import { areSameComponents } from './same-components.js';
 
@@ -45,7 +46,7 @@ export function listRevisions(data: string | undefined): History {
 export const fleetRevisions = (dataDir: string): readonly number[] =>
   earlierRevisions({ dataDir, own: '', isFleet: true }).map(({ revision }) => revision);
 
-/** Gives each host the components that it had in an earlier revision. `pages` and `backup` stay as they are. */
+/** Gives each host the components that it had in an earlier revision. `pages` and all backups stay as they are. */
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const hosts = hostsFor(deploymentIn(nearestDirectory(options.data)), options);
   const present = await hosts.ask({ kind: 'read' });
@@ -53,7 +54,7 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
   const hadOtherHosts = (shares: readonly Share[]): boolean =>
     hosts.config.roster !== undefined &&
     (!options.fleet || hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)));
-  const restored = ({ shares }: Earlier): readonly Share[] =>
+  const asThen = ({ shares }: Earlier): readonly Share[] =>
     present.shares.map((share) => {
       if (hadOtherHosts(shares))
         return { ...share, components: componentsToRestore(acrossHostChange(shares, share, present.shares), share.components) };
@@ -61,6 +62,16 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
       const alike = share.components.map((now) => sharedIn(shares, share.host).find(({ name }) => name === now.name) ?? now);
       return { ...share, components: componentsToRestore(then ?? alike, share.components) };
     });
+  const all = componentsIn(present.shares);
+  const keptIn = (earlier: Earlier): readonly string[] => keptForBackups(componentsIn(asThen(earlier)), all);
+  const restored = (earlier: Earlier): readonly Share[] => {
+    const kept = keptIn(earlier);
+    return asThen(earlier).map((share, at) => {
+      const own = present.shares[at]!.components;
+      const components = withPresentBackups(share.components, [...own, ...all]);
+      return { ...share, components: [...components, ...own.filter(({ name }) => kept.includes(name))] };
+    });
+  };
   const differs = (earlier: Earlier): boolean =>
     restored(earlier).some(({ components }, at) => !areSameComponents(components, present.shares[at]!.components));
   const target = earlierRevisions(hosts).findLast((each) =>
@@ -73,7 +84,10 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
     throw wanted === undefined
       ? new OperationError(`no earlier revision${whose} differs from this one`, `see  reknit history${orAlone}`)
       : invalidError(`revision ${wanted}${whose} is not in the history`, `see  reknit history${orAlone}`);
-  const warnings = warningOfUnfinished({ ...target, components: componentsIn(target.shares) });
+  const warnings = [
+    ...warningOfUnfinished({ ...target, components: componentsIn(target.shares) }),
+    ...keptIn(target).map((name) => `warning: ${name} stays, because a rollback ends no backup; remove it with  reknit apply`),
+  ];
   const shares = withUnknownHosts(restored(target), present);
   const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
   return await change(hosts, request, { ...options, by: `${options.by} (rollback to ${target.revision})` });
