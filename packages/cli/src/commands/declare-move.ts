@@ -59,7 +59,7 @@ function addImport(program: ReknitCommand): void {
   withAccess(command.optionsGroup('The source:').option('--from <list>', "the source's members: URL,…"), 'from-');
   command
     .optionsGroup('A local target, as for "reknit restore":')
-    .option('--data <dir>', 'the data directory (default: ".reknit")')
+    .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .option('-f, --file <file>', "read the cluster's settings from this reknit.yaml")
     .nodes()
     .ports()

@@ -26,7 +26,7 @@ export function addRestore(program: ReknitCommand): void {
     .option('--keep-revisions', 'keep the history and the revision; clients of the old cluster may then miss changes')
     .json('restore')
     .optionsGroup('A local cluster, as for "reknit up":')
-    .option('--data <dir>', 'the data directory (default: ".reknit")')
+    .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .option('-f, --file <file>', "read the cluster's settings from this reknit.yaml")
     .option('--host <name>', 'the name of this machine in the fleet')
     .nodes()

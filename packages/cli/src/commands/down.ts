@@ -4,6 +4,7 @@ import { originIn } from '@reknit/host/agent';
 import { takeSystemd } from '@reknit/host/systemd';
 import {
   announceStopping,
+  awaitStoppingAgent,
   databaseWarnings,
   deploymentIn,
   nearestDirectory,
@@ -84,6 +85,7 @@ async function downFleet(dataDir: string, route: Route, { json, dryRun = false }
   const terminal = terminalFor({ json });
   const by = `${userName()}@${route.own}`;
   const hosts = await stopFleet({ dataDir, route, by, dryRun, tell: (text) => note(terminal, text) });
+  if (!dryRun) await awaitStoppingAgent(dataDir);
   for (const { host, outcome, detail } of hosts)
     terminal.line(`  Host ${host} ${OUTCOMES[outcome]}${detail === undefined ? '.' : `: ${detail}`}`);
   if (!dryRun) terminal.line('  To start the fleet again, start Reknit on each host.');

@@ -1,7 +1,15 @@
 // The three kinds of target, and how each is started from the snapshot: a local cluster, Reknit on other machines, and etcd.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { clientUrls, clusterIn, NO_FILE, planUp, readAgentConfig, readSettingsFile } from '@reknit/operations/cluster';
+import {
+  clientUrls,
+  clusterIn,
+  directoryToStart,
+  NO_FILE,
+  planUp,
+  readAgentConfig,
+  readSettingsFile,
+} from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { restoreFromFile } from '@reknit/operations/restore';
 import type { Terminal } from '../output/terminal.js';
@@ -37,7 +45,8 @@ async function localTarget(flags: MoveFlags, directory: string, terminal: Termin
   const { data, file, nodes, protocol, clientPort, portStep, force } = flags;
   const given = Object.entries({ data, nodes, protocol, clientPort, portStep }).filter(([, value]) => value !== undefined);
   const settings: LocalFlags = Object.fromEntries(given);
-  const { dataDir, layout } = planUp(file === undefined ? NO_FILE : await readSettingsFile(file), settings);
+  const read = file === undefined ? NO_FILE : await readSettingsFile(file);
+  const { dataDir, layout } = planUp(read, { ...settings, data: directoryToStart(data, read) });
   const marker = join(directory, 'restored');
   return {
     endpoints: clientUrls(layout),

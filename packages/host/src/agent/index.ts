@@ -43,8 +43,15 @@ export type { Grant } from './dashboard/tokens.js';
 export * from './deprecated.js';
 export { agentConfigPath, digestOfSource, writeConfigFile } from './desired/config-file.js';
 export type { FleetReply } from './desired/fleet-messages.js';
-export { componentsOfRevision, type Revision, readHistory, readReleases } from './desired/history.js';
-export { type InstanceName, type KnownNames, knownNames, type RememberedNames, rememberNames } from './desired/instance-names.js';
+export { componentsOfRevision, historyPath, type Revision, readHistory, readReleases } from './desired/history.js';
+export {
+  type InstanceName,
+  instanceNamesPath,
+  type KnownNames,
+  knownNames,
+  type RememberedNames,
+  rememberNames,
+} from './desired/instance-names.js';
 export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';

@@ -52,6 +52,7 @@ export { namedStartDeclaration, startDeclaration } from './start-declaration.js'
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { announceStopping } from './stop-time.js';
+export { awaitStoppingAgent } from './stopping-agent.js';
 export { type ClusterCallbacks, isAnythingRunning, livesOn, type OpenSettings, SupervisedCluster } from './supervised-cluster.js';
 export { switchOver, unreplicatedBy } from './switchover.js';
 export { type TaskLine, task } from './task.js';

@@ -22,7 +22,7 @@ import {
   targetOf,
   withBackupErrors,
 } from '../backup/backup-place.js';
-import { DATA_DEFAULT } from '../cluster/deployment.js';
+import { directoryToStart } from '../cluster/deployment.js';
 import { readSettingsFile } from '../cluster/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
@@ -84,7 +84,7 @@ export async function restoreFromBackup(
 
 /** Returns the store ids of the members in the target directory, as far as their files can still be read. */
 async function replacedStores({ dataDir, data, file }: BackupRestoreOptions): Promise<readonly string[]> {
-  const root = dataDir ?? data ?? (file === undefined ? undefined : (await readSettingsFile(file)).data) ?? DATA_DEFAULT;
+  const root = dataDir ?? directoryToStart(data, file === undefined ? {} : await readSettingsFile(file));
   const members = dataDir === undefined ? (attempt(() => readdirSync(root)) ?? []) : ['.'];
   return members.flatMap((name) => historyIdIn(createNodeDisk(), join(root, name)) ?? []);
 }

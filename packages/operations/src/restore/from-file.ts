@@ -2,9 +2,10 @@
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
-import { DATA_DEFAULT } from '../cluster/deployment.js';
+import { DATA_DEFAULT, directoryToStart } from '../cluster/deployment.js';
 import { NO_FILE, type PlanOptions, planUp } from '../cluster/plan-up.js';
 import { readSettingsFile } from '../cluster/settings.js';
+import { withRecordedHosts } from '../cluster/start-hosts.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
 import { restoreCluster } from './restore-cluster.js';
@@ -67,11 +68,14 @@ function refuseMixedFlags(options: RestoreOptions): void {
 }
 
 async function restoreLocalCluster(source: RestoreSource, options: RestoreOptions): Promise<RestoreReport> {
-  const { file, data, host, force = false } = options;
+  const { file, host, force = false } = options;
   const given = Object.entries(options).filter(([name]) => name !== 'file' && CLUSTER_FLAGS.some((flag) => flag === name));
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
-  finishRestore(resolve(data ?? read.data ?? DATA_DEFAULT));
-  const plan = planUp(read, Object.fromEntries(given));
+  const directory = directoryToStart(options.data, read);
+  finishRestore(resolve(directory));
+  const plan = planUp(withRecordedHosts(file, read, directory), { ...Object.fromEntries(given), data: directory });
+  // The next command may be typed without REKNIT_DATA.
+  const data = directory === (read.data ?? DATA_DEFAULT) ? options.data : directory;
   // The directory remembers these flags, but `up` would hold the file's own values against it.
   const overrides = given
     .filter(([name]) => Object.hasOwn(read.cluster ?? {}, name))

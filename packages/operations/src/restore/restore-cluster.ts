@@ -1,14 +1,15 @@
-// Restores the nodes of a local cluster together. An existing cluster keeps its ports, its secret and its agent's configuration. Its
-// nodes and the agent's journal describe the old cluster, and are moved aside.
+// Restores the nodes of a local cluster together. An existing cluster keeps its ports, its secret, its revisions and the names of its
+// instances. Its nodes and the agent's journal describe the old cluster, and are moved aside.
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { agentConfigPath } from '@reknit/host/agent';
+import { agentConfigPath, historyPath, instanceNamesPath } from '@reknit/host/agent';
 import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { leftInstances } from '../cluster/earlier-runs.js';
 import type { FleetHost } from '../cluster/fleet-host.js';
 import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from '../cluster/layout.js';
+import { awaitStoppingAgent } from '../cluster/stopping-agent.js';
 import { invalidError } from '../common/operation-error.js';
 
 interface Target {
@@ -29,13 +30,14 @@ export async function restoreCluster(
     throw invalidError(`the cluster in ${dataDir} has no node on this machine`, cure);
   }
   if (readLayout(dataDir) === undefined) requireUsableDirectory(dataDir, layout);
+  await awaitStoppingAgent(dataDir);
   const isOld = (name: string): boolean => name === 'agent' || layout.nodes.some((node) => node.name === name);
   const { built, keptAside } = await replaceDirectory({ directory: dataDir, replace, isOld }, async (staged) => {
     refuseRunningComponents(dataDir);
     if (readLayout(dataDir) === undefined) writeLayout(staged, layout);
     const loaded = await loadMember(source, nodeDirectory(staged, first));
     for (const name of others) copyLoadedMember(nodeDirectory(staged, first), nodeDirectory(staged, name));
-    keepAgentConfig(dataDir, staged);
+    keepDeclaration(dataDir, staged);
     return loaded;
   });
   return { ...built, keptAside, members };
@@ -47,10 +49,17 @@ function refuseRunningComponents(dataDir: string): void {
   throw invalidError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${shellWord(dataDir)}`);
 }
 
-function keepAgentConfig(dataDir: string, staged: string): void {
-  if (!existsSync(agentConfigPath(dataDir))) return;
-  const copy = agentConfigPath(staged);
-  mkdirSync(dirname(copy), { mode: 0o700 });
-  copyFileSync(agentConfigPath(dataDir), copy);
-  for (const path of [copy, dirname(copy), staged]) sync(path);
+function keepDeclaration(dataDir: string, staged: string): void {
+  const pathsIn = (root: string): readonly string[] => [
+    agentConfigPath(root),
+    historyPath(agentConfigPath(root)),
+    instanceNamesPath(root),
+  ];
+  for (const [at, original] of pathsIn(dataDir).entries()) {
+    if (!existsSync(original)) continue;
+    const copy = pathsIn(staged)[at]!;
+    mkdirSync(dirname(copy), { recursive: true, mode: 0o700 });
+    copyFileSync(original, copy);
+    for (const path of [copy, dirname(copy), staged]) sync(path);
+  }
 }

@@ -27,7 +27,7 @@ type Shares = { readonly shares: readonly WantedShare<Declaration>[] };
 
 const REVISIONS_MAX = 20;
 
-const historyPath = (configPath: string): string => join(dirname(configPath), 'history.json');
+export const historyPath = (configPath: string): string => join(dirname(configPath), 'history.json');
 
 /** The oldest comes first. A missing or damaged file is an empty history. */
 export function readHistory(configPath: string): readonly Revision[] {

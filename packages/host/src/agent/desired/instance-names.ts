@@ -29,12 +29,12 @@ export interface KnownNames extends RememberedNames {
   readonly declared: readonly InstanceName[];
 }
 
-const pathIn = (dataDir: string): string => join(agentDirectory(dataDir), 'instance-names.json');
+export const instanceNamesPath = (dataDir: string): string => join(agentDirectory(dataDir), 'instance-names.json');
 
 /** A missing or damaged file knows nothing. The declaration and the other hosts make up for it. */
 function readNames(dataDir: string): RememberedNames {
   const { isUpgraded = false, names = [] } =
-    attempt(() => v.parse(FILE, JSON.parse(readFileSync(pathIn(dataDir), 'utf8')))) ?? {};
+    attempt(() => v.parse(FILE, JSON.parse(readFileSync(instanceNamesPath(dataDir), 'utf8')))) ?? {};
   return { isUpgraded, names };
 }
 
@@ -62,7 +62,7 @@ export function rememberNames(dataDir: string, { isUpgraded = false, names = [] 
   }
   const next: RememberedNames = { isUpgraded: isUpgraded || known.isUpgraded, names: [...newest.values()] };
   if (JSON.stringify(next) !== JSON.stringify(known))
-    attempt(() => replaceNodeFile(pathIn(dataDir), `${JSON.stringify({ format: 1, ...next })}\n`));
+    attempt(() => replaceNodeFile(instanceNamesPath(dataDir), `${JSON.stringify({ format: 1, ...next })}\n`));
 }
 
 export function rememberLevel(dataDir: string, level: number | undefined): void {
