@@ -59,6 +59,11 @@ const WORDS: Readonly<Record<Step['action'], { readonly begun: string; readonly 
   remove: { begun: 'stopping', done: 'removed' },
 };
 
+const OF_WRITE_CHECK = { begun: 'verifying a write', done: 'its database takes writes' };
+
+const wordsOf = ({ action, dataset }: Step): typeof OF_WRITE_CHECK =>
+  action === 'probe' && dataset !== undefined ? OF_WRITE_CHECK : WORDS[action];
+
 type Progress = Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>;
 
 /** A shorter wait is not worth a line. */
@@ -101,7 +106,7 @@ export function progressPrinter(
   };
 }
 
-const beginningOf = ({ action, handsOver }: Step): string => WORDS[handsOver ? 'remove' : action].begun;
+const beginningOf = (step: Step): string => (step.handsOver ? WORDS.remove : wordsOf(step)).begun;
 
 /** A step that stops an instance may have to pause first, which is known once it reports what it waits for. */
 const hasBegun = ({ action }: Step, progress: Progress): boolean =>
@@ -110,8 +115,9 @@ const hasBegun = ({ action }: Step, progress: Progress): boolean =>
 const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
   restraint === undefined ? waitingFor && `waiting for ${waitingFor}` : `waiting: ${restraint}`;
 
-function outcomeOf({ action, outcome, detail, host }: Step): string {
-  const word = `${outcome === 'done' ? WORDS[action].done : outcome}${host === undefined ? '' : ` on ${host}`}`;
+function outcomeOf(step: Step): string {
+  const { outcome, detail, host } = step;
+  const word = `${outcome === 'done' ? wordsOf(step).done : outcome}${host === undefined ? '' : ` on ${host}`}`;
   return detail === undefined ? word : `${word}: ${detail}`;
 }
 
@@ -160,7 +166,7 @@ export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport>
   if (phase === 'failed') return `revision ${revision} by ${by} has failed at ${failed?.subject}: ${failed?.detail}`;
   const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
   if (step === undefined) return undefined;
-  const doing = waitOf(progress) ?? WORDS[step.action].begun;
+  const doing = waitOf(progress) ?? wordsOf(step).begun;
   const what = phase === 'applying' ? 'is being applied' : 'is being undone';
   return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}`;
 }

@@ -109,7 +109,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         const present = specification.declaration;
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         const level = async () => await store.level?.({ timeoutMs: 1000 }).catch(() => undefined);
-        return await findObstacle(next, preview, { driver: processDriver(), processes: platform.processes, present, level });
+        const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
+        return await findObstacle(next, preview, { present, level, ...machine });
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {

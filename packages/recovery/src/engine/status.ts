@@ -11,6 +11,7 @@ import type { ModeMark } from '../recover/modes.js';
 import type { Pause } from '../recover/restraint.js';
 import { describeReasons, type Reason } from '../recover/why-not.js';
 import type { HostContext } from './host-context.js';
+import type { Writes } from './replication/writes.js';
 import { processOf, type State, type SubjectView } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
 
@@ -36,6 +37,8 @@ export interface SubjectStatus {
   readonly slow?: string;
   /** It is the serving primary of a database with replicas. */
   readonly isPrimary?: true;
+  /** It is present while its database has a serving primary, on any host. */
+  readonly writes?: Writes;
   /** It is a primary that must restart before its replicas, and without a switchover, for a setting to take effect. */
   readonly restartsInPlace?: true;
   /** Why the writes in its memory can be saved neither by it nor by another instance. */

@@ -31,6 +31,8 @@ export interface TermReport {
   readonly serves: boolean;
   /** A client's write has passed within the last seconds. */
   readonly isVerified: boolean;
+  /** When that was, on the clock of its agent. Others can tell only that it changes. Older agents leave it out. */
+  readonly verifiedAt?: Millis | undefined;
   /** The last write has failed, or is overdue. */
   readonly refusesWrites?: boolean | undefined;
   readonly mode: ReplicationMode;

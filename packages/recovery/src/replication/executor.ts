@@ -181,7 +181,7 @@ export class RoleExecutor {
     const news = JSON.stringify([
       rest,
       state,
-      { ...term, whyNoFailover: term?.whyNoFailover === undefined },
+      { ...term, verifiedAt: undefined, whyNoFailover: term?.whyNoFailover === undefined },
       restraint?.kind,
       activity === undefined,
       replicas?.length,

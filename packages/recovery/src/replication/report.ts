@@ -146,6 +146,7 @@ function termReport(step: Step, term: Term): TermReport {
   return {
     serves: serves(step),
     isVerified: isVerified(step, term),
+    verifiedAt: term.verifiedAt === NEVER ? undefined : term.verifiedAt,
     refusesWrites: whyWritesFail(step, term) === undefined ? undefined : true,
     mode: record.mode,
     synchronous: record.synchronous.map(({ name }) => name),

@@ -12,6 +12,7 @@ import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
 import { restraintOn } from './restraint.js';
 import { Traffic, type TrafficContext } from './traffic.js';
+import { WriteProof, writeWithinMs } from './write-proof.js';
 
 const LOOK_EVERY_MS = { instance: 50, restraint: 500 };
 const PROBE_PAUSE_MS = { first: 250, max: 1000 };
@@ -81,6 +82,7 @@ export class Attempt {
   #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
   #failingSince: Millis | undefined;
   #isCutOff = false;
+  #proof: WriteProof | undefined;
 
   constructor(step: Step, context: AttemptContext, view: RolloutView) {
     this.#step = step;
@@ -120,7 +122,10 @@ export class Attempt {
         this.#round = { at: view.now, isAfterSoak: facts.hasSoaked && !facts.hasOpenIncident };
         return { command: { kind: 'probe', subject } };
       case 'finish':
-        return this.#finish(view, decision.outcome, decision.detail ?? this.#remark);
+        return (
+          this.#awaitWrite(view, this.#seen, decision.outcome) ??
+          this.#finish(view, decision.outcome, decision.detail ?? this.#remark)
+        );
       default:
         return unreachable(decision);
     }
@@ -131,7 +136,7 @@ export class Attempt {
     const { by } = this.#context.rollout;
     switch (answer.kind) {
       case 'wait':
-        if (answer.for === 'restraint') this.#since = view.now;
+        if (answer.for === 'restraint') [this.#since, this.#proof] = [view.now, undefined];
         this.#mayStop = false;
         return this.look(view);
       case 'guard':
@@ -314,6 +319,20 @@ export class Attempt {
     else if (this.#traffic.probedAfter(detail === undefined)) this.#fail(view, `rollout.probe fails: ${detail}`);
     else if (detail === undefined) this.#probes = { kind: 'good' };
     else return wait(PROBE_PAUSE_MS.max);
+    return this.look(view);
+  }
+
+  /** Returns undefined if the step may end with this outcome. An operator may have stopped the database meanwhile. */
+  #awaitWrite(view: RolloutView, own: SubjectStatus, outcome: Step['outcome']): Next | undefined {
+    const { dataset, subject } = this.#step;
+    if (dataset === undefined || outcome === 'failed' || (own.state === 'parked' && own.writes === undefined)) return undefined;
+    const withinMs = writeWithinMs(view.instances().policy(subject).replication?.leaseMs, this.#traffic.settings.failAfterMs);
+    this.#proof ??= new WriteProof(dataset, { since: view.now, withinMs });
+    const verdict = this.#proof.judge(view.now, own);
+    if (verdict === 'proven') return undefined;
+    this.waitingFor = 'its database to take a write';
+    if (verdict === 'pending') return wait(LOOK_EVERY_MS.instance);
+    this.#fail(view, verdict.failure, []);
     return this.look(view);
   }
 

@@ -304,7 +304,6 @@ export class RolloutMachine {
 
   #finishStep(view: RolloutView, step: Step): readonly Effect[] {
     const { action, subject, outcome, detail } = step;
-    const { declaration } = this.#record;
     const rollout = withOutcome(this.#rollout, step);
     const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
     const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
@@ -313,7 +312,7 @@ export class RolloutMachine {
     const previous = this.#wayBack(view);
     if (previous === undefined) return [log, ...this.#finish(rollout, 'failed'), ...this.#undrainLate(view)];
     const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
-    const steps = [...past, ...undoRoomMade(past, step), ...planRestore(view, declaration, previous, step)];
+    const steps = [...past, ...undoRoomMade(past, step), ...planRestore(view, this.#record, previous, step)];
     const restoring: Rollout = { ...rollout, phase: 'restoring', steps };
     this.#record = revised(this.#record, previous, restoring);
     return [log, ...this.#journal(restoring), ...this.#startStep(view)];

@@ -17,6 +17,7 @@ import {
 } from './record.js';
 import { isRollback } from './releases.js';
 import { restraintOn } from './restraint.js';
+import { datasetsIn, servedDatasets, withWriteChecks } from './write-proof.js';
 
 interface Plan {
   readonly changes: readonly Change[];
@@ -127,14 +128,20 @@ function unfinishedJobs(view: RolloutView, declaration: Declaration, changes: re
 }
 
 /** Returns the steps that lead back to `previous` after `failed`. */
-export function planRestore(view: RolloutView, declaration: Declaration, previous: Declaration, failed: Step): readonly Step[] {
+export function planRestore(
+  view: RolloutView,
+  { declaration, rollout }: RolloutRecord,
+  previous: Declaration,
+  failed: Step,
+): readonly Step[] {
   // The instance may be down or drained without ever having taken up the new declaration, so it gets a step in any case.
   const { steps } = plan(view, declaration, previous, 'declaration', { leftOver: [failed] });
   // A new instance that has failed is removed first, because the engine keeps starting it until then.
   const isUrgent = ({ action, subject }: Step): boolean => action === 'remove' && subject === failed.subject;
   const roomMade = steps.filter(({ action }) => action === 'make-room');
   const back = new Set([...roomMade, ...steps.filter(isUrgent), ...steps]);
-  return [...back].map((step) => ({ ...step, isRestoring: true }));
+  const checked = withWriteChecks(view, { steps: [...back], declaration: previous }, datasetsIn(rollout?.steps), 'last');
+  return checked.map((step) => ({ ...step, isRestoring: true }));
 }
 
 /** After a failed hand-over the new declaration has not taken effect, so the instances that made room for it are merely stopped. */
@@ -190,7 +197,9 @@ export function admit(
   if (restraint !== undefined) return { refusal: restraint };
   const obstacle = steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined;
   if (obstacle !== undefined) return { refusal: obstacle };
-  const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', changes, steps, ...inherited };
+  const datasets = new Map([...datasetsIn(leftOver), ...servedDatasets(view, changes)]);
+  const planned = { changes, steps: withWriteChecks(view, { steps, declaration }, datasets, 'at once'), ...inherited };
+  const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', ...planned };
   return { ...answer, revision: rollout.revision, rollout };
 }
 
@@ -227,12 +236,16 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     if (each.isPrimary === true) return 3;
     return isWell(each) && inherited.drained?.includes(each.subject) !== true ? 2 : 0;
   };
-  const steps = view
+  const restarts = view
     .status()
     .subjects.filter(({ subject }) => subjects.includes(subject))
     .toSorted((a, b) => turnOf(a) - turnOf(b))
     .map((each): Step => ({ action: 'restart', subject: each.subject, replaces: processToReplace(each) }));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
+  // An operator who restarts the only copy in memory gives its data up.
+  const isErased = component.policy.state === 'volatile' && component.replication?.peers.length === 1;
+  const datasets = servedDatasets(view, isErased ? [] : changes);
+  const steps = withWriteChecks(view, { steps: restarts, declaration: record.declaration }, datasets, 'at once');
   const revision = record.revision + 1;
   return {
     changes,

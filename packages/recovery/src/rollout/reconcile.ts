@@ -6,7 +6,7 @@ import type { Millis } from '@reknit/base';
 import type { SubjectStatus } from '../engine/status.js';
 import { type SpentJob, WHY_SPENT } from '../jobs/job-runs.js';
 import type { DatabaseUpdate } from './components.js';
-import { isRemoval, type Step } from './record.js';
+import { isRemoval, isWriteCheck, type Step } from './record.js';
 
 export interface StepView {
   readonly state: SubjectStatus['state'];
@@ -82,6 +82,7 @@ export function reconcile(step: Step, view: StepView): Decision {
   if (awaitsEarlierRun(step, view))
     return view.ageMs <= view.limitMs ? WAIT : failed(`its earlier run has not finished within ${seconds(view.limitMs)}`);
   if (isRemoval(step)) return remove(step, view);
+  if (isWriteCheck(step) && view.failure === undefined) return { kind: 'finish', outcome: 'done' };
   return (view.isJob ? withoutRun(step, view) : undefined) ?? bringUpToDate(step, view);
 }
 

@@ -62,6 +62,8 @@ export interface Step {
   readonly replaces?: string;
   /** It removes an instance of a database that stays, so a primary hands its role over first, and a last copy is left running. */
   readonly handsOver?: true;
+  /** The step ends with a verified write on this dataset. A `probe` that has one does nothing else. */
+  readonly dataset?: string;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
   /** This is absent while the step is under way or still to come. */
@@ -141,6 +143,8 @@ export function drainedSubjects({ drained = [], steps = [] }: Rollout): readonly
   }
   return [...subjects];
 }
+
+export const isWriteCheck = ({ action, dataset }: Step): boolean => action === 'probe' && dataset !== undefined;
 
 export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
 

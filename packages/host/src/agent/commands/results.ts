@@ -144,6 +144,7 @@ export const STEP = v.object({
   replaces: v.optional(text('In the restart of a component: the process that is replaced.')),
   isDrained: mark('The step failed while the instance was drained.'),
   handsOver: mark(),
+  dataset: v.optional(text('the dataset on which the step verifies a write')),
   isRestoring: mark(),
   outcome: v.optional(oneOf(['done', 'skipped', 'failed'], 'Absent for a step that was not reached.')),
   detail: v.optional(text()),

@@ -15,8 +15,9 @@ import {
   type ProcessPlatform,
   subjectsOf,
 } from '@reknit/drivers';
-import { isShortLease } from '@reknit/recovery';
+import { isShortLease, type SubjectStatus } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
+import { whyPartedFromData } from './database-places.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
 interface Machine {
@@ -24,12 +25,15 @@ interface Machine {
   /** The default is the real machine. */
   readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
+  readonly subjects: readonly SubjectStatus[];
   /** Resolves with undefined if the store does not answer. */
   readonly level: () => Promise<number | undefined>;
 }
 
 export async function findObstacle(next: Declaration, preview: ApplyAnswer, machine: Machine): Promise<string | undefined> {
-  const { driver, present } = machine;
+  const { driver, present, subjects } = machine;
+  const ofData = whyPartedFromData({ present, next }, subjects);
+  if (ofData !== undefined) return ofData;
   const starts = preview.changes.filter(({ kind, instances }) =>
     instances === undefined ? kind === 'added' || kind === 'restarted' : instances.to > instances.from,
   );

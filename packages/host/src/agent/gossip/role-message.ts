@@ -34,6 +34,7 @@ const INSPECTION: Fields<Inspection> = {
 const TERM: Fields<NonNullable<RoleReport['term']>> = {
   serves: v.boolean(),
   isVerified: v.boolean(),
+  verifiedAt: v.optional(v.number()),
   mode: v.picklist(['sync', 'strict', 'async']),
   ...{ synchronous: names, whyNoFailover: prose, refusesWrites: flag, awaitsPosition: flag, ask },
 };

@@ -17,6 +17,7 @@ import type { ReplicationOptions } from './options.js';
 import { type ReadableReplica, readableReplica } from './readable-replica.js';
 import { RoleInstance } from './role-instance.js';
 import { type SwitchoverOrder, type SwitchoverOutcome, switchOver } from './switchover-order.js';
+import { writesOf } from './writes.js';
 
 export interface ReplicationContext extends ReplicationOptions {
   readonly host: HostContext;
@@ -149,20 +150,20 @@ export class Replication implements RoleControl {
   /** Returns what a rollout must know of an instance's role. */
   statusOf(
     subject: string,
-  ): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining' | 'unreplicated' | 'whyUnsaved' | 'isLastCopy'> {
+  ): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining' | 'unreplicated' | 'whyUnsaved' | 'isLastCopy' | 'writes'> {
     const instance = this.#instances.get(subject);
     if (instance === undefined) return {};
     const own = instance.report();
     const others = this.#othersOf(instance).reports.flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));
     const why = whyUnsaved(own, others);
-    const unsaved = why === undefined ? {} : { whyUnsaved: why };
     const all = [own, ...others];
     const primary = all.find(({ term }) => term?.serves === true);
-    if (instance.settings.peers.length < 2) return unsaved;
-    if (primary === undefined) return { ...unsaved, ...(instance.role.isLastCopy() && { isLastCopy: true }) };
+    const common = { ...(why !== undefined && { whyUnsaved: why }), ...(primary && { writes: writesOf(primary) }) };
+    if (instance.settings.peers.length < 2) return common;
+    if (primary === undefined) return { ...common, ...(instance.role.isLastCopy() && { isLastCopy: true }) };
     const inspections = all.flatMap(({ inspection }) => inspection ?? []);
     const unreplicated = [...(primary.inspection?.unreplicated ?? []), ...unsharedSettings(inspections)];
-    return { ...unsaved, ...this.#placeOf(instance), ...(unreplicated.length > 0 && { unreplicated }) };
+    return { ...common, ...this.#placeOf(instance), ...(unreplicated.length > 0 && { unreplicated }) };
   }
 
   #placeOf(instance: RoleInstance): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining'> {
