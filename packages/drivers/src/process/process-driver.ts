@@ -278,7 +278,11 @@ export class ProcessDriver implements Driver {
   /** @param component by default, the declaration that its next start will run */
   whyNotStartable(subject: string, component?: ProcessComponent): string | undefined {
     const next = component === undefined ? nextDeclaration(this.#managed(subject)) : this.#registry.planned(subject, component);
-    return next.component.observe === undefined ? this.#platform.startObstacle?.(next.instance) : undefined;
+    if (next.component.observe !== undefined) return undefined;
+    const wouldStop = component === undefined && this.leaderOf(subject) !== undefined;
+    return (
+      this.#platform.startObstacle?.(next.instance) ?? (wouldStop ? this.#platform.missingScript?.(next.instance) : undefined)
+    );
   }
 
   whyUnchecked(subject: string): string | undefined {

@@ -11,6 +11,7 @@ import { lookAt, readEffort } from '../node/proc-inspect.js';
 import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { type LogFiles, logFiles } from './log-files.js';
+import { missingScript } from './missing-script.js';
 import { OWNER_VARIABLE } from './owner-variables.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
@@ -29,6 +30,8 @@ export interface ProcessPlatform {
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
   /** Returns why the instance could not be started now. Without it, that shows only at the start. */
   startObstacle?(instance: ProcessInstance): string | undefined;
+  /** It counts only just before a process is stopped, because a job of the same deploy may build the script. */
+  missingScript?(instance: ProcessInstance): string | undefined;
   /** Returns the time of the file's last write in wall-clock milliseconds, or 0 if there is no file. */
   modifiedAt(path: string): number;
   /** Returns a digest of the file's content. If there is none, the time of its last write is used instead. */
@@ -54,6 +57,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   listenersOn,
   holdsSocket,
   startObstacle,
+  missingScript,
   modifiedAt: (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0,
   digestOf: (path) =>
     attempt(() => {
