@@ -103,3 +103,25 @@ test('numbered members keep their names when hosts are reordered and replaced', 
     .poll(() => fleet.members('e'), PATIENCE)
     .toEqual(['n1@127.0.0.1 voter', 'n2@127.0.0.5 voter', 'n3@127.0.0.3 voter']);
 });
+
+test.each(['per-host', 3])('a store with  nodes: %s  is restored right after a replacement and a stop', LONG, async (nodes) => {
+  const fleet = await ChangingFleet.open({ cluster: { nodes } });
+  const hosts = ['b', 'c', 'd'];
+  await fleet.connect('b').set('key', 'value');
+  await fleet.change('b', 'host replace a d=127.0.0.4', 'd');
+  await fleet.untilHealthy('b');
+  await fleet.succeed('b', 'backup now --output store.db');
+  await fleet.succeed('b', 'down --fleet');
+  // The file of c still has a and lacks d.
+  for (const host of hosts.toReversed()) {
+    fleet.environment = { REKNIT_DATA: fleet.path(host) };
+    expect(await fleet.command('restore', 'store.db', '-f', `${host}.yaml`, '--host', host, '--force')).toMatchObject({
+      code: 0,
+      output: expect.stringContaining(`--data ${fleet.path(host)}`),
+    });
+  }
+  await Promise.all(hosts.map((host) => fleet.boot(host).said(/Ctrl-C stops/)));
+  await fleet.untilHealthy('b');
+  expect(await fleet.connect('d').get('key')).toBe('value');
+  expect(await fleet.succeed('b', 'history')).toMatch(/^ +1 /m);
+});

@@ -38,7 +38,7 @@ function whyRenamed({ component, directory }: Place, added: readonly Place[]): s
   const heir = added.find((each) => each.directory === directory || takesPort(each.component))?.component.name;
   return (
     heir &&
-    `${heir} would take the place of ${component.name}, and a database cannot be renamed while it serves; keep its name, or run  reknit stop ${component.name}  and declare ${heir} with the same directories and  replication.adopt`
+    `${heir} would take the place of ${component.name}, and a database cannot be renamed while it serves; keep its name, or run  reknit stop ${component.name}  and declare ${heir} with the same directories, and its last primary in  replication.adopt`
   );
 }
 
