@@ -78,7 +78,8 @@ test('a start keeps a restored release, and a good one deploys after the agent h
     await up();
     await expect.poll(running, COMMAND_PACE).toBe('first');
     expect((await site.command('status')).output).toMatch(/release +web: r1, .*instead of r3/);
-    expect(await apply()).toMatchObject({ code: 1, errors: expect.stringContaining('r3 has failed') });
+    expect(await apply()).toMatchObject({ code: 1, output: expect.stringContaining('previous declaration is restored') });
+    expect((await site.command('history')).output).toContain('web falls back from revision');
     link('r4', 'fourth');
     expect([(await apply()).code, await running()]).toEqual([0, 'fourth']);
   } finally {

@@ -160,6 +160,7 @@ export {
   type BackupEvidence,
   type CertificateEvidence,
   type DeclarationReport,
+  type FallBackReport,
   FRESH_MS,
   type HealthEvidence,
   type HostEvidence,

@@ -46,6 +46,10 @@ function describeReleases({ releases, changes }: Entry): string {
 }
 
 function describeChanges({ changes, undoes }: Entry): string {
+  if (undoes !== undefined && changes.length > 0)
+    return changes
+      .map(({ component, causes }) => `${component} falls back from revision ${undoes} (${causes.join(', ')})`)
+      .join('; ');
   if (undoes !== undefined) return `undoes revision ${undoes}`;
   const texts = changes.map(({ kind, component, causes, instances }) => {
     const details = instances === undefined ? causes.join(', ') : `${instances.from} to ${instances.to}`;

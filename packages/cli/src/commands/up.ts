@@ -84,7 +84,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
       about: onlyAttaches ? dataDir : aboutBoth(layout, components, dataDir),
       terminal: terminalFor({ json }),
       json,
-      hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)),
+      hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)) ?? keptBackHint(file, declaration?.keptBack),
       isDetached: inBackground,
     },
   ];
@@ -117,6 +117,10 @@ function unreadFileHint(named: string | undefined): string | undefined {
 
 const outlivedHint = (file: string): string =>
   `${file} has not changed since before the last revision of the fleet, so that revision stays in force; see  reknit history`;
+
+const keptBackHint = (file: string | undefined, names: readonly string[] | undefined): string | undefined =>
+  names &&
+  `${file} still has a change of ${names.join(', ')} that was withdrawn, so this start leaves it out; to try it again, use  reknit apply -f ${file}`;
 
 /** A plain `reknit up` creates nodes, and a later file does not remove them, because they may hold data. */
 const undeclaredNodesHint = (file: string, dataDir: string): string =>

@@ -1,5 +1,5 @@
 // Remembers when a component last changed and how it ran before, across restarts of the agent. The diagnosis recognises a
-// configuration error by this, and a roll-back returns to it.
+// configuration error by this, and a roll-back returns to it. A roll-back is kept here only until the agent has made a revision of it.
 //
 // Only settings that have once been ready are kept as a target. A declaration that never ran well is forgotten at the
 // next one, so that a roll-back after two mistakes in a row still ends at what worked.
@@ -7,6 +7,8 @@ import { createHash } from 'node:crypto';
 import { attempt } from '@reknit/base';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
+import { isFront } from '../proxy/proxy-component.js';
+import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import type { ProcessPlatform } from './process-platform.js';
 import { keep, readStateFile } from './state-file.js';
@@ -84,7 +86,9 @@ export class ChangeHistory {
     if (isRolledBack !== true || sound === undefined || component.rollBack === false) return component;
     if (digestOf(component) !== declared || hasLinkMoved(this.#kept, component)) return component;
     const { release: _, ...withoutRelease } = component;
-    return { ...(sound.cwd === component.cwd ? component : withoutRelease), ...sound };
+    const earlier = { ...(sound.cwd === component.cwd ? component : withoutRelease), ...sound };
+    const fields = changedFields(component, earlier).map(({ name }) => name);
+    return { ...earlier, fallBack: { fields, release: component.release ?? component.cwd } };
   }
 
   /** The time of the last change of its settings or of a file that it was declared to read. */
@@ -108,7 +112,9 @@ export class ChangeHistory {
     return stamp;
   }
 
+  /** The earlier command of a database may name other data, and that of its proxy other instances. */
   get canRollBack(): boolean {
+    if (this.#component.replication !== undefined || isFront(this.#component)) return false;
     const { sound, isRolledBack, declared } = this.#kept;
     return this.#component.rollBack !== false && isRolledBack !== true && sound !== undefined && digestOf(sound) !== declared;
   }

@@ -126,6 +126,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   rollout: whole('rollout', 'refresh'),
   observe: whole('observe', 'restart'),
   rollBack: whole('rollBack', 'refresh'),
+  fallBack: whole('fallBack', 'refresh', 'fall-back'),
 };
 
 export const changedFields = (before: ProcessComponent, after: ProcessComponent): readonly ChangedField[] =>

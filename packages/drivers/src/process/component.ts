@@ -24,6 +24,13 @@ export interface ProcessComponent extends Readonly<ComponentFields> {
   readonly observe?: { readonly pid: number };
   /** False forbids a roll-back to an earlier program of this name, because somebody has typed what to run. */
   readonly rollBack?: false;
+  /** The agent has gone back to this program, because the one that was declared has failed. No file can say this. */
+  readonly fallBack?: {
+    /** The fields in which the failed one differed. */
+    readonly fields: readonly string[];
+    /** Its working directory. */
+    readonly release: string;
+  };
 }
 
 /** Each of these is absent unless it is declared, so that a declaration without them equals that of an older version. */

@@ -124,6 +124,8 @@ const configuration = object({
   revision: maybe(count),
   /** The declaration before this revision. */
   previous: maybe(object({ ...declaration, revision: count })),
+  /** The components of the last file, while a rollback, a way back or a fall-back has put others in their place. */
+  withdrawn: v.optional(object({ components: list(component), isRollback: maybe(flag) })),
   /** The latest change, and how far it has come. */
   rollout: maybe(rollout as stored.Form<Rollout>),
   /** The latest revision of the whole fleet, with the declarations of all hosts. */

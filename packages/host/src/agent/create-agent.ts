@@ -23,11 +23,11 @@ import { createDispatch, deferredDispatch } from './commands/dispatch.js';
 import type { Dispatch } from './commands/entry.js';
 import type { AgentStatus } from './commands/results.js';
 import { startControlServer } from './control-server.js';
+import { afterFallBack, FallBacks } from './desired/fall-backs.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
 import { knownNames, rememberLevel } from './desired/instance-names.js';
 import { versionOfJob } from './desired/job-versions.js';
 import { findObstacle } from './desired/obstacles.js';
-import { inForce } from './desired/releases.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
@@ -79,9 +79,10 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   );
   const channels = new AgentChannels(runtime, config.pages ?? [], platform.channelOf);
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
+  const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
-    driver: delayingOrderlyExits(driver, clock),
+    driver: afterFallBack(delayingOrderlyExits(driver, clock), () => void fallBacks.record()),
     store,
     journal,
     observer,
@@ -98,6 +99,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
       declaration: (): DeclarationReport | undefined => fleetRollouts?.report(),
+      fallBacks: () => fallBacks.report(),
       shards: { store: clients.shards, names: drivers.keyspaces },
     },
     rollouts: {
@@ -137,6 +139,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
   await core.start({ afterGroupStop, stoppingFor: stopRequest?.by ?? ownRemoval(config)?.by });
+  fallBacks.start(rollouts);
   routes?.declare(components);
 
   const backup = new BackupDuty(
@@ -188,7 +191,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       ...othersOf(gossip),
       backup: backup.report(),
       dashboardUrl: dashboard?.url,
-      releases: specification.releases((declared) => inForce(declared, processDriver())),
+      releases: specification.releases(fallBacks.inForce),
     }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),
     stop: () => drivers.afterDown(agent.stop),
@@ -222,6 +225,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       stopped = true;
       routes?.close();
       fleetRollouts?.end();
+      fallBacks.end();
       const deregistered = core.stop();
       drivers.end();
       replication.close();

@@ -55,6 +55,7 @@ export {
 export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
+export { withdrawnIn } from './desired/withdrawn.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';

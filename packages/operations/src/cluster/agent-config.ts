@@ -43,6 +43,7 @@ export interface AgentSettings {
   readonly instanceNames?: RememberedNames | undefined;
   readonly pages?: AgentConfig['pages'];
   readonly source?: AgentConfig['source'];
+  readonly withdrawn?: AgentConfig['withdrawn'];
   readonly tls?: AgentConfig['tls'] | undefined;
   /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
   readonly backup?: AgentConfig['backup'];
@@ -66,7 +67,7 @@ export interface AgentSettings {
 /** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
   const last = readAgentConfig(dataDir);
-  const { components = [], source } = settings;
+  const { components = [], source, withdrawn } = settings;
   const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
   const placementFlags = settings.placementFlags ?? configuredPlacementFlags(last);
   const keyspacePorts = settings.keyspacePorts ?? configuredKeyspacePorts(last, layout);
@@ -85,6 +86,7 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
     ...(fleetRecord && { fleetRecord }),
     ...(config.gossip && last?.roster && { roster: last.roster }),
     ...(source && { source }),
+    ...(withdrawn && { withdrawn }),
   };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;

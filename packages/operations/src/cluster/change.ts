@@ -91,7 +91,7 @@ function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answe
   ];
 }
 
-/** @throws OperationError if the engine of this host has gone back from a declared release */
+/** @throws OperationError if the engine has gone back from a declared release without a revision, as an older one does */
 async function refuseFailedRelease(dataDir: string): Promise<void> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
   const running = answer?.releases?.find(({ insteadOf }) => insteadOf !== undefined);

@@ -14,7 +14,8 @@ const isWithdrawn = (known: readonly Release[], component: string, path: string 
 /** A start follows each link, unless that leads to a withdrawn release and the one that ran last is still there. */
 export function withStartReleases(dataDir: string, declared: Components, last: Components): Components {
   const known = readReleases(agentConfigPath(dataDir));
-  return withReleases(declared).map((each) => {
+  return withReleases(declared).map((each, at) => {
+    if (isPinned(declared[at]!)) return declared[at]!;
     const release = last.find(({ name }) => name === each.name)?.release;
     const isKept = release !== undefined && isWithdrawn(known, each.name, each.release) && existsSync(release);
     return isKept ? { ...each, cwd: release, release } : each;

@@ -122,7 +122,9 @@ function earlierRevisions({ dataDir, own: host, isFleet }: Pick<Hosts, 'dataDir'
 
 /** An earlier version of a job, a migration for example, would not undo what the later one has done, so jobs stay as they are. */
 export function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
-  const components = earlier.map((old) => (old.policy.oneShot === true && present.find(({ name }) => name === old.name)) || old);
+  const components = earlier.map(
+    ({ fallBack: _, ...old }) => (old.policy.oneShot === true && present.find(({ name }) => name === old.name)) || old,
+  );
   const restored = pinned({ components, pages: [] }, { components: present, pages: [] });
   // A link may have moved again without an apply.
   return pinned(restored, { components: withReleases(present), pages: [] }).components;

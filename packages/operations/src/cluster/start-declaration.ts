@@ -6,8 +6,9 @@ import { type AgentSettings, readAgentConfig } from './agent-config.js';
 import { componentsOn } from './fleet-host.js';
 import { withRecordedNames } from './instance-names.js';
 import type { UpPlan } from './plan-up.js';
+import { type StartComponents, withoutWithdrawn } from './withdrawn-components.js';
 
-type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source' | 'instanceNames'> & Pick<UpPlan, 'components'>;
+type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source' | 'instanceNames'> & StartComponents;
 
 /** Returns what the host ran last if the file has not changed since before the fleet's revision, and otherwise what the file says. */
 export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): StartDeclaration {
@@ -19,11 +20,13 @@ export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): 
   return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
 }
 
-/** As `startDeclaration`, with the names that the fleet has recorded for its instances. @throws OperationError */
+/** As `startDeclaration`, with the names that the fleet has recorded for its instances, and without what was withdrawn. @throws OperationError */
 export async function namedStartDeclaration(file: string, read: ReknitFile, plan: UpPlan): Promise<StartDeclaration> {
   const { dataDir, host } = plan;
   const declaration = startDeclaration(file, read, plan);
-  if (host === undefined || declaration.source?.outlived !== undefined) return declaration;
+  const last = readAgentConfig(dataDir);
+  if (declaration.source?.outlived !== undefined) return { ...declaration, withdrawn: last?.withdrawn };
+  if (host === undefined) return { ...declaration, ...withoutWithdrawn(declaration.components, last) };
   const named = await withRecordedNames(read, { dataDir, host: host.seat.host, asks: 'if-unknown' });
-  return { ...declaration, components: componentsOn(host, named), instanceNames: named.instanceNames };
+  return { ...declaration, ...withoutWithdrawn(componentsOn(host, named), last), instanceNames: named.instanceNames };
 }

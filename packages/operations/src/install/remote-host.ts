@@ -88,7 +88,10 @@ export class RemoteHost {
     const ended = await this.reknit(['status', '--local', '--json']);
     if (ended.code === 0) return undefined;
     const conditions: readonly HealthCondition[] = attempt(() => JSON.parse(ended.output).conditions) ?? [];
-    const bad = conditions.filter(({ state }) => state !== 'ok').map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
+    const problems = conditions.filter(({ state }) => state !== 'ok');
+    // An upgrade makes the fall-back of an older agent visible. The program serves as before, and somebody is paged.
+    if (problems.length > 0 && problems.every(({ kind }) => kind === 'revision')) return undefined;
+    const bad = problems.map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
     return bad.join('; ') || failureOf({ ...ended, output: 'its agent does not answer' });
   }
 

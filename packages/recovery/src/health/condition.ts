@@ -202,7 +202,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   component: (name) => name,
   member: (name) => `member ${name}`,
   store: () => 'the store',
-  revision: () => 'the revision of the fleet',
+  revision: (name) => `the revision of ${name === 'fleet' ? 'the fleet' : name}`,
   keyspace: (name) => `keyspace ${name}`,
   backup: (name) => (name === BACKUP_ID ? 'the backup' : `the backup of ${name}`),
   proxy: (name) => `the proxy on ${name}`,

@@ -5,6 +5,7 @@ import { componentConditions } from './components.js';
 import type { HealthCondition } from './condition.js';
 import { databaseBackupConditions } from './database-backups.js';
 import type { HealthEvidence } from './evidence.js';
+import { fallBackConditions } from './fall-backs.js';
 import { withHostLosses } from './host-loss.js';
 import { certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
@@ -29,6 +30,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
     ...withRootCauses(components, subjects),
     ...backups,
     ...revisionConditions(evidence),
+    ...fallBackConditions(evidence),
   ];
   return withHostLosses({ conditions, subjects, evidence });
 }

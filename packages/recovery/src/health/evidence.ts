@@ -155,7 +155,15 @@ export interface DeclarationReport {
   readonly problem?: string | undefined;
 }
 
+/** A program that runs as it did before its last change, which has failed. */
+export interface FallBackReport {
+  readonly component: string;
+  /** Names, never values. */
+  readonly fields: readonly string[];
+}
+
 export interface HostReport {
+  readonly fallBacks?: readonly FallBackReport[] | undefined;
   /** This is absent outside a fleet, and from the report of an older agent. */
   readonly declaration?: DeclarationReport | undefined;
   readonly subjects: readonly SubjectReport[];

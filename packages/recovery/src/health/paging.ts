@@ -103,8 +103,10 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
   });
 }
 
-function graceOf({ kind, backup, keepsCrashing }: HealthCondition): Millis {
+function graceOf({ kind, name, backup, keepsCrashing }: HealthCondition): Millis {
   if (keepsCrashing) return 0;
+  // A fall-back does not end by itself.
+  if (kind === 'revision' && name !== 'fleet') return 0;
   return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];
 }
 

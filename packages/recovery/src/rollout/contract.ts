@@ -54,6 +54,13 @@ export type Input =
   /** The agent has started, and its engine has looked for every subject. */
   | { readonly kind: 'resume' }
   | { readonly kind: 'apply'; readonly request: ApplyRequest }
+  /** Makes a revision of what the engine has gone back to. It is answered like `apply`. */
+  | {
+      readonly kind: 'fall-back';
+      readonly declaration: Declaration;
+      readonly changes: readonly Change[];
+      readonly basedOn: number;
+    }
   /** Restarts the instances of a component one by one. */
   | { readonly kind: 'restart'; readonly component: string; readonly by: string }
   /** Ends the rollout that is under way, and restores the previous declaration if there is one. */

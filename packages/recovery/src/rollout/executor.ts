@@ -94,6 +94,11 @@ export class RolloutExecutor {
     return this.#request({ kind: 'restart', component, by });
   }
 
+  /** Rejects with RequestRefused while a rollout is under way, or if the record cannot be written. */
+  fallBack(request: Omit<Extract<Input, { readonly kind: 'fall-back' }>, 'kind'>): Promise<ApplyAnswer> {
+    return this.#request({ kind: 'fall-back', ...request });
+  }
+
   /** Answers with the rollout that was cancelled, or that is being undone already. Rejects with RequestRefused. */
   cancel(by: string): Promise<ApplyAnswer> {
     return this.#request({ kind: 'cancel', by });

@@ -26,6 +26,7 @@ import {
   compareStamps,
   currentStep,
   drainedSubjects,
+  inheritedFrom,
   isRemoval,
   isUnderWay,
   NO_STAMP,
@@ -99,6 +100,8 @@ export class RolloutMachine {
         return this.#apply(view, input.request);
       case 'restart':
         return this.#restart(view, input.component, input.by);
+      case 'fall-back':
+        return this.#fallBack(view, input);
       case 'cancel':
         return this.#cancel(view, active, input.by);
       case 'follow':
@@ -181,6 +184,22 @@ export class RolloutMachine {
     return [
       this.#send({ kind: 'commit', record: { ...this.#record, revision: answer.revision, rollout: answer.rollout }, answer }),
     ];
+  }
+
+  #fallBack(
+    { rules }: RolloutView,
+    { declaration, changes, basedOn }: Input & { readonly kind: 'fall-back' },
+  ): readonly Effect[] {
+    const record = this.#record;
+    if (this.#hasEnded || isUnderWay(record.rollout) || basedOn !== record.revision)
+      return [{ kind: 'respond', response: { refusal: 'another change came first' } }];
+    const revision = record.revision + 1;
+    const rollout: Rollout = {
+      ...{ revision, by: 'the agent', phase: 'applying', onFailure: 'stop', changes, steps: [], isFallBack: true },
+      ...inheritedFrom(record.rollout, declaration.components, rules),
+    };
+    const answer = { changes, newPorts: [], revision, rollout };
+    return [this.#send({ kind: 'commit', record: revised(record, declaration, rollout), answer })];
   }
 
   /** Without a way back, the current step is brought to its end, so that its instance is not left half started or drained. */

@@ -101,6 +101,8 @@ export interface Rollout {
   readonly isOfFleet?: true;
   /** It takes this host alone to a revision of the fleet that it has missed. */
   readonly isCatchUp?: true;
+  /** It records that the engine has taken the changed programs back to what ran before. It has no steps. */
+  readonly isFallBack?: true;
   /** The instances that earlier rollouts have left drained. */
   readonly drained?: readonly string[];
   /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */

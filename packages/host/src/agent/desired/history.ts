@@ -16,7 +16,7 @@ export interface Revision {
   /** With `restored` it has failed, and the next revision is the way back. */
   readonly outcome: RolloutPhase | 'replaced';
   readonly changes: readonly Change[];
-  /** This is the failed revision whose way back it is. */
+  /** This is the failed revision whose way back it is. With `changes`, only those programs have fallen back. */
   readonly undoes?: number;
   readonly components: Declaration['components'];
   /** For a revision of the fleet, this is what every host declared in it, and before it. */
@@ -84,6 +84,7 @@ function withRecord(known: readonly Revision[], record: RolloutRecord<Declaratio
     .filter((each) => each.revision < revision)
     .map((each): Revision => {
       if (each.revision === rollout?.revision) return { ...each, outcome: rollout.phase };
+      if (rollout?.isFallBack === true && hasFailedProgram(each, record)) return { ...each, outcome: 'failed' };
       return each.outcome === 'applying' || each.outcome === 'restoring' ? { ...each, outcome: 'replaced' } : each;
     });
   const same = known.find((each) => each.revision === revision);
@@ -92,6 +93,11 @@ function withRecord(known: readonly Revision[], record: RolloutRecord<Declaratio
     ...earlier,
     { revision, at: same?.at ?? now, ...origin, ...sharesOf(record), components: record.declaration.components },
   ].slice(-REVISIONS_MAX);
+}
+
+/** The revision before a fall-back is nothing to roll back to, although `reknit up` has called it applied. */
+function hasFailedProgram({ revision, outcome }: Revision, { previous }: RolloutRecord<Declaration>): boolean {
+  return outcome === 'applied' && revision === previous?.revision;
 }
 
 function sharesOf({ revision, fleet }: RolloutRecord): Pick<Revision, 'fleet'> {
@@ -106,6 +112,7 @@ function sharesOf({ revision, fleet }: RolloutRecord): Pick<Revision, 'fleet'> {
 function originOf({ revision, rollout }: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'outcome' | 'changes' | 'undoes'> {
   if (rollout === undefined) return { by: 'reknit up', outcome: 'applied', changes: [] };
   const { by, phase, changes } = rollout;
+  if (rollout.isFallBack === true) return { by, outcome: phase, changes, undoes: revision - 1 };
   if (rollout.revision === revision) return { by, outcome: phase, changes };
   const outcome = phase === 'restored' ? 'applied' : phase === 'restoring' ? 'applying' : phase;
   return { by: 'the agent', outcome, changes: [], undoes: rollout.revision };

@@ -1,7 +1,6 @@
 // The releases of each component: the directories that it has run from, who deployed them, and which were withdrawn. They follow
 // from the revisions, but are remembered for longer.
-import { attempt } from '@reknit/base';
-import { isFront, type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
+import { isFront, type ProcessComponent } from '@reknit/drivers';
 import type { DeployedRelease } from '@reknit/recovery';
 import { isRollback } from '@reknit/recovery/rollout';
 
@@ -69,13 +68,6 @@ export function nameOfRelease(
   const differing = other && (parts.findLast((part, at) => part !== other.at(at - parts.length)) || path);
   const below = parts.includes('releases') ? parts[parts.lastIndexOf('releases') + 1] : undefined;
   return below === undefined || other?.includes(below) ? differing : below;
-}
-
-/** Returns what runs in place of a declaration if the engine has gone back to an earlier directory. */
-export function inForce(declared: ProcessComponent, driver: ProcessDriver): ProcessComponent {
-  // The driver may have no instance of it yet.
-  const next = attempt(() => driver.componentOf(subjectsOf(declared)[0]!, 'next')) ?? declared;
-  return next.cwd !== declared.cwd && driver.drift([declared]).some(({ isRolledBack }) => isRolledBack) ? next : declared;
 }
 
 export type NamedRelease = Release & DeployedRelease;

@@ -13,6 +13,7 @@ import { noteInHistory } from './history.js';
 import { rememberDeclared } from './instance-names.js';
 import { type NamedRelease, type Release, releaseOf, releasesOf } from './releases.js';
 import type { Declaration } from './rollout.js';
+import { withdrawnAfter, withdrawnIn } from './withdrawn.js';
 
 export interface RolloutReport extends Progress {
   /** It rises with each change of this report and starts again with each agent process. */
@@ -46,6 +47,7 @@ export class Specification implements RolloutJournal {
   readonly #sourcePath: string | undefined;
   /** Names the shares of the fleet's record in the file. */
   #storedShares: string;
+  #withdrawn: AgentConfig['withdrawn'];
 
   /** @param path undefined if the agent may not change its configuration */
   constructor(config: AgentConfig, path: string | undefined, clock: Clock) {
@@ -54,6 +56,7 @@ export class Specification implements RolloutJournal {
     this.#dataDir = config.dataDir;
     this.path = path;
     this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout, fleet };
+    this.#withdrawn = withdrawnIn(config);
     this.#sourcePath = config.source?.path;
     this.#storedShares = sharesIn(this.record);
     if (path !== undefined) this.#releases = noteInHistory(path, this.record, clock.wall());
@@ -71,12 +74,12 @@ export class Specification implements RolloutJournal {
   }
 
   /** The releases that this host runs, and those of the components that run only on others. */
-  releases(inForce: (declared: ProcessComponent) => ProcessComponent): readonly CurrentRelease[] {
+  releases(inForce: readonly ProcessComponent[]): readonly CurrentRelease[] {
     // The agent's configuration has checked each share.
     const ofFleet = (this.record.fleet?.declaration.shares ?? []).flatMap(({ components }) => components) as ProcessComponent[];
-    const { components } = this.declaration;
-    const declared = releasesOf(components, this.#releases);
-    return releasesOf([...ofFleet, ...components.map(inForce)], this.#releases).map((release) => {
+    const undone = inForce.flatMap((each) => (each.fallBack ? { ...each, release: each.fallBack.release } : []));
+    const declared = releasesOf(undone, this.#releases);
+    return releasesOf([...ofFleet, ...inForce], this.#releases).map((release) => {
       const { component, link, path } = release;
       const failed = declared.find((each) => each.component === component && each.path !== path);
       if (failed !== undefined) return { ...release, insteadOf: failed.name };
@@ -123,7 +126,9 @@ export class Specification implements RolloutJournal {
     // A rolling restart declares nothing, so an edit of the file before it still counts at the next start.
     const path = sharesIn(record) === this.#storedShares ? undefined : this.#sourcePath;
     const { components, pages, backup } = declaration;
+    const withdrawn = withdrawnAfter(this.#withdrawn, this.declaration.components, record);
     updateConfigFile(this.path, {
+      withdrawn,
       components,
       pages,
       backup,
@@ -134,6 +139,7 @@ export class Specification implements RolloutJournal {
       ...(path !== undefined && { source: { path, outlived: digestOfSource(path) } }),
     });
     this.#storedShares = sharesIn(record);
+    this.#withdrawn = withdrawn;
     this.#releases = noteInHistory(this.path, record, this.#clock.wall());
     rememberDeclared(this.#dataDir, record);
   }

@@ -105,6 +105,7 @@ const DECLARATION: Fields<DeclarationReport> = {
 };
 const REPORT: Fields<HostReport> = {
   declaration: v.optional(v.object(DECLARATION)),
+  fallBacks: v.optional(list(v.object({ component: text, fields: texts }), ITEMS_MAX)),
   subjects: list(v.object(SUBJECT), ITEMS_MAX),
   store: v.optional(v.object(STORE)),
   shards: v.optional(v.object(SHARDS)),

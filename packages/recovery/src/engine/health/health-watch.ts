@@ -102,6 +102,7 @@ export class HealthWatch {
           subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe, isDrained }) ?? [],
       ),
       declaration: this.#options.declaration?.(),
+      fallBacks: this.#options.fallBacks?.(),
       store: this.#probe.report(),
       shards: this.#shards?.report(),
       replicas: replicas.length === 0 ? undefined : replicas,

@@ -1,5 +1,12 @@
 // The evidence that the model of health needs from outside the engine.
-import type { BackupEvidence, CertificateEvidence, DeclarationReport, HostEvidence, StoreReport } from '../../health/evidence.js';
+import type {
+  BackupEvidence,
+  CertificateEvidence,
+  DeclarationReport,
+  FallBackReport,
+  HostEvidence,
+  StoreReport,
+} from '../../health/evidence.js';
 import type { ShardedStore } from '../../shards/layout.js';
 
 /** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
@@ -34,5 +41,6 @@ export interface HealthOptions {
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
   readonly declaration?: (() => DeclarationReport | undefined) | undefined;
+  readonly fallBacks?: (() => readonly FallBackReport[] | undefined) | undefined;
   readonly externalStore?: ExternalStore | undefined;
 }

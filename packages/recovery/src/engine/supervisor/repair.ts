@@ -21,6 +21,8 @@ import { endForStep } from './stops.js';
 
 /** After so many exits in a row, what the last one left may tell more than the first diagnosis. */
 const AGAIN_EXITS = 2;
+/** What a changed program connects to may be starting too, so the change is not undone before it has failed for this long. */
+const FALL_BACK_AFTER_MS: Millis = 10_000;
 /** This is longer than an observer's own trouble usually lasts. Faults that the kernel proves are still acted upon. */
 const SUSPEND_MS: Millis = 30_000;
 /** A human may take hours, and what was missing may come back meanwhile. */
@@ -229,12 +231,18 @@ function beginRestart(step: Step, index: number): void {
 export function diagnosedBeforeRestart(step: Step, index: number, diagnosis: Diagnosis): void {
   const { verdict } = diagnosis;
   const before = step.incident.diagnosis?.verdict;
+  if (verdict === 'config-error' && isTooEarlyToFallBack(step)) return restart(step, index);
   const isFutile = verdict === 'crash-loop' || verdict === 'config-error';
   if (verdict === before || !(isFutile || course.severityOf(verdict) > course.severityOf(before))) return restart(step, index);
   record.diagnosed(step, diagnosis);
   plan(step, diagnosis);
   goOn(step);
 }
+
+const isTooEarlyToFallBack = (step: Step): boolean =>
+  step.view.driverCan('roll-back') &&
+  step.now - step.incident.moments.onset < FALL_BACK_AFTER_MS &&
+  reasonOf(step.whyNot('restart'), 'restart-budget') === undefined;
 
 function restart(step: Step, index: number): void {
   const spent = reasonOf(step.whyNot('restart'), 'restart-budget');
