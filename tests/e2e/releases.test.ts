@@ -86,3 +86,16 @@ test('a start keeps a restored release, and a good one deploys after the agent h
     await site.command('down');
   }
 });
+
+test('a restart leaves an instance running whose script is gone', async ({ site }) => {
+  site.write('worker.sh', 'echo $$ > pid; exec sleep 1000');
+  site.declare({ worker: { driver: 'process', command: 'sh worker.sh', verify: [{ soak: '100ms' }] } });
+  await site.begin();
+  await expect.poll(() => site.read('pid')).toMatch(/\d/);
+  rmSync(site.path('worker.sh'));
+  for (const target of ['worker', 'worker-1']) {
+    const { code, output, errors } = await site.command('restart', target);
+    expect([code, output + errors]).toEqual([1, expect.stringContaining('worker.sh is not there')]);
+  }
+  expect(process.kill(Number(site.read('pid')), 0)).toBe(true);
+});
