@@ -11,7 +11,7 @@ import { isWorker, Workers } from './soak-workers.mjs';
 const USAGE = `npm run soak:truth -- [--world W] [--edits] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
 
   --world W        virtual (default) or real
-  --edits          draw edits of reknit.yaml instead of operations and faults, one for each 25 s (default: 100 s)
+  --edits          draw edits of reknit.yaml instead of operations and faults, three for each 50 s (default: 100 s)
   --seeds N        how many (default: 100 virtual, 4 real)
   --first S        the first seed (default 1)
   --jobs J         seeds at once (default: one a core)

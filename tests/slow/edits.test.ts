@@ -5,7 +5,7 @@ import { REKNIT_SCHEMA } from '@reknit/host/components';
 import { expect, test } from 'vitest';
 import { fieldsOf, jsonSchemaOf } from '../../scripts/config-docs.mjs';
 import { drawEdits, type Edit } from '../truth/edits/draw.js';
-import { EXEMPT, OF_DATABASE, OF_FILE, OF_PROGRAM } from '../truth/edits/fields.js';
+import { EXEMPT, OF_DATABASE, OF_FILE, OF_PROGRAM, OUTWARD } from '../truth/edits/fields.js';
 import { runEdits } from '../truth/edits/run.js';
 import { HOSTS } from '../truth/world.js';
 
@@ -26,9 +26,9 @@ const pathsIn = (path: string, value: unknown): string[] =>
 
 test('each field of the schema is drawn, or exempt for a reason', () => {
   const drawn = [
-    ...Object.entries(OF_FILE).flatMap(([path, values]) => pathsIn(path, values)),
-    ...pathsIn('components', [OF_PROGRAM, OF_DATABASE]),
-  ].map((path) => path.replace('.placement.a', '.placement'));
+    ...[OF_FILE, OUTWARD.file].flatMap(Object.entries).flatMap(([path, values]) => pathsIn(path, values)),
+    ...pathsIn('components', [OF_PROGRAM, OF_DATABASE, OUTWARD.program, OUTWARD.database]),
+  ].map((path) => path.replace('.placement.a', '.placement').replace(/\.(migrate|team)\b/, ''));
   const isBelow = (path: string, parent: string) => `${path}.`.startsWith(`${parent}.`);
   const [fields, exempt] = [fieldsOfSchema(), Object.values(EXEMPT).flat()];
   const undrawn = fields.filter((field) => !drawn.some((path) => isBelow(path, field)));
@@ -97,5 +97,17 @@ test('the last copy of the data is not removed or restarted', async () => {
     'undone: db-1@a:1121 db-2@b:1121',
     'applied: db-2@b:1121',
     expect.stringMatching(/^refused: .*db-2 .* only in its memory/),
+  ]);
+});
+
+test('a database is not renamed, and its only copy gets no other directory', async () => {
+  const rename = (present): Edit => ({
+    ...change({})(present),
+    file: { ...present, components: { shop: present.components.db } },
+  });
+  expect(await outcomesOf('postgres', [rename, change({ data: 'moved' }), change({ cwd: '/usr' })], { hosts: ['a'] })).toEqual([
+    expect.stringMatching(/^refused: .*cannot be renamed/),
+    expect.stringMatching(/^refused: .*only copy of its data/),
+    expect.stringMatching(/^refused: .*only copy of its data/),
   ]);
 });

@@ -3,7 +3,7 @@ import { Prng } from '@reknit/runtime/simulated';
 import type { VirtualWorld } from '../virtual/virtual-world.js';
 import { pick } from '../walk.js';
 import { HOSTS, type Host, type Plan } from '../world.js';
-import { HOST_LISTS, OF_DATABASE, OF_FILE, OF_PROGRAM } from './fields.js';
+import { HOST_LISTS, OF_DATABASE, OF_FILE, OF_PROGRAM, OUTWARD } from './fields.js';
 
 type Tree = Record<string, unknown>;
 export type Declared = Tree & { hosts?: string[]; instances?: number; replication?: Tree };
@@ -77,7 +77,6 @@ const KINDS = {
     const components = Object.keys(file.components).map((name) => `components.${name}`);
     return set(file, pick(random, components.length > 1 && random.chance(0.4) ? components : presentFields(file)), undefined);
   },
-  /** The model of the database goes by its name, so only programs are renamed. */
   rename(file, random) {
     if (programsOf(file).length === 0) return set(file, 'components.extra', PROGRAM);
     const name = pick(random, programsOf(file));
@@ -118,6 +117,35 @@ function drawEdit(random: Prng, present: File, all: readonly Host[]): Edit {
   return { ...edit, way: 'fleet', lost: kind === 'hosts' && random.chance(0.25) ? hosts.at(-1) : undefined };
 }
 
+function drawOutwardEdit(random: Prng, present: File, all: readonly Host[]): Edit {
+  const file = structuredClone(present);
+  const text = changeOutward(file, random);
+  return {
+    text,
+    hosts: shuffled(random, all),
+    file: JSON.parse(JSON.stringify(file)),
+    way: all.length === 1 ? 'apply' : 'fleet',
+  };
+}
+
+function changeOutward(file: File, random: Prng): string {
+  const { db } = file.components;
+  if (db !== undefined && random.chance(0.1)) {
+    set(file, 'components.new-db', db);
+    set(file, 'components.db', undefined);
+    return 'rename db';
+  }
+  const name = db === undefined ? programsOf(file)[0] : 'db';
+  const [prefix, table] =
+    name === undefined || random.chance(0.3) ? ['', OUTWARD.file] : [`components.${name}.`, OUTWARD[db ? 'database' : 'program']];
+  const [path, value] = pick(
+    random,
+    Object.entries(table).flatMap(([key, values]) => values.map((each) => [key, each] as const)),
+  );
+  return set(file, prefix + path, value);
+}
+
+/** Half as many edits of `OUTWARD` follow the `count` others. */
 export function drawEdits(seed: number, count: number): EditPlan {
   const random = new Prng(`truth edits ${seed}`);
   const hosts = random.chance(0.75) ? HOSTS : (['a'] as const);
@@ -128,5 +156,9 @@ export function drawEdits(seed: number, count: number): EditPlan {
     if (workload !== 'programs' && hasProxy) set(file, 'components.db.replication.proxy', 1151);
     if (workload !== 'programs' && hasProgram) set(file, 'components.web', { ...PROGRAM, ports: 1111 });
   };
-  return { seed, hosts, store, workload, first, edits: Array(count).fill((present: File) => drawEdit(random, present, hosts)) };
+  const edits = [
+    ...Array(count).fill((present: File) => drawEdit(random, present, hosts)),
+    ...Array(Math.ceil(count / 2)).fill((present: File) => drawOutwardEdit(random, present, hosts)),
+  ];
+  return { seed, hosts, store, workload, first, edits };
 }

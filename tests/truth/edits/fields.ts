@@ -119,32 +119,64 @@ export const OF_DATABASE: Values = {
   'replication.route': [1171],
 };
 
-const PROBES = ['detect', 'verify', 'rollout.probe'].map((field) => `components.${field}`);
+const SCHEDULE = { every: '2m', keep: '1d', verifyEvery: '10m' };
+const KEYS = { keyFile: 'key', oldKeyFiles: ['secret'] };
+const S3 = { to: 's3://bucket/db', endpoint: 'http://127.0.0.1:1', region: 'here', envFile: 'edited.env', caFile: 'edited.env' };
+const LADDERS = [[{ run: ['true'], timeout: '5s' }, 'restart', 'page']];
+/** A simulated program fails the last two, so they are edits that must be undone. */
+const PROBES = [
+  { http: `https://${ADDRESS}/`, tls: { ca: 'ca.pem', serverName: 'shop' } },
+  { http: `https://${ADDRESS}/`, tls: { insecure: true } },
+  { grpc: ADDRESS, service: 'shop' },
+  { command: ['true'], cwd: '/', env: { LEVEL: 'debug' } },
+];
+const PAGE_VALUES = [{ file: 'pager-url' }, { env: 'REKNIT_TRUTH_UNSET' }];
+
+/** These name files, places and other programs. Among all fields they would rarely be drawn, so each seed ends with some of them. */
+export const OUTWARD: Readonly<Record<'file' | 'program' | 'database', Values>> = {
+  file: {
+    backup: [
+      undefined,
+      'store-backup',
+      { to: 'store-backup', ...SCHEDULE, ...KEYS },
+      { to: 'store-backup', keyFile: 'no-such-key' },
+    ],
+    pages: PAGE_VALUES.map((from) => ({ ...from, prefix: 'http://' })).map((value) => [
+      { webhook: value, format: 'dingtalk', secret: value, headers: { team: value } },
+    ]),
+    'components.migrate': [{ driver: 'process', command: ['true'], cwd: '/', oneShot: true, oncePerFleet: true }],
+  },
+  program: {
+    'recover.ladder': LADDERS,
+    detect: PROBES.map((probe) => [probe]),
+    verify: PROBES.map((probe) => [probe]),
+    'rollout.probe': PROBES,
+  },
+  database: {
+    data: [`moved/\${subject}`, `./data/\${subject}`, `data/\${port}`, 'data/db-2'],
+    bin: ['/opt/db/bin'],
+    backup: [
+      undefined,
+      '/mnt/db',
+      { to: '/mnt/other', scratch: '/scratch', ...SCHEDULE, ...KEYS },
+      { to: '/mnt/db', pgbackrest: { 'process-max': 2 }, verifyQuery: 'select 1' },
+      { to: '/mnt/db', keyFile: 'no-such-key' },
+      S3,
+    ],
+  },
+};
 
 /** The fields that no edit sets, with all below them, by reason. */
 export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'the simulated network has no TLS, and its store no users': [
-    ...['tls', 'user', 'passwordFile'].map((field) => `fleet.store.${field}`),
-    ...PROBES.map((probe) => `${probe}.tls`),
-  ],
-  'a simulated program answers only over HTTP and TCP, and has no metrics': [
-    ...PROBES.flatMap((probe) => ['grpc', 'service', 'command', 'cwd', 'env'].map((field) => `${probe}.${field}`)),
-    ...['components.detect.metric', 'components.detect.url'],
-  ],
+  'the simulated store has neither TLS nor users': ['tls', 'user', 'passwordFile'].map((field) => `fleet.store.${field}`),
+  'a simulated program has no metrics': ['components.detect.metric', 'components.detect.url'],
   'a simulated proxy has no workers whose reload could be watched': [
     'components.upstreams.proxy',
     'components.upstreams.pidFile',
   ],
-  'they would reach the real machine: its network, its environment or its cgroups': [
+  'they would reach the real machine: its network or its cgroups': [
     ...['pages.heartbeat', 'pages.every', 'components.limits'],
-    ...['webhook', 'headers', 'secret'].flatMap((field) => ['env', 'file', 'prefix'].map((key) => `pages.${field}.${key}`)),
+    ...['endpoint', 'region', 'envFile'].map((field) => `backup.${field}`),
   ],
-  'the model of a database has no files': ['components.data', 'components.bin'],
-  'a simulated program is a job by its name; the rounds with a migration change one': [
-    'components.oneShot',
-    'components.oncePerFleet',
-  ],
-  'a step of a ladder runs only in a repair': ['components.recover.ladder.run', 'components.recover.ladder.timeout'],
-  'apply tries the real place; the walks and database-backup.ts change places and keys': ['backup', 'components.backup'],
   'the model of the store has no shards; the rounds with a keyspace have real members': ['cluster.keyspaces'],
 };

@@ -32,6 +32,7 @@ const PAUSE_MS_MAX = 6000;
 const servingIn = ({ serving }: Sight, component: string) => serving.filter(({ subject }) => componentOf(subject) === component);
 
 function countIn({ components, fleet }: File, name: string): number {
+  if (components[name]?.oneShot === true) return 0;
   const { hosts, instances = 1 } = components[name] ?? { instances: 0 };
   return name === 'db' && fleet !== undefined && name in components ? (hosts?.length ?? 3) : instances;
 }

@@ -4,6 +4,8 @@ import { applyFile } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
 import { applyToFleet } from '@reknit/operations/fleet-rollout';
 import type { Change } from '@reknit/recovery/rollout';
+// An apply imports this when it first tries a backup, which would take virtual time.
+import '../../../packages/operations/src/backup/try-backup-place.js';
 import { OPERATOR } from '../virtual/commands.js';
 import { VirtualWorld } from '../virtual/virtual-world.js';
 import type { Host } from '../world.js';
@@ -47,6 +49,7 @@ class EditRun {
     );
     this.#path = this.world.pathOf('reknit.yaml');
     writeFileSync(this.world.pathOf('edited.env'), 'COLOUR=blue\n');
+    writeFileSync(this.world.pathOf('pager-url'), 'pager/\n', { mode: 0o600 });
     this.world.makeDirectory('/usr');
   }
 
@@ -125,8 +128,17 @@ class EditRun {
   /** What the dry run accepts, the command must not refuse. */
   async #apply(host: Host, apply: typeof applyToFleet | typeof applyFile): Promise<Made['outcome']> {
     const run = async (dryRun: boolean) => {
-      const onPlanned = (_: unknown, warnings: readonly string[]) => dryRun && this.#warnings.push(...warnings);
-      const result = await this.world.runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned }));
+      const { time } = this.world;
+      // The checks before the plan read real key files, and try the real folder of a backup.
+      time.expectsRealWork = /"backup"|"pager-url"/.test(readFileSync(this.#path, 'utf8'));
+      const endChecks = (): void => void (time.expectsRealWork = false);
+      const onPlanned = (_: unknown, warnings: readonly string[]): void => {
+        endChecks();
+        if (dryRun) this.#warnings.push(...warnings);
+      };
+      const result = await this.world
+        .runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned }))
+        .finally(endChecks);
       if ('loop' in result) throw new Error(`the fleet takes no rollout: ${result.loop}`);
       return result;
     };

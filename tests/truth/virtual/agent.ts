@@ -79,7 +79,7 @@ export class Installation {
       secret: SECRET,
       configFile,
       createFencingWatchdog: ({ name }) => host.fencingWatchdog(runtime.clock, name),
-      openDatabases: (processes) => databases?.open(runtime.clock, host.name) ?? new ReplicationDrivers(processes),
+      openDatabases: (processes) => databases?.open(runtime.clock, host.name, processes) ?? new ReplicationDrivers(processes),
       launchBackup: backups.launchAt(site),
       channelOf: () => channel,
     };

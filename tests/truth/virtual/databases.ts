@@ -1,5 +1,7 @@
 // The instances of `db`: the simulator's model of a database, its driver and its clients, in the processes that the agents start.
 
+import { resolve } from 'node:path';
+import { instantiate, type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
 import type { AgentPlatform } from '@reknit/host/agent';
 import { historyOf } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
@@ -32,6 +34,9 @@ export class Databases {
   readonly #instances: readonly Instance[];
   readonly #all: readonly Database[];
   readonly #clients: Clients;
+  /** The places that a file has declared, by `backup.to`. */
+  readonly #places: Map<string, DatabasePlace> = new Map();
+  readonly #directories: Map<Database, string> = new Map();
 
   constructor(simulation: World, plan: Plan) {
     const [kind, mode] = plan.workload === 'redis' ? (['volatile', 'async'] as const) : (['durable', 'sync'] as const);
@@ -47,15 +52,25 @@ export class Databases {
   }
 
   /** The drivers for one process of an agent. */
-  open(clock: Clock, host: Host): ReturnType<AgentPlatform['openDatabases']> {
+  open(clock: Clock, host: Host, processes: () => ProcessDriver): ReturnType<AgentPlatform['openDatabases']> {
     const caller: Caller = { name: 'agent', deliver: (action) => clock.soon(action), onEffect: () => undefined };
     const site = { world: this.#world, clients: this.#clients, hosts: this.#instances };
     const drivers = this.#instances.map((instance) =>
       Object.assign(new SimulatedDriver(site, instance, caller), this.place.driversFor(instance.database, clock)),
     );
+    const declared = new Map<string, ProcessComponent>();
     const driverOf = (subject: string): SimulatedDriver => {
-      this.#instances[this.#indexOf(subject, host)]!.agent = caller;
-      return drivers[this.#indexOf(subject, host)]!;
+      const at = this.#indexOf(subject, host);
+      const { database } = this.#instances[at]!;
+      this.#instances[at]!.agent = caller;
+      const component = processes().componentOf(subject, database.process === undefined ? 'next' : 'last');
+      if (component !== declared.get(subject)) {
+        this.#enterDirectory(database, subject, component);
+        if (JSON.stringify(component.backup) !== JSON.stringify(declared.get(subject)?.backup))
+          Object.assign(drivers[at]!, this.#placeOf(component).driversFor(database, clock));
+        declared.set(subject, component);
+      }
+      return drivers[at]!;
     };
     return {
       driverOf,
@@ -63,6 +78,23 @@ export class Databases {
       reload: async () => 'needs-restart',
       close: () => undefined,
     };
+  }
+
+  /** Another directory is empty. The model forgets the old one, so an edit must not rely on going back to it. */
+  #enterDirectory(database: Database, subject: string, component: ProcessComponent): void {
+    const at = subjectsOf(component).indexOf(subject);
+    if (at < 0) return;
+    const { cwd, target } = instantiate(component, { instance: at + 1, port: component.ports[at] });
+    const directory = resolve(cwd, `${target!.settings.data}`);
+    if ((this.#directories.get(database) ?? directory) !== directory) database.wipe();
+    this.#directories.set(database, directory);
+  }
+
+  #placeOf({ backup }: ProcessComponent): DatabasePlace {
+    if (backup === undefined) return this.place;
+    const place = this.#places.get(backup.to) ?? new DatabasePlace();
+    this.#places.set(backup.to, Object.assign(place, { settings: backup }));
+    return place;
   }
 
   /** In a fleet the data belong to the host, whatever its instance is called. */

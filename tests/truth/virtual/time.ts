@@ -13,6 +13,8 @@ const BUSY_TURNS = 20;
 const REAL_WORK = /^(FSReq|FileHandleCloseReq|CloseReq|Immediate)/;
 
 export class VirtualTime {
+  /** While this is set, any event may begin work outside the simulation. That is slow. */
+  expectsRealWork = false;
   readonly #world: World;
   #hasRealWork = false;
   #failure: Error | undefined;
@@ -72,6 +74,7 @@ export class VirtualTime {
         try {
           if (this.#failure !== undefined) throw this.#failure;
           if (!this.#world.step()) throw new Error('the work waits for something that never happens');
+          this.#hasRealWork ||= this.expectsRealWork;
           void SETTLED.then(queue);
         } catch (error) {
           this.#failure = undefined;
