@@ -90,7 +90,7 @@ export function workOn(
     subjects.some((each) => each.subject === subject && each.status?.process),
   );
   if (phase.kind === 'planned' && isRunning && rootCause?.confidence === 'confirmed' && !rootCause.restartCures)
-    return t('Not restarting {name}, because that would not remove the cause', name);
+    return t('Not restarting {name} for now, because the cause lies outside it', name);
   if (phase.kind !== 'escalated' || !overview.conditions.some(({ id }) => id === subject)) return t(WORK[phase.kind], name);
   return lostHostOf(overview, subject)?.loss?.underWay.join('; ') || t('Reported. Reknit keeps watching it');
 }

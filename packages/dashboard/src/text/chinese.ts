@@ -205,7 +205,7 @@ export const CHINESE = {
   CPU: 'CPU',
   'Latency of the probe': '探测延迟',
   'Logged errors per minute': '每分钟错误日志数',
-  'Not restarting {name}, because that would not remove the cause': '不重启 {name}，因为重启无法消除根因',
+  'Not restarting {name} for now, because the cause lies outside it': '暂不重启 {name}，因为根因在它之外',
   'Reported. Reknit keeps watching it': '已上报，Reknit 继续监视',
   'Other faults that were considered: {n}': '另外考虑过 {n} 种故障',
   Onset: '故障发生',

@@ -24,9 +24,9 @@ import type { ProcessComponent } from '../process/component.js';
 import { probedPort } from '../process/heartbeat.js';
 import { startObstacle } from '../process/start-obstacle.js';
 import { configuredAmong, declaredAddresses, redactorForAnalysis } from './declared.js';
-import { addressesOf, collectDependencies, type Neighbour } from './dependency-facts.js';
+import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
-import { collectChanges, collectDisks, collectPaths, type FileScope, isForOtherProcessor } from './file-facts.js';
+import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
 import { LOCAL, REMOTE, within } from './lanes.js';
 import { type Mount, readMounts } from './mounts.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
@@ -203,6 +203,7 @@ export class FactCollection {
     const fullWhileWell = this.#of.disks.filter(({ fullSince = at }) => fullSince <= since).map(({ mount }) => mount);
     const suspectsData = failedAtStart && errors.some((error) => says(error, PARSING));
     const scope: FileScope = { view, habits, mounts, user, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
+    if (this.#pids.length > 0) this.#add({ hasNewSettings: await hasNewSettings(this.run.startedAt, scope) });
     const paths = await collectPaths(errors, scope);
     this.#add({ paths });
     this.#add({ disks: await collectDisks(paths, scope) });
@@ -244,7 +245,9 @@ export class FactCollection {
     const known = { seen, declared, probed: components, outgoing, usual: this.#usual()?.connections ?? [] };
     await Promise.all([
       collectPeers(errors, known).then((peers) => this.#add({ peers })),
-      collectDependencies(managed, neighbours, calls, stamp).then((dependencies) => this.#add({ dependencies })),
+      collectDependencies(managed, neighbours, calls, stamp)
+        .then((all) => Promise.all(all.map((each) => withSiblings(each, managed, neighbours, sockets))))
+        .then((dependencies) => this.#add({ dependencies })),
       (state === 'exited' || mentioned.length > 0) &&
         collectTakenPorts({ own, mentioned }, sockets, view.pids).then((takenPorts) => this.#add({ takenPorts })),
     ]);

@@ -1,16 +1,19 @@
 // Collects what this agent knows of the components that an instance depends on or calls.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
-import { CURRENT_MS, type DatabaseActivity, type DependencyFacts } from '@reknit/recovery/causes';
+import { CURRENT_MS, type DatabaseActivity, type DependencyFacts, isNearLimit } from '@reknit/recovery/causes';
 import { probedPort } from '../process/heartbeat.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { isFront } from '../proxy/proxy-component.js';
 import { redactorForAnalysis } from './declared.js';
-import type { TcpSocket } from './descriptors.js';
+import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
 import { within } from './lanes.js';
 import type { Recorder } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
 
 const DATABASE_MS_MAX: Millis = 1500;
+/** Each failing instance reads the descriptors of the others, so the cost grows with the square of their number. */
+const SIBLINGS_MAX = 16;
 
 export interface Neighbour {
   readonly view: SubjectView;
@@ -31,6 +34,24 @@ export function addressesOf({ instance, component }: ManagedInstance): readonly 
   const ports = [instance.port, probedPort(instance.detect), proxyPort].filter((port) => port !== undefined);
   const hosts = ['127.0.0.1', ...peers.map(({ address }) => address)];
   return [...new Set(hosts.flatMap((host) => ports.map((port) => `${host}:${port}`)))];
+}
+
+/** Adds what the other instances of its program hold of a database that has no connections left. */
+export async function withSiblings(
+  dependency: DependencyFacts,
+  own: ManagedInstance,
+  all: readonly Neighbour[],
+  sockets: readonly TcpSocket[],
+): Promise<DependencyFacts> {
+  if (dependency.relation === 'self' || !isNearLimit(dependency.database?.connections)) return dependency;
+  const toDatabase = sockets.filter(({ remote }) => dependency.addresses.includes(remote));
+  const siblings = all.filter(({ view: { managed } }) => managed !== own && managed.component.name === own.component.name);
+  const siblingConnections: number[] = [];
+  for (const { view } of siblings.slice(0, SIBLINGS_MAX)) {
+    siblingConnections.push(ownSockets(toDatabase, descriptorsOf(view.pids())).outgoing.length);
+    await nextTurn();
+  }
+  return { ...dependency, siblingConnections };
 }
 
 export function collectDependencies(

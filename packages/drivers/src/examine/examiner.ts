@@ -95,6 +95,8 @@ export class Examiner {
         at: facts.at,
         ...(cause && { rootCause: presentable(cause, redact) }),
         ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
+        ...(facts.hasNewSettings && { hasNewSettings: true }),
+        ...(facts.probe?.outcome === 'bad' && { answersBadly: true }),
         unavailable,
         history: facts.history,
       };

@@ -33,6 +33,7 @@ const DIRECTORY_BYTES_MAX: number = 64 * 1024;
 const PID_FILE_BYTES_MAX = 256;
 const LOCK_FILE = /\.(?:pid|lock|lck)$|^lock$/i;
 const LOCK_DIRECTORIES = ['.', 'run', 'var', 'tmp', 'tmp/pids', 'data'];
+const SETTINGS_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties|env)$|(?:config|settings)[\w.-]{0,40}\.json$/;
 const DEPLOYED_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env|[cm]?js|ts|py|rb|php|pl|sh|jar|class)$/;
 
 export interface FileScope {
@@ -233,6 +234,18 @@ export async function collectChanges(
     return { what, at: stats?.isFile() ? stats.mtimeMs - scope.skewMs : 0 };
   });
   return (await Promise.all(written)).filter(({ at }) => at > since).sort((a, b) => b.at - a.at);
+}
+
+/** A file that was moved into place keeps its old modification time, so the time of the inode's last change counts. */
+export async function hasNewSettings(since: number, scope: FileScope): Promise<boolean> {
+  const { managed } = scope.view;
+  const { cwd, envFiles = [] } = managed.instance;
+  const named = [...declaredPaths(managed), join(cwd, '.env')].filter(
+    (path) => SETTINGS_FILE.test(path) && !scope.habits.written.includes(path),
+  );
+  const files = [...new Set([...managed.component.config, ...envFiles, ...named])].slice(0, FILES_MAX);
+  const found = await Promise.all(files.map((path) => statOf(path, scope)));
+  return found.some((stats) => stats?.isFile() && stats.ctimeMs - scope.skewMs > since);
 }
 
 /** The kernel refuses such a file, and the C library then hands it to a shell, whose syntax error says nothing of the reason. */

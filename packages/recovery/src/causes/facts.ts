@@ -134,6 +134,8 @@ export interface DependencyFacts {
   readonly database?: DatabaseActivity | undefined;
   /** The local ports of the subject's connections to it. */
   readonly clientPorts: readonly number[];
+  /** How many connections each other instance of the subject's program has to it. They are counted only near its limit. */
+  readonly siblingConnections?: readonly number[];
 }
 
 export interface CauseFacts {
@@ -167,5 +169,7 @@ export interface CauseFacts {
   readonly setVariables: readonly string[];
   /** Its declaration and its files, if they were changed shortly before. The latest comes first. */
   readonly changes: readonly { readonly what: string; readonly at: number }[];
+  /** An env or config file was changed after its living process had started. */
+  readonly hasNewSettings?: boolean;
   readonly history: readonly HistorySample[];
 }

@@ -3,7 +3,7 @@ export { PARSING, variablesIn } from './catalogue/deployment.js';
 export { wasKilled } from './catalogue/execution.js';
 export { certificateExpired, isSlowerThanUsual } from './catalogue/network.js';
 export { isFull, staleLockFile } from './catalogue/storage.js';
-export { CURRENT_MS, describeSpan, says } from './cause-entry.js';
+export { CURRENT_MS, describeSpan, isNearLimit, says } from './cause-entry.js';
 export type * from './facts.js';
 export { CAUSES, findRootCause, presentable, presentableLine } from './find-root-cause.js';
 export { type ErrorBlock, errorBlocksIn, finalErrorsIn, mayHoldErrors } from './log/error-blocks.js';

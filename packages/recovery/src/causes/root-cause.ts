@@ -76,6 +76,10 @@ export interface Examination {
   readonly rootCause?: RootCause;
   /** The new errors that a subject has logged lately although it is well, oldest first. */
   readonly newErrors?: readonly string[];
+  /** An env or config file was changed after its present process had started. */
+  readonly hasNewSettings?: true;
+  /** Its process answers the probe with an error. */
+  readonly answersBadly?: true;
   /** The facts that could not be collected, each with the reason. */
   readonly unavailable: readonly string[];
   /** At most 60 samples of the last minutes, oldest first. They span restarts. */

@@ -5,7 +5,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { Examination, ExaminationRequest, RootCause } from '../causes/root-cause.js';
 import { isFailingProbe } from '../detect/signal.js';
 import { sameProcess } from '../incidents/incident.js';
-import { isOutside, type OutsideCause } from '../recover/cause-rules.js';
+import { type Findings, isOutside, type OutsideCause } from '../recover/cause-rules.js';
 import { failingDependencies } from './dependencies.js';
 import type { Examinations, HostContext } from './host-context.js';
 import { type Input, processOf } from './supervisor/contract.js';
@@ -28,6 +28,8 @@ interface Failure {
   /** What is being examined, and the number of its first examination. */
   topic: { readonly name: string; readonly first: number };
   latest?: Examination;
+  /** The process that `latest` is about. */
+  process?: ProcessIdentity | undefined;
   outside?: (OutsideCause & { readonly process: ProcessIdentity }) | undefined;
 }
 
@@ -80,6 +82,7 @@ export class Examiner implements Examinations {
     if (number < failure.answered || this.#host.hasEnded) return;
     failure.answered = number;
     failure.latest = examination;
+    failure.process = processOf(state);
     failure.outside = outsideAfter(failure.outside, examination, processOf(state), this.#host.stamp());
     if (incident !== undefined) this.#send(subject, { kind: 'examined', incident: incident.id, examination });
   }
@@ -105,6 +108,11 @@ export class Examiner implements Examinations {
   outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined {
     const outside = this.#failureOf(subject)?.outside;
     return sameProcess(outside?.process, process) ? outside : undefined;
+  }
+
+  findings(subject: string, process: ProcessIdentity | undefined): Findings | undefined {
+    const failure = this.#failureOf(subject);
+    return process === undefined || sameProcess(failure?.process, process) ? failure?.latest : undefined;
   }
 
   #failureOf(subject: string): Failure | undefined {

@@ -23,7 +23,7 @@ import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import { NOTHING_MOVES, type PlacementControl } from '../placement/placement-control.js';
 import type { Policy } from '../recover/actions.js';
 import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
-import { isPlainProgram, type OutsideCause } from '../recover/cause-rules.js';
+import { type Findings, isPlainProgram, type OutsideCause } from '../recover/cause-rules.js';
 import { KillSwitch } from '../recover/kill-switch.js';
 import { underWay } from '../recover/ladder.js';
 import { RepairLock } from '../recover/repair-lock.js';
@@ -60,6 +60,8 @@ export interface Examinations {
   /** Says whether an examination of its incident is still due: the `first` of this failure, or a `newer` one. */
   awaited(subject: string): 'first' | 'newer' | undefined;
   outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined;
+  /** Between two processes, those of the last one still count. */
+  findings(subject: string, process: ProcessIdentity | undefined): Findings | undefined;
 }
 
 /** A process that is still not ready after this time waits for something, and no longer loads the host as a start does. */

@@ -35,6 +35,7 @@ import * as repair from './supervisor/repair.js';
 import * as starts from './supervisor/starts.js';
 import { handedOverOf, openOf, Step, type SupervisorState } from './supervisor/step.js';
 import * as stops from './supervisor/stops.js';
+import * as trials from './supervisor/trials.js';
 
 export class Supervisor {
   readonly subject: string;
@@ -109,7 +110,10 @@ export class Supervisor {
     const { kind } = this.state;
     if (kind === 'stopping') return this.whyNotStopped(view);
     const ofStep = kind === 'living' || kind === 'held' || kind === 'acting' ? gate.whyStepWaits(step) : undefined;
-    return ofStep ?? (kind === 'held' || kind === 'halted' || kind === 'waiting' ? step.whyNot('start') : []);
+    return (
+      ofStep ??
+      (kind === 'held' || kind === 'halted' || kind === 'waiting' ? step.whyNot('start') : (trials.whyTrialWaits(step) ?? []))
+    );
   }
 }
 
@@ -130,7 +134,8 @@ function decide(step: Step, input: Input): void {
     case 'progress':
       return record.reading(step, input.check, input.answer);
     case 'examined':
-      return record.examined(step, input.incident, input.examination);
+      record.examined(step, input.incident, input.examination);
+      return trials.examined(step);
     case 'order':
       return ordered(step, input.request, input.order);
     case 'announce-stop':
@@ -240,6 +245,7 @@ function hookEnded(step: Step, answer: Answered<'hook'>): void {
   const failure = answer.result.ok ? undefined : starts.whyHookFailed(answer.hook, answer.result);
   if (answer.hook === 'check') {
     if (answer.for === 'order') return orders.checked(step, answer, answer.result);
+    if (answer.for === 'trial') return trials.checked(step, failure);
     if (failure !== undefined) return repair.fail(step, answer.move, failure);
     return repair.beginUnlessHeld(step, answer.move, answer.diagnosis, 'passed');
   }

@@ -1,18 +1,39 @@
 // How the root cause, and the outcome of a trial on another instance, decide whether a living process is restarted. Pure.
+// A cause outside the process does not prove that a restart is useless, because the process may hold a stale address or password.
 // A process that has exited is started again whatever the cause.
 import type { Millis } from '@reknit/base';
-import type { RootCause } from '../causes/root-cause.js';
+import type { Examination, RootCause } from '../causes/root-cause.js';
 import { breached } from '../faults/shared/current-signals.js';
 import { computes } from '../faults/shared/silence.js';
 import type { Incident } from '../incidents/incident.js';
 import type { Policy } from './actions.js';
+import type { RestartBudget } from './back-off.js';
+import { DISRUPTIVE } from './brakes.js';
 
 /** After the cause is gone, a program gets this long to reconnect and to pass its probes again. */
 const RECOVERY_MS: Millis = 15_000;
 /** The diagnosis may be wrong, so a restart is tried after this time in any case. */
 export const WITHHELD_MS_MAX: Millis = 15 * 60_000;
+/** The pause after the first trial. It doubles with each further one. */
+const TRIAL_FIRST_MS: Millis = 30_000;
+const TRIAL_CAP_MS: Millis = 5 * 60_000;
+/** News shorten the pause to this share. It is not zero, because a program may rewrite its own settings at each start. */
+const EARLY_SHARE = 0.1;
+/** A process that recovers by itself once the cause is gone shows that by the next examination. */
+const NEXT_EXAMINATION_MS: Millis = 2000;
 
-/** A confirmed cause that a restart would not remove. Times are in the agent's stamp. */
+/** With these causes, the next process would probably not even start. */
+const PREVENTS_START: ReadonlySet<string> = new Set([
+  'disk-full',
+  'inodes-exhausted',
+  'read-only-mount',
+  'mount-lost',
+  'missing-program',
+  'missing-library',
+]);
+const OF_ILL_DEPENDENCY: ReadonlySet<string> = new Set(['dependency-down', 'dependency-slow']);
+
+/** A confirmed cause outside the process. Times are in the agent's stamp. */
 export interface OutsideCause {
   readonly rootCause: RootCause;
   readonly since: number;
@@ -22,29 +43,94 @@ export interface OutsideCause {
 
 /**
  * Where the restart of one instance stands, when several fail alike. `due`: none of them serves, and none was tried.
- * `unproven`: `subject` was restarted and has not recovered. `helped`: one has recovered.
+ * `unproven`: `subject` was restarted and has not recovered. `helped`: one has recovered, at that time.
  */
-export type Trial = { readonly kind: 'due' | 'helped' } | { readonly kind: 'unproven'; readonly subject: string };
+export type Trial =
+  | { readonly kind: 'due' }
+  | { readonly kind: 'helped'; readonly at: number }
+  | { readonly kind: 'unproven'; readonly subject: string };
+
+/** What the newest examination of the present process has found. */
+export type Findings = Pick<Examination, 'rootCause' | 'hasNewSettings' | 'answersBadly'>;
+
+/** The part of the view of one subject that these rules read. */
+export interface CauseView {
+  readonly at: number;
+  readonly policy: Policy;
+  /** The confirmed cause for which its present process fails, if that lies outside the process. */
+  readonly outsideCause?: OutsideCause | undefined;
+  readonly findings?: Findings | undefined;
+  readonly trial?: Trial | undefined;
+  readonly restarts?: { readonly budget: RestartBudget };
+}
 
 export const isOutside = ({ confidence, restartCures }: RootCause): boolean => confidence === 'confirmed' && !restartCures;
 
 /** Members and databases have rules of their own. */
 export const isPlainProgram = ({ voters, replication }: Policy): boolean => voters !== true && replication === undefined;
 
+/** A trial would lose data that are only in memory. */
+export const allowsTrials = (policy: Policy): boolean => isPlainProgram(policy) && policy.state !== 'volatile';
+
+export const hasTriedRestart = (incident: Incident | undefined): boolean =>
+  incident?.runs.some(({ action }) => DISRUPTIVE.has(action)) === true;
+
+/** Whether a restart is worth a trial although a dependency is ill: it has new settings, or holds what the dependency lacks. */
+export function mayCureItself({ policy, findings }: CauseView): boolean {
+  const { rootCause: cause, hasNewSettings = false } = findings ?? {};
+  if (!allowsTrials(policy) || cause?.confidence !== 'confirmed') return false;
+  return hasNewSettings || (cause.name === 'database-connections' && cause.restartCures);
+}
+
+function rulesOutTrial({ name, blamed }: RootCause, view: CauseView): boolean {
+  const isDeclared = blamed?.kind === 'component' && view.policy.dependsOn.includes(blamed.name);
+  const isInVain = PREVENTS_START.has(name) || (isDeclared && OF_ILL_DEPENDENCY.has(name));
+  return !allowsTrials(view.policy) || (isInVain && !mayCureItself(view));
+}
+
+/**
+ * Returns when an instance is restarted again after these trials.
+ * @param startMs how long a start may take, if its process is not ready yet
+ */
+export function nextTrialAt(
+  { findings, outsideCause, trial }: CauseView,
+  { restarts, lastAt }: RestartBudget,
+  startMs?: Millis,
+): number {
+  const doubledMs = TRIAL_FIRST_MS * 2 ** Math.min(Math.max(0, restarts - 1), 20);
+  const pauseMs = Math.min(TRIAL_CAP_MS, doubledMs);
+  const earliest = lastAt + EARLY_SHARE * pauseMs;
+  if (findings?.hasNewSettings) return earliest;
+  const isRefuted = outsideCause?.goneAt !== undefined && findings?.rootCause?.name !== outsideCause.rootCause.name;
+  if (isRefuted) return Math.max(earliest, outsideCause.goneAt + Math.max(NEXT_EXAMINATION_MS, startMs ?? 0));
+  // Without any cause it may only be warming up, so the pause grows until it is long enough for that.
+  if (startMs !== undefined && outsideCause === undefined)
+    return lastAt + Math.max(startMs, findings?.rootCause === undefined ? doubledMs : pauseMs);
+  return trial?.kind === 'helped' && trial.at > lastAt ? earliest : lastAt + pauseMs;
+}
+
+export const AWAITS_NEXT_TRIAL = 'a trial restart has not helped, and is repeated with back-off';
+
 /** Returns undefined if the cause is no reason to leave the process running. */
 export function whyLeftRunning(
-  { rootCause, since, goneAt }: OutsideCause,
+  view: CauseView,
   incident: Incident | undefined,
-  at: number,
 ): { readonly text: string; readonly until: number } | undefined {
+  const { outsideCause, restarts, at } = view;
+  if (outsideCause === undefined || hasFaultOfItsOwn(outsideCause.rootCause, incident)) return undefined;
+  const { rootCause, since, goneAt } = outsideCause;
+  if (!rulesOutTrial(rootCause, view)) {
+    const until = restarts === undefined || restarts.budget.restarts === 0 ? at : nextTrialAt(view, restarts.budget);
+    return at < until ? { text: AWAITS_NEXT_TRIAL, until } : undefined;
+  }
   const until = Math.min(since + WITHHELD_MS_MAX, (goneAt ?? Number.POSITIVE_INFINITY) + RECOVERY_MS);
-  if (at >= until || hasFaultOfItsOwn(rootCause, incident)) return undefined;
+  if (at >= until) return undefined;
   if (goneAt !== undefined) return { text: 'the cause is gone, and it is restarted unless it recovers by itself', until };
   return { text: 'a restart would not remove the cause, so it is left running', until };
 }
 
 /** A silent process may be waiting for its dependency. No other outside cause explains a silence, a spin or a declared limit. */
-function hasFaultOfItsOwn({ location }: RootCause, incident: Incident | undefined): boolean {
+export function hasFaultOfItsOwn({ location }: RootCause, incident: Incident | undefined): boolean {
   const facts = incident?.diagnosis?.facts;
   if (facts === undefined) return false;
   if (facts.processState === 'stopped' || computes(facts) || breached(facts).length > 0) return true;

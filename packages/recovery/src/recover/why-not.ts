@@ -11,10 +11,10 @@ import { computes } from '../faults/shared/silence.js';
 import { DISK_IS_FULL, JOB_ADVICE } from '../incidents/advice.js';
 import type { Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
-import type { Action, DataLoss, Policy } from './actions.js';
+import type { Action, DataLoss } from './actions.js';
 import { type BackOffOptions, isSpent, type RestartBudget } from './back-off.js';
 import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, paceBrakes, spentBudget } from './brakes.js';
-import { isPlainProgram, type OutsideCause, type Trial, whyLeftRunning } from './cause-rules.js';
+import { type CauseView, hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyLeftRunning } from './cause-rules.js';
 import { fingerprintOf, isApproved } from './fingerprint.js';
 import type { SwitchReading } from './kill-switch.js';
 import { type EffectiveMode, effectiveMode, type ModeMark } from './modes.js';
@@ -27,13 +27,12 @@ export type Intent = Action | 'start';
 export type Asker = 'engine' | 'controller' | 'operator' | 'operator-with-force';
 
 /** The facts about one subject on one host. A fact that is absent forbids nothing. */
-export interface HostView {
+export interface HostView extends CauseView {
   /**
    * The current time in the agent's stamp, which advances with the monotonic clock. All other times here are in the same
    * stamp.
    */
   readonly at: number;
-  readonly policy: Policy;
   readonly restraints: readonly Restraint[];
   /** `silent`: its process lives, but serves nobody. */
   readonly condition: 'serving' | 'silent' | 'down';
@@ -55,11 +54,8 @@ export interface HostView {
   readonly missingDependencies?: readonly string[];
   /** Its dependencies whose illness may be the cause of its own. */
   readonly illDependencies?: readonly string[];
-  /** The confirmed cause for which its present process fails, if a restart would not remove that. */
-  readonly outsideCause?: OutsideCause | undefined;
   /** It may run on another host. */
   readonly isMovable?: boolean;
-  readonly trial?: Trial | undefined;
   /** Subjects that depend on it and still have a process. */
   readonly runningDependants?: readonly string[];
   /** Its memory holds data that no other instance has. */
@@ -297,9 +293,13 @@ function unapprovedMove(action: Intent, { subject, view }: WhyNotQuestion): read
 export const approveCommand = (incident: Incident): string => `reknit approve ${incident.id} --plan ${fingerprintOf(incident)}`;
 
 function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason[] {
-  const { missingDependencies = [], illDependencies = [] } = question.view;
-  const missing = needsStart(action, question) ? missingDependencies : [];
-  const ill = mayEndHealthyProcess(action, question) ? illDependencies.filter((name) => !missing.includes(name)) : [];
+  const { missingDependencies = [], illDependencies = [], findings } = question.view;
+  const isWorthTrial = mayCureItself(question.view);
+  // Its new settings may no longer lead to the dependency that it fails on.
+  const needed = missingDependencies.filter((name) => !isWorthTrial || name !== findings?.rootCause?.blamed?.name);
+  const missing = needsStart(action, question) ? needed : [];
+  const ill =
+    !isWorthTrial && mayEndHealthyProcess(action, question) ? illDependencies.filter((name) => !missing.includes(name)) : [];
   return [
     ...missing.flatMap((name) => reasonIf('dependency', `it depends on ${name}, which is not up`, 'reknit why')),
     ...ill.flatMap((name) =>
@@ -321,15 +321,17 @@ function outsideCause(action: Intent, { subject, incident, view }: WhyNotQuestio
   const isDeclared = policy.ladder !== undefined || (view.condition === 'down' && policy.startWithinMs !== undefined);
   const escapes = action === 'relocate' && cause.rootCause.location === 'host' && view.isMovable === true;
   if (isDeclared || escapes || !isPlainProgram(policy) || (incident !== undefined && isApproved(incident))) return [];
-  const reason = whyLeftRunning(cause, incident, view.at);
+  const reason = whyLeftRunning(view, incident);
   return reason === undefined ? [] : [{ kind: 'outside-cause', ...reason, next: `reknit why ${subject}` }];
 }
 
-/** A process that hangs is replaced at once, unless many have failed together. */
+/** A process that hangs is replaced at once, unless many have failed together, or it waits for a dependency. */
 function trial(action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
   if (view.trial?.kind !== 'unproven' || action === 'start' || !DISRUPTIVE.has(action)) return [];
-  if (incident?.diagnosis?.verdict !== 'correlated' && (view.condition !== 'serving' || view.policy.ladder !== undefined))
-    return [];
+  const cause = view.outsideCause?.rootCause;
+  if (action === 'relocate' && cause?.location === 'host') return [];
+  const isAlike = view.condition === 'serving' || (cause !== undefined && !hasFaultOfItsOwn(cause, incident));
+  if (incident?.diagnosis?.verdict !== 'correlated' && (!isAlike || view.policy.ladder !== undefined)) return [];
   const text = `${view.trial.subject} fails in the same way and was restarted as a trial, which has not helped so far`;
   return reasonIf('trial', text, `reknit restart ${subject}`);
 }

@@ -16,7 +16,7 @@ const DISK: RootCause = {
 const LEAK: RootCause = { ...DISK, name: 'leak', summary: 'it leaks descriptors', location: 'process', restartCures: true };
 const SLOW: RootCause = {
   ...DISK,
-  name: 'slow',
+  name: 'dependency-slow',
   summary: 'n3 is slow',
   location: 'dependency',
   blamed: { kind: 'component', name: 'n3' },
@@ -83,7 +83,7 @@ async function site({ policy, restartCures = true, examinationMs = 300 }: Option
   };
 }
 
-describe('a confirmed cause outside the process', () => {
+describe('a confirmed cause that would keep the next process from starting', () => {
   it('gets one page and no restart, each time that it comes', async () => {
     const { fail, pass, restarted, pages, ill, causes } = await site();
     for (const _ of [1, 2]) {
@@ -267,7 +267,7 @@ describe('of instances that all fail alike', () => {
   it.each<[string, Partial<Policy>, RootCause | undefined]>([
     ['they vote', { voters: true }, undefined],
     ['their data are in memory', { state: 'volatile' }, undefined],
-    ['an outside cause is confirmed', {}, DISK],
+    ['their disk is full', {}, DISK],
   ])('none is restarted if %s', async (_, policy, cause) => {
     const { fail, pass, restarted } = await site({ policy: () => ({ group: 'web', ...policy }) });
     for (const subject of ALL) fail(subject, cause);

@@ -12,6 +12,8 @@ export interface Skills {
   readonly policy?: (subject: string) => Partial<Omit<Policy, 'voters'>> & { readonly voters?: true | undefined };
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
+  /** By default a process is ready however ill it is. */
+  readonly isReady?: (subject: string) => boolean;
   readonly examine?: Driver['examine'];
   readonly notices?: Driver['notices'];
   readonly whyUnchecked?: (subject: string) => string | undefined;

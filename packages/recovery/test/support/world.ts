@@ -418,7 +418,7 @@ function agentDriver(world: World, agent: Agent): Driver {
     identify: (subject) =>
       answer(world, agent, () => {
         const process = world.serving().find((candidate) => candidate.subject === subject && isInSight(candidate));
-        return process === undefined ? undefined : world.boot(process);
+        return process === undefined || world.options.skills?.isReady?.(subject) === false ? undefined : world.boot(process);
       }),
     identifyAt: (subject) =>
       answer(world, agent, () => {

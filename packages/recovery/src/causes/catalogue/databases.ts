@@ -73,7 +73,10 @@ function withoutConnections(dependency: DependencyFacts, support: Finding['suppo
     .sort((a, b) => b[1] - a[1])
     .slice(0, 3)
     .map(([client, count]) => `; ${count} by ${client}`);
-  const isOwnLeak = dependency.clientPorts.length > connections.limit / 2;
+  const { clientPorts, siblingConnections = [] } = dependency;
+  const held = siblingConnections.reduce((sum, count) => sum + count, clientPorts.length);
+  // The restart of an instance that holds far fewer than the others would free too little.
+  const isOwnLeak = held > connections.limit / 2 && 2 * clientPorts.length >= Math.max(...siblingConnections);
   return {
     summary: `${dependency.name} has reached its connection limit (${connections.setting})${isOwnLeak ? ', and this program holds most of them' : ''}`,
     support,

@@ -213,6 +213,7 @@ export type Change =
 type HookPurpose =
   | { readonly hook: Exclude<Hook, 'check'> }
   | { readonly hook: 'check'; readonly for: 'step'; readonly move: StepMove; readonly diagnosis: Diagnosis | undefined }
+  | { readonly hook: 'check'; readonly for: 'trial' }
   | ({ readonly hook: 'check'; readonly for: 'order' } & Pending<RepairOrder>);
 
 export type Question =

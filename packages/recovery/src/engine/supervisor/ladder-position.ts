@@ -12,7 +12,7 @@ import { repeatedExitCount } from '../../faults/shared/repeated-exits.js';
 import { DISK_IS_FULL } from '../../incidents/advice.js';
 import type { Incident, Plan } from '../../incidents/incident.js';
 import { type Action, isLeftOutByDefault, type Ladder } from '../../recover/actions.js';
-import { isPlainProgram } from '../../recover/cause-rules.js';
+import { allowsTrials, isPlainProgram, mayCureItself } from '../../recover/cause-rules.js';
 import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
 import { planFor } from '../../recover/plan.js';
 import { reasonOf } from '../../recover/why-not.js';
@@ -29,6 +29,8 @@ export const TAKES_DOWN: ReadonlySet<Action> = new Set<Action>(['fence', 'stop',
 
 /** An incident whose diagnosis changes more often than this is not understood. */
 const PLANS_MAX = 6;
+const CHOSEN_BY_CAUSE: ReadonlySet<Verdict> = new Set<Verdict>(['unhealthy', 'correlated', 'dependency-down']);
+const TRIAL: Ladder = [['restart'], ['page']];
 
 export function planAgainst(step: Step, verdict: Verdict): Plan {
   const { subject, policy, view } = step;
@@ -55,17 +57,19 @@ function ladderAgainst(step: Step, verdict: Verdict): Ladder {
 /** Returns undefined unless more is known about a living program than its fault class says. */
 function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
   const { view, state, open, policy } = step;
-  if (state.kind !== 'living' || !isPlainProgram(policy) || (verdict !== 'unhealthy' && verdict !== 'correlated'))
-    return undefined;
-  const { outsideCause, trial } = view.hostView(state, step.memory);
+  if (state.kind !== 'living' || !isPlainProgram(policy) || !CHOSEN_BY_CAUSE.has(verdict)) return undefined;
+  const hostView = view.hostView(state, step.memory);
+  const { outsideCause, trial, findings } = hostView;
+  if (verdict === 'dependency-down') return mayCureItself(hostView) ? TRIAL : undefined;
   const isOfHost = outsideCause?.rootCause.location === 'host' && outsideCause.goneAt === undefined;
   if (isOfHost && view.canMove(open?.id, 'controller')) return [['relocate'], ['restart'], ['page']];
-  // A cause in its own process is not shared, however many others fail at that time.
-  const isOwn = open?.rootCause?.restartCures === true && policy.state !== 'volatile';
-  if (verdict !== 'correlated' || ((trial ?? outsideCause) === undefined && !isOwn)) return undefined;
+  if (outsideCause !== undefined) return TRIAL;
+  // A cause in its own process is not shared, however many others fail at that time. A single instance is its own trial.
+  const isOwn = open?.rootCause?.restartCures === true || (findings?.answersBadly === true && view.peers().length === 0);
+  if (verdict !== 'correlated' || !allowsTrials(policy) || (trial === undefined && !isOwn)) return undefined;
   const facts = open?.diagnosis?.facts;
-  const blamesChange = facts !== undefined && justChanged(facts) && view.driverCan('roll-back') && outsideCause === undefined;
-  return blamesChange ? [['wait'], ['roll-back'], ['restart'], ['page']] : [['restart'], ['page']];
+  const blamesChange = facts !== undefined && justChanged(facts) && view.driverCan('roll-back');
+  return blamesChange ? [['wait'], ['roll-back'], ...TRIAL] : TRIAL;
 }
 
 /** While it has only waited, a cause that is found late, or the failure of the last serving instance, still changes the plan. */

@@ -11,6 +11,7 @@ import { type Boot, type Mender, sameProcess } from '../../incidents/incident.js
 import type { Halt } from '../../journal/entries.js';
 import type { Action } from '../../recover/actions.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
+import { isOutside } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';
 import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
@@ -18,11 +19,14 @@ import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
+import { whyTrialWaits } from './trials.js';
 
 const READY_POLL_FAST_MS: Millis = 20;
 const READY_POLL_SLOW_MS: Millis = 200;
 /** A member with a small log is up within this time. Later the poll may be lazy. */
 const READY_FAST_FOR_MS: Millis = 5000;
+/** A shorter start fits well into the first pause between two trial restarts. */
+const NOTABLE_START_MS: Millis = 15_000;
 /** How often a subject that is down is looked at. A person who starts it by hand does not notice the delay. */
 const LOOK_EVERY_MS: Millis = 2000;
 /** The longest back-off after a page: long enough to cost nothing, and short enough not to add much to an outage. */
@@ -142,7 +146,9 @@ export function readyBoot(step: Step, state: Starting, boot: Boot | undefined): 
   if (waitedMs > startLimitMs(step)) {
     const overdue = state.overdue ?? reportOverdue(step, state);
     step.update({ ...state, overdue });
-    if (state.mayEnd && step.whyNot('fence').length === 0) return void endUnready(step, state.process, overdue);
+    const isLeftToTrials = (): boolean => step.policy.startWithinMs === undefined && whyTrialWaits(step) !== undefined;
+    if (state.mayEnd && !isLeftToTrials() && step.whyNot('fence').length === 0)
+      return void endUnready(step, state.process, overdue);
   }
   step.send(
     { kind: 'identify', for: 'ready' },
@@ -156,7 +162,9 @@ export function readyBoot(step: Step, state: Starting, boot: Boot | undefined): 
 function noteReady(step: Step, tookMs: Millis): void {
   const { budget, slowestStartMs } = step.memory;
   step.self.hasBeenReady = true;
-  if (tookMs > Math.max(slowestStartMs, step.view.settings.readyTimeoutMs / 2))
+  // The wait for something outside says nothing about the program.
+  if (step.handedOver?.rootCause !== undefined && isOutside(step.handedOver.rootCause)) return;
+  if (tookMs > Math.max(slowestStartMs, Math.min(NOTABLE_START_MS, step.view.settings.readyTimeoutMs / 2)))
     step.journal({ kind: 'budget', subject: step.subject, budget, slowestStartMs: Math.ceil(tookMs) });
 }
 

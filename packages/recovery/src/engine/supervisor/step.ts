@@ -36,6 +36,8 @@ export interface SupervisorState {
   isOperatorWaiting: boolean;
   /** The step that waits for its reasons to end. The reasons themselves are never stored. */
   waitingStep: { readonly wanted: WantedStep; readonly incident: string } | undefined;
+  /** The trial restarts that were left out, because the next process could not have started. */
+  refusedTrials?: { readonly incident: string; readonly count: number; readonly lastAt: number };
   foreseen: { readonly at: number; readonly incident: string; readonly foresight: Foresight | undefined } | undefined;
 }
 
