@@ -38,3 +38,11 @@ test('the guide to adding a fault lists every cause', () => {
   const guide = readFileSync(new URL('../src/causes/README.md', import.meta.url), 'utf8');
   for (const { name } of CAUSES) expect(guide).toContain(`\`${name}\``);
 });
+
+test('no advice deletes or kills unless its cause is confirmed', () => {
+  const unproven = RECORDINGS.flatMap(({ facts }) => findRootCause(facts) ?? []).filter(
+    ({ confidence }) => confidence === 'likely',
+  );
+  for (const { nextStep } of [...CAUSES, ...unproven])
+    expect(nextStep).not.toMatch(/\b(?:rm|remove(?! the {2}&)|delete|kill|stop|end it|restart |chmod|evict|pg_terminate)/);
+});

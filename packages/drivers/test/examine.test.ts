@@ -176,3 +176,35 @@ test('a banner is quoted with the reason that follows it', () => {
   expect(tellingLine(lines)).toBe(`${banner} ${lines[3]}`);
   expect(tellingLine([banner])).toBe(banner);
 });
+
+test.each([
+  ['app.pid', 'echo $$', 'app.pid exists', 'stale-lock-file', true],
+  ['app.pid', 'echo $PPID', 'app.pid exists', 'lock-held', false],
+  ['postmaster.pid', 'echo $$', 'postmaster.pid exists', 'stale-lock-file', false],
+  ['app.lock', 'true', 'app.lock exists', 'stale-lock-file', false],
+  ['app.pid', 'echo $$', 'cannot lock app.pid: Resource temporarily unavailable', 'new-error', false],
+  ['blocks.db', 'echo data', 'blocks.db is locked', 'new-error', false],
+  ['uv.lock', 'echo version = 1', 'the lockfile uv.lock is out of date', 'new-error', false],
+])('%s from "%s" with the error "%s" is %s, and rm is advised: %s', async (file, writer, error, name, isRemoved) => {
+  const cause = (await examineExit(new DriverBench(), `${writer} > ${file}; echo 'error: ${error}'; exit 1`))?.rootCause;
+  expect([cause?.name, cause?.nextStep.includes(' rm ')]).toEqual([name, isRemoved]);
+});
+
+test('a socket on which another process listens is not called stale', async () => {
+  const bench = new DriverBench();
+  const server = createServer().listen(bench.path('api.sock'));
+  onTestFinished(() => void server.close());
+  const examination = await examineExit(bench, `echo 'Error: listen EADDRINUSE: ${bench.path('api.sock')}'; exit 1`);
+  expect(examination?.rootCause?.summary).toContain('another process listens on the socket');
+});
+
+test('a changed env file counts as new settings', async () => {
+  const bench = new DriverBench();
+  bench.write('web.env', 'A=1');
+  const driver = bench.driver({ envFiles: [bench.path('web.env')] });
+  bench.start(driver);
+  const isNew = async () => (await driver.examine(SUBJECT, { onset: 0 }))?.hasNewSettings;
+  expect(await isNew()).toBeUndefined();
+  // The clock of files is coarse, so the first write may still seem older than the start.
+  await expect.poll(() => Promise.resolve(bench.write('web.env', 'A=2')).then(isNew), { timeout: 30_000 }).toBe(true);
+});

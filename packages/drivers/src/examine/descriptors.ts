@@ -119,6 +119,7 @@ export function ownSockets(sockets: readonly TcpSocket[], descriptors: readonly 
 }
 
 export interface FileLock {
+  /** It is not positive for the lock of an open file description, or for a process in another namespace. */
   readonly pid: number;
   readonly minorDevice: number;
   readonly inode: number;
@@ -126,7 +127,7 @@ export interface FileLock {
 }
 
 export const readLocks = (): readonly FileLock[] =>
-  [...readText('/proc/locks').matchAll(/^\d+: +(-> )?\w+ +\w+ +\w+ +(\d+) \w+:(\w+):(\d+)/gm)].map(
+  [...readText('/proc/locks').matchAll(/^\d+: +(-> )?\w+ +\w+ +\w+ +(-?\d+) \w+:(\w+):(\d+)/gm)].map(
     ([, arrow, pid, minor, inode]) => ({
       pid: Number(pid),
       minorDevice: Number.parseInt(minor!, 16),
@@ -134,3 +135,9 @@ export const readLocks = (): readonly FileLock[] =>
       isAwaited: arrow !== undefined,
     }),
   );
+
+/** The table has each path as its process spelled it, perhaps relative or through a link, so only the names are compared. */
+export const isBound = (socketName: string): boolean =>
+  readText('/proc/net/unix')
+    .split('\n')
+    .some((line) => line.endsWith(`/${socketName}`) || line.endsWith(` ${socketName}`));

@@ -20,7 +20,7 @@ import { withPinned } from '../files/pinned-path.js';
 import { entryOf } from '../process/proc-table.js';
 import { withAncestors } from '../process/start-obstacle.js';
 import { declaredPaths } from './declared.js';
-import { otherProcess, readLocks, searchDescriptors } from './descriptors.js';
+import { isBound, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
 import type { Habits } from './habits.js';
 import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
 import type { SubjectView } from './subject-view.js';
@@ -82,7 +82,7 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
     const locker = locks.find(
       (lock) => found.exists && !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256,
     );
-    const holder = locker?.pid ?? livingPid;
+    const holder = locker !== undefined && locker.pid > 0 ? locker.pid : livingPid;
     facts.push({
       named: name,
       path,
@@ -91,10 +91,21 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
       mount: mountOf(found.realPath, scope.mounts).path,
       denied: denialIn(found, name, scope),
       holder: holder === undefined || scope.view.pids().includes(holder) ? undefined : otherProcess(holder),
-      deadPid: livingPid === undefined ? pid : undefined,
+      isInUse: locker !== undefined || (stats.isSocket() && isBound(basename(found.realPath))),
+      holdsData: stats.isFile() && stats.size > PID_FILE_BYTES_MAX,
+      deadPid: pid !== undefined && isUnusedPid(pid) ? pid : undefined,
     });
   }
   return facts;
+}
+
+/** A restricted /proc hides living processes, so only the kernel's refusal counts. */
+function isUnusedPid(pid: number): boolean {
+  try {
+    return !process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
 }
 
 /** Returns each with the pid in it, or 0. */

@@ -103,7 +103,7 @@ function awaitedLockOf(pids: readonly number[], descriptors: readonly Descriptor
   const at = locks.findIndex(({ pid, isAwaited }) => isAwaited && pids.includes(pid));
   // Waiters are listed after the holder.
   const held = locks.slice(0, Math.max(0, at)).findLast(({ isAwaited }) => !isAwaited);
-  if (held === undefined || held.inode !== locks[at]?.inode || pids.includes(held.pid)) return undefined;
+  if (held === undefined || held.pid <= 0 || held.inode !== locks[at]?.inode || pids.includes(held.pid)) return undefined;
   const file = descriptors.find((each) => each.target.startsWith('/') && numberIn(infoOf(each), /^ino:\s*(\d+)/m) === held.inode);
   return { path: file?.target ?? `inode ${held.inode}`, holder: otherProcess(held.pid) };
 }

@@ -18,6 +18,7 @@ export interface CauseEntry {
   /** These three are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
   readonly meaning: string;
   readonly confirmedBy?: string;
+  /** It only looks. A finding may advise to delete or to kill only if it is confirmed, and has positive proof that this is safe. */
   readonly nextStep: string;
   /** The words of the operating system, a protocol or a runtime that suggest it. */
   readonly clue?: RegExp;

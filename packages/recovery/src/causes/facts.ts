@@ -76,6 +76,10 @@ export interface PathFacts {
   readonly denied?: Denial | undefined;
   /** The process that has locked it, or that it names as a pid file. */
   readonly holder?: OtherProcess | undefined;
+  /** It is locked, or a socket is bound to it, even if the kernel does not say by whom. */
+  readonly isInUse?: boolean;
+  /** It is too large for a pid file. */
+  readonly holdsData?: boolean;
   /** The pid in it, if no such process exists. */
   readonly deadPid?: number | undefined;
 }

@@ -102,7 +102,7 @@ export function noticesOf({ subject, at, memory, descriptors, disks, surges, sta
       since: stalled.lastAt,
       summary: `it stopped logging a regular message ${describeSpan(at - stalled.lastAt)} ago, so a worker may be stuck`,
       evidence: [{ source: 'log', text: `${stalled.line} (the last of ${stalled.count})` }],
-      nextStep: `check whether it has work to do; if so, run  reknit restart ${subject}`,
+      nextStep: `check whether it has work to do, and read  reknit logs ${subject}`,
     },
   ];
   return notices.flatMap((notice) => (notice === undefined ? [] : [{ subject, ...notice }]));

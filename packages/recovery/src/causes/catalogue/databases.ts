@@ -8,6 +8,8 @@ import { blameComponent, calleeOf, TIMEOUT } from './network.js';
 
 /** Shorter waits for a lock are a database's ordinary work. */
 const BLOCKED_MS_MIN: Millis = 1000;
+/** A client that is at work sends its next statement sooner. */
+const ABANDONED_MS_MIN: Millis = 5000;
 
 const seen = (text: string): CauseEvidence => ({ source: 'database', text });
 
@@ -31,9 +33,12 @@ function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undef
   // A proxy hides whose sessions they are, so there must be a waiter for each of its connections.
   const isAffected = isOwn(waiter) || (isWaiting && clientPorts.length > 0 && waiters.length >= clientPorts.length);
   const unproven = isWaiting ? 'observed' : 'guessed';
+  const isConfirmed = isAffected || (relation === 'self' && facts.state === 'well');
+  // A session that is at work may be a migration or a backup.
+  const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
   return {
     summary: `queries wait for a lock in ${name}, which ${isOwn(holder) ? 'its own ' : ''}session ${holder.id} holds`,
-    support: isAffected || (relation === 'self' && facts.state === 'well') ? 'confirmed' : unproven,
+    support: isConfirmed ? 'confirmed' : unproven,
     ...(isOwn(holder) ? { location: 'process' } : { blamed: blameComponent(dependency) }),
     evidence: [
       seen(
@@ -41,7 +46,9 @@ function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undef
       ),
       seen(`${waiters.length} blocked, such as session ${waiter.id}: ${waiter.statement}`),
     ],
-    nextStep: `finish that transaction, or end it with  select pg_terminate_backend(${holder.id})`,
+    nextStep: isAbandoned
+      ? `finish that transaction, or roll it back with  select pg_terminate_backend(${holder.id})`
+      : `find out what that session does, with  select * from pg_stat_activity where pid = ${holder.id}`,
   };
 }
 
@@ -50,7 +57,7 @@ export const databaseLock: CauseEntry = {
   location: 'dependency',
   meaning: "The program's queries wait for a lock that another transaction holds.",
   confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
-  nextStep: 'find the transaction that holds the lock, and finish or end it',
+  nextStep: 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
   clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
   fromError(error, facts) {
     const { words, blamed } = calleeOf(error, facts, ({ dependency }) => dependency?.database !== undefined);
@@ -92,7 +99,7 @@ export const databaseConnections: CauseEntry = {
   location: 'dependency',
   meaning: 'A database accepts no more connections.',
   confirmedBy: 'a managed database counts as many connections as it allows',
-  nextStep: "close idle connections, shrink the clients' pools, or raise the limit",
+  nextStep: 'find out which clients hold the connections, and shrink their pools or raise the limit',
   clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
   fromError(error, facts) {
     const full = facts.dependencies.find(isAtLimit);
@@ -114,7 +121,11 @@ export const databaseConnections: CauseEntry = {
 const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
 
 const REFUSALS: readonly (readonly [clue: RegExp, reason: string, nextStep: string])[] = [
-  [/OOM command not allowed/, 'it has reached its memory limit (maxmemory)', 'raise maxmemory, or set an eviction policy'],
+  [
+    /OOM command not allowed/,
+    'it has reached its memory limit (maxmemory)',
+    'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
+  ],
   [
     /\bMISCONF\b/,
     'it cannot save to its disk',

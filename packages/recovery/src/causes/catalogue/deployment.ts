@@ -24,7 +24,7 @@ const takenPort = ({ port, holder }: CauseFacts['takenPorts'][number], support: 
   support,
   blamed: blameProcess(holder),
   evidence: [system(`a socket that is not its own listens on port ${port}`)],
-  nextStep: `stop that process, or declare another port; to see it, run  ss -ltnp sport = :${port}`,
+  nextStep: `declare another port, or find out why that process has this one; to see it, run  ss -ltnp sport = :${port}`,
 });
 
 export const portInUse: CauseEntry = {
@@ -32,13 +32,20 @@ export const portInUse: CauseEntry = {
   location: 'host',
   meaning: "Another process listens on the program's port.",
   confirmedBy: 'the listening socket belongs to another process',
-  nextStep: 'stop the other process, or declare another port',
+  nextStep: 'declare another port, or find out which process has this one with  ss -ltnp',
   clue: /\bEADDRINUSE\b|(?:address|port(?: \d+)?|connection) (?:is |was )?(?:already )?in use/i,
   fromError(error, facts) {
     const named = portsIn(error);
     const taken = facts.takenPorts.find(({ port, isOwn }) => (named.length > 0 ? named.includes(port) : isOwn));
     if (facts.state !== 'exited' && facts.state !== 'starting') return undefined;
     if (taken !== undefined) return takenPort(taken, confirmedIf(taken.isOwn || isFatal(error, facts)));
+    const socket = pathsOf(error, facts).find(({ isInUse }) => isInUse);
+    if (socket !== undefined)
+      return {
+        summary: `another process listens on the socket ${socket.path}`,
+        support: 'said',
+        nextStep: 'give it another path, or find out which process has this one with  ss -lxp',
+      };
     return {
       summary: `${named[0] === undefined ? 'its port' : `port ${named[0]}`} was in use when it started`,
       support: 'guessed',

@@ -17,7 +17,7 @@ import {
   says,
   system,
 } from '../cause-entry.js';
-import type { CauseFacts, DiskFacts, LoggedError } from '../facts.js';
+import type { CauseFacts, DiskFacts, LoggedError, PathFacts } from '../facts.js';
 import { PARSING } from './deployment.js';
 
 /** File systems refuse writes a little before the last block is used. */
@@ -61,9 +61,10 @@ function fullDisk({ mount, bytes, largestOpen: file }: DiskFacts, support: Findi
       bytes && system(`${formatBytes(bytes.limit - bytes.used)} of ${formatBytes(bytes.limit)} are free`),
       file && system(`${describeProcess(file.holder)} holds ${file.path} open, ${formatBytes(file.bytes)}`),
     ],
-    nextStep: isDeleted
-      ? `restart ${describeProcess(file.holder)} to release the deleted file, or free other space on ${mount}`
-      : `free space on ${mount}; to see what uses it, run  du -xh -d 2 ${shellWord(mount)}`,
+    nextStep:
+      isDeleted && support === 'confirmed'
+        ? `restart ${describeProcess(file.holder)} to release the deleted file, or free other space on ${mount}`
+        : `free space on ${mount}; to see what uses it, run  du -xh -d 2 ${shellWord(mount)}`,
   };
 }
 
@@ -93,7 +94,7 @@ const withoutInodes = ({ mount, inodes }: DiskFacts, support: Finding['support']
   summary: `the disk of ${mount} has no free inodes`,
   support,
   evidence: [inodes && system(`${inodes.used} of ${inodes.limit} inodes are used`)],
-  nextStep: `remove files that are not needed; to find them, run  du -x --inodes -d 2 ${shellWord(mount)}`,
+  nextStep: `find out what makes so many files; to count them, run  du -x --inodes -d 2 ${shellWord(mount)}`,
 });
 
 export const inodesExhausted: CauseEntry = {
@@ -101,7 +102,7 @@ export const inodesExhausted: CauseEntry = {
   location: 'host',
   meaning: 'A disk has free bytes, but too many files.',
   confirmedBy: 'that file system has no free inodes',
-  nextStep: 'remove small files that are not needed, such as old sessions',
+  nextStep: 'find out what makes so many files, such as old sessions;  du --inodes  counts them',
   clue: NO_SPACE,
   fromError(error, facts) {
     const found = diskOf(error, facts, lacksInodes);
@@ -118,7 +119,7 @@ export const readOnlyMount: CauseEntry = {
   location: 'host',
   meaning: 'The program writes to a file system that is mounted read-only.',
   confirmedBy: 'the mount has the flag `ro`',
-  nextStep: 'look for disk errors with  dmesg  and then mount it read-write again',
+  nextStep: 'look for disk errors with  dmesg  before you mount it read-write again',
   clue: /\bEROFS\b|read-?only file ?system|readonly database/i,
   fromError(error, facts) {
     const found = diskOf(error, facts, ({ state }) => state === 'read-only');
@@ -183,15 +184,17 @@ export const permissionDenied: CauseEntry = {
     const { path, to, user, owner, mode, changedAt } = closed.denied;
     const isNew = isCertain || facts.state === 'starting' || changedAt >= facts.since;
     if (!closed.isOwn && !isNew) return undefined;
+    // Many files are meant to be only read, so that mode proves something only while the error recurs.
+    const support =
+      isNew && (closed.isOwn || isCertain) ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts))) : 'guessed';
     return {
       summary: `it has no permission to ${to} ${path}`,
-      // Many files are meant to be only read, so that mode proves something only while the error recurs.
-      support:
-        isNew && (closed.isOwn || isCertain)
-          ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts)))
-          : 'guessed',
+      support,
       evidence: [system(`${path} has mode ${mode} and belongs to uid ${owner}; the program runs as uid ${user}`)],
-      nextStep: `let uid ${user} ${to} ${path}, with chown or chmod`,
+      nextStep:
+        support === 'confirmed'
+          ? `let uid ${user} ${to} ${path}, with chown or chmod`
+          : `check whether uid ${user} should be able to ${to} it; to see the modes, run  namei -l ${shellWord(path)}`,
     };
   },
 };
@@ -202,13 +205,22 @@ const LOCK_CLUE = anyOf(
 );
 const OTHER_FILE_ERROR = /no such file|ENOENT|denied|EACCES|read-only|no space/i;
 
+const lookAt = (path: string): string => `find out which process uses it, with  fuser -v ${shellWord(path)}`;
+
+const heldByUnknown = (path: string): Finding => ({
+  summary: `${path} is locked, probably by another process`,
+  support: 'said',
+  evidence: [system('/proc/locks lists a lock on it')],
+  nextStep: lookAt(path),
+});
+
 export const lockHeld: CauseEntry = {
   name: 'lock-held',
   location: 'host',
   meaning: 'Another process holds a file lock that the program needs.',
   confirmedBy:
     'the kernel lists the program as waiting for that lock, or it exits because of a file that a running process holds',
-  nextStep: 'let the other process finish, or stop it',
+  nextStep: 'find out what the other process does;  lslocks  lists the locks',
   clue: LOCK_CLUE,
   fromError(error, facts) {
     const named = pathsOf(error, facts);
@@ -219,6 +231,8 @@ export const lockHeld: CauseEntry = {
       path.endsWith('.pid') ? isAboutPid : !(isDatabase && /lo?ck$/i.test(path)),
     );
     const { path, holder, isOwn } = (named.length > 0 ? named : unnamed).find((each) => each.holder !== undefined) ?? {};
+    const locked = named.find(({ isInUse }) => isInUse);
+    if (holder === undefined && locked !== undefined) return heldByUnknown(locked.path);
     if (holder === undefined)
       return says(error, /database is locked|SQLITE_BUSY/i)
         ? { summary: 'its database file is locked', support: 'said' }
@@ -238,35 +252,53 @@ export const lockHeld: CauseEntry = {
   },
 };
 
+const LOCK_NAME = /[/._-](?:pid|lock|lck)(?:file)?$|\/pids?\/[^/]+$/i;
+/** A package manager's list of versions is a lock file too, but no error about it has these words. */
+const IN_THE_WAY = /exist(?<!not exist)|already|another|running|stale|\b(?:is locked|held|found|present|acquire|obtain)\b/i;
+/** The kernel has refused the lock, so somebody holds it, even if that is hidden from the agent. */
+const CONTENDED = /temporarily unavailable|EAGAIN|would ?block/i;
+/** A database removes its own pid file when that is safe. Its children may still write. */
+const OF_DATABASE = /\/(?:postmaster\.pid|mongod\.lock)$/;
+
+function leftOver({ path, deadPid, isOwn }: PathFacts, hasEndedIt: boolean): Finding {
+  const evidence = [
+    system(
+      deadPid === undefined ? 'it exists, and no process is seen to use it' : `it names pid ${deadPid}, which does not exist`,
+    ),
+  ];
+  if (deadPid === undefined || !hasEndedIt || !isOwn || OF_DATABASE.test(path))
+    return {
+      summary: `${path} keeps it from starting, and may be a stale lock or socket of an earlier process`,
+      support: 'said',
+      evidence,
+      nextStep: lookAt(path),
+    };
+  return {
+    summary: `the stale lock file ${path} keeps it from starting`,
+    support: 'confirmed',
+    evidence,
+    nextStep: `make sure that no copy runs in a container or on another host, then run  rm ${shellWord(path)}`,
+  };
+}
+
 export const staleLockFile: CauseEntry = {
   name: 'stale-lock-file',
   location: 'host',
   meaning: 'A pid file, lock file or socket of an earlier process keeps the program from starting.',
-  confirmedBy: 'the process that the file names does not exist',
-  nextStep: 'remove the file; a  before-start  hook can do that at each start',
+  confirmedBy: 'it exits because of its own pid file, which is not locked and names a process that does not exist',
+  nextStep: 'find out whether a process still uses the file, with  fuser -v',
   clue: anyOf(LOCK_CLUE, /EADDRINUSE|already in use|EEXIST|file ?(?:already ?)?exists/),
   fromError(error, facts) {
     if (says(error, OTHER_FILE_ERROR) || (facts.state !== 'exited' && facts.state !== 'starting')) return undefined;
     const named = pathsOf(error, facts);
     const isSocket = says(error, /EADDRINUSE|already in use/i);
-    if (isSocket && facts.takenPorts.length > 0) return undefined;
-    const kind = isSocket ? /sock[^/]*$/ : /(?:pid|lock|lck)[^/]*$/i;
-    const file = (named.length > 0 ? named : facts.paths).find(
-      ({ exists, holder, path }) => exists && holder === undefined && kind.test(path),
-    );
-    if (file === undefined) return undefined;
-    return {
-      summary: `the stale ${isSocket ? 'socket' : 'lock'} file ${file.path} keeps it from starting`,
-      support: confirmedIf(file.deadPid !== undefined && named.length > 0 && isFatal(error, facts)),
-      evidence: [
-        system(
-          file.deadPid === undefined
-            ? 'the file exists, and is not locked'
-            : `it names pid ${file.deadPid}, which does not exist`,
-        ),
-      ],
-      nextStep: file.isOwn ? `make sure that no other copy runs, then run  rm ${shellWord(file.path)}` : staleLockFile.nextStep,
-    };
+    if ((isSocket && facts.takenPorts.length > 0) || says(error, CONTENDED)) return undefined;
+    const file = (named.length > 0 ? named : facts.paths)
+      .filter(({ exists, holder, isInUse, holdsData }) => exists && holder === undefined && !isInUse && !holdsData)
+      .find(({ path, deadPid }) =>
+        isSocket ? /sock[^/]*$/.test(path) : LOCK_NAME.test(path) && (deadPid !== undefined || says(error, IN_THE_WAY)),
+      );
+    return file && leftOver(file, named.length > 0 && isFatal(error, facts));
   },
 };
 
@@ -280,7 +312,7 @@ export const corruptData: CauseEntry = {
   name: 'corrupt-data',
   location: 'deployment',
   meaning: 'A data file is damaged, or has a format that this version cannot read.',
-  nextStep: "keep a copy of the file, then repair it with the program's own tool or restore a backup",
+  nextStep: "keep a copy of the file, and check it with the program's own tool before you repair or restore anything",
   clue: anyOf(DAMAGE, PARSING),
   fromError(error, facts) {
     if (!says(error, DAMAGE)) {
