@@ -46,6 +46,7 @@ export { type Assignment, EnvFileError, type EnvFileMode, parseCredentials, pars
 export { attempt, messageOf, parseJson } from './errors.js';
 export { Fifo } from './fifo.js';
 export { isoTime } from './iso-time.js';
+export { type KnownSecret, looksRandom } from './known-secrets.js';
 export {
   FEATURES,
   type Feature,

@@ -1,6 +1,7 @@
 // Removes secrets from a text: values that are known to be secret, wherever they occur, and anything that looks like a secret. It
 // is applied where texts are collected or packed, so that no reader can forget it.
 import { attempt } from './errors.js';
+import { formsOf, type KnownSecret, urlEncodingsOf } from './known-secrets.js';
 import { namedSecrets, type Span, webTokens } from './secret-spans.js';
 import { statementSecrets } from './statement-secrets.js';
 
@@ -31,19 +32,35 @@ export interface Redactor {
   readonly taken: () => number;
 }
 
-/** @param known values that are secret */
-export function createRedactor(known: Iterable<string>): Redactor {
-  // JSON may contain the value with its quotes and line ends escaped.
-  const spelled = [...known].flatMap((value) => (value === OWN_NAME ? [] : [value, JSON.stringify(value).slice(1, -1)]));
-  const values = [...new Set(spelled)].filter((value) => value.length >= KNOWN_LENGTH_MIN).sort((a, b) => b.length - a.length);
+type OnTaken = (secret: string) => void;
+
+/** Returns what replaces each form, the longest form first. The parentheses keep a shell from running a command with such a gap. */
+function markersFor(known: Iterable<KnownSecret>): readonly (readonly [form: string, marker: string])[] {
+  const markers = new Map<string, string>();
+  for (const each of known) {
+    const [value, marker] = typeof each === 'string' ? [each, LEFT_OUT] : [each[1], `($${each[0]})`];
+    for (const form of formsOf(value))
+      if (form.length >= KNOWN_LENGTH_MIN && form !== OWN_NAME && !markers.has(form)) markers.set(form, marker);
+  }
+  return [...markers].sort(([a], [b]) => b.length - a.length);
+}
+
+/** @param onFound gets each secret that is recognised by its shape or by the words before it */
+export function createRedactor(known: Iterable<KnownSecret>, onFound?: OnTaken): Redactor {
+  const markers = markersFor(known);
+  let encodings: readonly (RegExp | undefined)[] | undefined;
   let taken = 0;
-  const onTaken = (): void => void taken++;
+  const onTaken: OnTaken = (secret) => {
+    taken++;
+    onFound?.(secret);
+  };
   const redact = (text: string): string => {
     let left = text;
-    for (const value of values) {
-      const parts = left.split(value);
+    const patterns = /%[\da-f]{2}|\w\+\w/i.test(text) ? (encodings ??= markers.map(([form]) => urlEncodingsOf(form))) : [];
+    for (const [at, [form, marker]] of markers.entries()) {
+      const parts = left.split(patterns[at] ?? form);
       taken += parts.length - 1;
-      left = parts.join(LEFT_OUT);
+      left = parts.join(marker);
     }
     left = withoutStatementSecrets(left, onTaken);
     left = withoutMatches(left, MARKED, onTaken);
@@ -60,7 +77,7 @@ const JSON_LINE = /^(\[?\{".*[}\]]| +".*",?)$/m;
 const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/g;
 
 /** A statement in JSON ends with its string, so each string is searched by itself, and the JSON stays valid. */
-function withoutStatementSecrets(text: string, onTaken: () => void): string {
+function withoutStatementSecrets(text: string, onTaken: OnTaken): string {
   const inText = (part: string): string => withoutSpans(part, statementSecrets(part), onTaken);
   const inString = (literal: string): string => {
     const value = attempt(() => JSON.parse(literal) as string);
@@ -74,22 +91,22 @@ function withoutStatementSecrets(text: string, onTaken: () => void): string {
     .join('');
 }
 
-const withoutMatches = (text: string, patterns: readonly RegExp[], onTaken: () => void): string =>
+const withoutMatches = (text: string, patterns: readonly RegExp[], onTaken: OnTaken): string =>
   patterns.reduce(
     (left, pattern) =>
       left.replace(pattern, (whole, kept: string) => {
-        if (whole !== kept + LEFT_OUT) onTaken();
+        if (whole !== kept + LEFT_OUT) onTaken(whole.slice(kept.length));
         return kept + LEFT_OUT;
       }),
     text,
   );
 
-function withoutSpans(text: string, spans: Iterable<Span>, onTaken: () => void): string {
+function withoutSpans(text: string, spans: Iterable<Span>, onTaken: OnTaken): string {
   const parts: string[] = [];
   let end = 0;
   for (const { from, to } of spans) {
     const isLeftOut = text.startsWith(LEFT_OUT, from);
-    if (!isLeftOut) onTaken();
+    if (!isLeftOut) onTaken(text.slice(from, to));
     parts.push(text.slice(end, from), LEFT_OUT);
     end = isLeftOut ? Math.max(to, from + LEFT_OUT.length) : to;
   }

@@ -208,3 +208,19 @@ test('a changed env file counts as new settings', async () => {
   // The clock of files is coarse, so the first write may still seem older than the start.
   await expect.poll(() => Promise.resolve(bench.write('web.env', 'A=2')).then(isNew), { timeout: 30_000 }).toBe(true);
 });
+
+test('a path is examined as it is, and the value in it is shown as its variable', async () => {
+  const script = 'echo $$ > $NODE_ENV.pid; echo "error: $NODE_ENV.pid exists"; exit 1';
+  const cause = (await examineExit(new DriverBench(), script, { env: { NODE_ENV: 'production' } }))?.rootCause;
+  expect(cause).toMatchObject({ confidence: 'confirmed', summary: expect.stringContaining('/($NODE_ENV).pid') });
+  expect(JSON.stringify(cause)).not.toContain('production');
+});
+
+test.each(['token=open/sesame', 'a:b/sesame4711=='])(
+  'a cause that takes a part of %s for a path does not show it',
+  async (text) => {
+    const cause = await running({ env: { KEY: 'a:b/sesame4711==' } }).causeAfter(`error: no such file, ${text}\n`);
+    expect(cause?.name).toBe('missing-file');
+    expect(JSON.stringify(cause)).not.toContain('sesame');
+  },
+);

@@ -23,7 +23,7 @@ import { digestOf } from '../process/change-history.js';
 import type { ProcessComponent } from '../process/component.js';
 import { probedPort } from '../process/heartbeat.js';
 import { startObstacle } from '../process/start-obstacle.js';
-import { configuredAmong, declaredAddresses, redactorForAnalysis } from './declared.js';
+import { configuredAmong, declaredAddresses } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
@@ -130,15 +130,13 @@ export class FactCollection {
     if (this.#probe === undefined) return;
     const { probe, answer } = this.#probe;
     const path = probe.kind === 'http' ? attempt(() => new URL(probe.url).pathname) : undefined;
-    const detail = redactorForAnalysis(this.#of.view.secrets())(answer.detail);
-    this.#add({ probe: { outcome: answer.outcome, detail, path }, reported: answer.cause });
+    this.#add({ probe: { outcome: answer.outcome, detail: answer.detail, path }, reported: answer.cause });
   }
 
   async #collectErrors(mounts: readonly Mount[]): Promise<void> {
     const { view, recorder, stamp } = this.#of;
     const { logs } = recorder;
     const { at, since, state, probe } = this.#facts;
-    const redact = redactorForAnalysis(view.secrets());
     const once = (source: LoggedError['source'], block: ErrorBlock): LoggedError => ({
       ...block,
       source,
@@ -150,7 +148,7 @@ export class FactCollection {
     const whole = (line: string): ErrorBlock => ({ headline: line, lines: [line], severity: 'error', linesAfter: 0 });
     if (this.#request.startError !== undefined)
       return this.#add({
-        errors: [once('system', whole(redact(startObstacle(view.managed.instance) ?? this.#request.startError)))],
+        errors: [once('system', whole(startObstacle(view.managed.instance) ?? this.#request.startError))],
       });
     const program = resolve(view.managed.instance.cwd, view.managed.instance.command);
     const isShellFailure = this.#facts.failedAtStart && [2, 126, 127].includes(this.#request.exit?.code ?? 0);
@@ -163,8 +161,9 @@ export class FactCollection {
     const logged = final
       ?.filter((block) => !hasServed(this.run) || !logs.errors.isUsual(block, since))
       .map((block) => once('log', block));
+    logs.secrets.search(this.#probe?.answer.body ?? '');
     // A health page names its checks as it likes, so it is read as plain text.
-    const body = redact(this.#probe?.answer.body ?? '')
+    const body = (this.#probe?.answer.body ?? '')
       .replace(/^\s*\{/, '')
       .replace(/<[^<>]{0,200}>/g, '')
       .replaceAll('\\"', '"');

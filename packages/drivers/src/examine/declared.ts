@@ -1,10 +1,10 @@
 // The paths and addresses that an instance's declaration names. Unlike those in its log, they come from the operator.
 
 import { resolve } from 'node:path';
-import { createRedactor } from '@reknit/base';
 import { addressesIn, canonicalAddress } from '@reknit/recovery/causes';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import type { Declaration } from '../process/managed-instance.js';
+import type { Variable } from '../process/secrets.js';
 import { isKernelPath, type Mount, onMountOf } from './mounts.js';
 
 const PATHS_MAX = 32;
@@ -22,9 +22,8 @@ export function declaredPaths({ instance, component }: Declaration): readonly st
   return [...new Set(all)].filter((path) => path !== '/' && !isKernelPath(path)).slice(0, PATHS_MAX);
 }
 
-/** @param values those of its variables */
-export function declaredAddresses({ instance }: Declaration, values: readonly string[]): readonly string[] {
-  return [...instance.args, ...values]
+export function declaredAddresses({ instance }: Declaration, variables: readonly Variable[]): readonly string[] {
+  return [...instance.args, ...variables.map(([, value]) => value)]
     .map((word) => word.slice(0, WORD_CHARACTERS_MAX))
     .flatMap((word) => (/^[a-z][\w.-]*:\d{2,5}$/.test(word) ? [canonicalAddress(word)] : addressesIn({ lines: [word] })));
 }
@@ -49,14 +48,3 @@ export async function configuredAmong(
     .map(canonicalAddress);
   return addresses.filter((address) => words.includes(address));
 }
-
-/**
- * Every value of a variable counts as secret, but a plain path or address has to be recognised in an error before it is removed.
- * This redactor leaves those in, and the full one is applied to the result.
- */
-export const redactorForAnalysis = (values: readonly string[]): ((text: string) => string) =>
-  createRedactor(
-    values.filter(
-      (value) => !/^(?:\.?\/[a-z][\w./-]*|(?:\w+:\/\/)?[\w.-]+:\d+\/?|\w+:\/\/[\w.-]+\/?|localhost|[\d.]+\.\d+)$/.test(value),
-    ),
-  );

@@ -5,7 +5,6 @@ import { CURRENT_MS, type DatabaseActivity, type DependencyFacts, isNearLimit } 
 import { probedPort } from '../process/heartbeat.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { isFront } from '../proxy/proxy-component.js';
-import { redactorForAnalysis } from './declared.js';
 import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
 import { within } from './lanes.js';
 import type { Recorder } from './recorder.js';
@@ -121,7 +120,5 @@ async function askDatabase(
   const activity = asking && (await within(DATABASE_MS_MAX, asking));
   if (activity === undefined) return undefined;
   await recorder?.logs.read(view, stamp, 'sample');
-  const redact = redactorForAnalysis(view.secrets());
-  const sessions = activity.sessions.map((each) => ({ ...each, statement: redact(each.statement) }));
-  return { activity: { ...activity, sessions }, errors: recorder?.logs.errors.headlinesSince(stamp() - CURRENT_MS) ?? [] };
+  return { activity, errors: recorder?.logs.errors.headlinesSince(stamp() - CURRENT_MS) ?? [] };
 }

@@ -2,9 +2,9 @@
 
 import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { attempt, createRedactor, type Millis, messageOf } from '@reknit/base';
+import { attempt, type KnownSecret, type Millis, messageOf } from '@reknit/base';
 import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
-import { type DatabaseActivity, findRootCause, presentable, presentableLine } from '@reknit/recovery/causes';
+import { type CauseFacts, type DatabaseActivity, findRootCause, presentable, presentableLine } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
@@ -15,6 +15,7 @@ import { FactCollection } from './collect-facts.js';
 import type { Neighbour } from './dependency-facts.js';
 import { readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
+import { recordingOf, redactorOfFindings, secretsIn } from './finding-secrets.js';
 import { type Mount, readMounts } from './mounts.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -83,12 +84,13 @@ export class Examiner {
         request,
       );
       const facts = await collection.collect();
+      const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
       const recording = process.env.REKNIT_RECORD_FACTS;
-      if (recording !== undefined) attempt(() => appendFileSync(recording, `${JSON.stringify(facts)}\n`, { mode: 0o600 }));
+      if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, known), { mode: 0o600 }));
       const { run } = collection;
       if (facts.exit === undefined || !run.isEndedByAgent) run.lastCause = findRootCause(facts);
       const cause = run.lastCause;
-      const redact = createRedactor(view.secrets());
+      const redact = redactorOfFindings(known);
       const unavailable = collection.unavailable.map((text) => redact(text));
       const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors() : [];
       return {
@@ -108,6 +110,16 @@ export class Examiner {
   end(): void {
     this.#state = 'ended';
     this.#timer?.cancel();
+  }
+
+  /** A cause may quote the log and the statements of a database. */
+  #secretsOfDatabases({ dependencies }: CauseFacts): readonly KnownSecret[] {
+    const names = dependencies.flatMap(({ name, database }) => (database === undefined ? [] : name));
+    return [...this.databases.keys()].flatMap((subject) => {
+      const component = this.#options.bySubject.get(subject)?.component.name;
+      if (component === undefined || !(names.includes(component) || names.includes(subject))) return [];
+      return this.#recorders.get(subject)?.secretsOf(this.#viewOf(subject)) ?? [];
+    });
   }
 
   #recorderOf(subject: string): Recorder {

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
 import type { TailPosition } from '@reknit/recovery';
 import { type ErrorBlock, ErrorHistory, errorBlocksIn, finalErrorsIn, mayHoldErrors, Rhythms } from '@reknit/recovery/causes';
-import { redactorForAnalysis } from './declared.js';
+import { SeenSecrets } from './finding-secrets.js';
 import { LogSource, type Piece } from './log-source.js';
 import { type Mount, mountOf, readMounts } from './mounts.js';
 import type { SubjectView } from './subject-view.js';
@@ -18,6 +18,7 @@ const OTHER_LOGS_MAX = 3;
 
 export class LogWatch {
   readonly errors: ErrorHistory = new ErrorHistory();
+  readonly secrets: SeenSecrets = new SeenSecrets();
   rhythms: Rhythms = new Rhythms();
   /** The number of errors so far, estimated where output was skipped. */
   errorCount = 0;
@@ -48,7 +49,8 @@ export class LogWatch {
   ): Promise<readonly ErrorBlock[]> {
     const text = await this.#outputOf(view).endBetween(run.from, run.to, FINAL_BYTES_MAX);
     const other = this.#lastOfOthers !== undefined && this.#lastOfOthers.at >= since ? this.#lastOfOthers.lines : [];
-    return [...finalErrorsIn(redactorForAnalysis(view.secrets())(text).split('\n')), ...finalErrorsIn(other)];
+    this.secrets.search(text);
+    return [...finalErrorsIn(text.split('\n')), ...finalErrorsIn(other)];
   }
 
   #outputOf({ logFile, managed }: SubjectView): LogSource {
@@ -63,7 +65,8 @@ export class LogWatch {
     let [read, skipped] = [0, 0];
     for (const source of [this.#outputOf(view), ...this.#others])
       for await (const piece of piecesOf(source, deadline)) {
-        const lines = redactorForAnalysis(view.secrets())(piece.text).split('\n');
+        this.secrets.search(piece.text);
+        const lines = piece.text.split('\n');
         if (mayHoldErrors(piece.text)) blocks.push(...errorBlocksIn(lines));
         if (source !== this.#output) this.#lastOfOthers = { at, lines };
         this.rhythms.add(lines, at, piece.skippedBytes > 0 ? 'part' : 'all');

@@ -1,6 +1,5 @@
 // Keeps the history of one instance across its restarts, and derives its notices. A sample reads two small files of each process.
-import type { Millis } from '@reknit/base';
-import { createRedactor } from '@reknit/base';
+import type { KnownSecret, Millis } from '@reknit/base';
 import type { HistorySample, Instruments, RootCause, SubjectNotice, TailPosition } from '@reknit/recovery';
 import {
   describeSpan,
@@ -15,6 +14,7 @@ import type { ProcessComponent } from '../process/component.js';
 import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
 import { countDescriptors } from './descriptors.js';
+import { redactorOfFindings } from './finding-secrets.js';
 import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { readMounts } from './mounts.js';
@@ -123,7 +123,14 @@ export class Recorder {
     if (this.run.well === undefined) this.logs.rhythms = new Rhythms();
     if (at - (this.history.at(-1)?.at ?? 0) >= 0.9 * SAMPLE_EVERY_MS) this.#record(pids, probe);
     if (pids.length === 0) this.notices = [];
-    else this.notices = this.#noticesAt(view, disks, isWell).map((notice) => presentable(notice, createRedactor(view.secrets())));
+    else
+      this.notices = this.#noticesAt(view, disks, isWell).map((notice) =>
+        presentable(notice, redactorOfFindings(this.secretsOf(view))),
+      );
+  }
+
+  secretsOf(view: SubjectView): readonly KnownSecret[] {
+    return [...view.secrets(), ...this.logs.secrets.values];
   }
 
   /** Returns the history with a sample of this moment. */
@@ -131,7 +138,7 @@ export class Recorder {
     return [...this.history, this.#measure(pids, probe).sample].slice(-SAMPLES_MAX);
   }
 
-  /** Describes the last new errors since it became well, oldest first. They are not fully redacted yet. */
+  /** Describes the last new errors since it became well, oldest first. They are not redacted yet. */
   newErrors(): readonly string[] {
     const now = this.#stamp();
     return this.logs.errors

@@ -1,14 +1,15 @@
 // What the process driver tells the examiner about one instance.
 import type { Instruments, ProbeRecord, ProbeSpec } from '@reknit/recovery';
 import type { ManagedInstance } from '../process/managed-instance.js';
+import type { Variable } from '../process/secrets.js';
 
 export interface SubjectView {
   readonly managed: ManagedInstance;
   readonly logFile: string;
   /** Its living processes, the leader first. */
   pids(): readonly number[];
-  /** The values of its variables. */
-  secrets(): readonly string[];
+  /** Its variables, with the values that they have and had. */
+  secrets(): readonly Variable[];
 }
 
 export interface AskedProbe extends ProbeRecord {

@@ -124,7 +124,7 @@ export class InstanceCommands {
       prepare: () => {
         if (!existsSync(cwd)) throw new Error(`its working directory ${cwd} is not there`);
         const { options, fromFiles } = prepareLaunch(instance, purpose === 'before-start' ? 'if present' : 'required');
-        secrets.add(subject, Object.values(fromFiles));
+        secrets.add(subject, Object.entries(fromFiles));
         const env = { ...options.env, REKNIT_SUBJECT: subject, REKNIT_PID: `${processOf(subject)?.pid ?? ''}` };
         return { ...options, env };
       },

@@ -10,13 +10,15 @@ import { envFileEntries } from './launch.js';
  */
 const VALUES_MAX = 10_000;
 
-export class Secrets {
-  readonly #fromFiles: Map<string, readonly string[]> = new Map();
+export type Variable = readonly [name: string, value: string];
 
-  add(subject: string, values: readonly string[]): void {
-    const fresh = new Set(values);
-    const older = (this.#fromFiles.get(subject) ?? []).filter((value) => !fresh.has(value));
-    this.#fromFiles.set(subject, [...fresh, ...older].slice(0, Math.max(fresh.size, VALUES_MAX)));
+export class Secrets {
+  readonly #fromFiles: Map<string, readonly Variable[]> = new Map();
+
+  add(subject: string, variables: readonly Variable[]): void {
+    const fresh = new Map(variables.map((variable) => [variable[1], variable]));
+    const older = (this.#fromFiles.get(subject) ?? []).filter(([, value]) => !fresh.has(value));
+    this.#fromFiles.set(subject, [...fresh.values(), ...older].slice(0, Math.max(fresh.size, VALUES_MAX)));
   }
 
   /**
@@ -26,16 +28,18 @@ export class Secrets {
   addAdopted(instance: ProcessInstance, variableOf: (name: string) => string | undefined): void {
     this.add(
       instance.subject,
-      envFileEntries(instance).flatMap(([name, value]) => [value, variableOf(name) ?? value]),
+      envFileEntries(instance).flatMap(([name, value]) =>
+        [value, variableOf(name) ?? value].map((each): Variable => [name, each]),
+      ),
     );
   }
 
-  of(instance: ProcessInstance): readonly string[] {
+  of(instance: ProcessInstance): readonly Variable[] {
     const { subject } = instance;
     const { [ADDRESS_VARIABLE]: _address, ...env } = instance.env;
     // The log of a process that ended before this agent began is read too.
     if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
-    return [...Object.values(env), ...(this.#fromFiles.get(subject) ?? [])];
+    return [...Object.entries(env), ...(this.#fromFiles.get(subject) ?? [])];
   }
 
   redactorOf(instance: ProcessInstance): Redactor {

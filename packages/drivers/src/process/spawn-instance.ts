@@ -31,7 +31,7 @@ export function spawnInstance(
     throw new Error(`${subject} is only observed, so Reknit does not restart it`);
   if (!runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
   const { options, fromFiles } = prepareLaunch(instance);
-  secrets.add(subject, Object.values(fromFiles));
+  secrets.add(subject, Object.entries(fromFiles));
   const [command = '', ...args] = withFileLimit([instance.command, ...instance.args], limits?.files);
   const warning = fileLimitWarning(limits?.files);
   if (warning !== undefined) runtime.log.log('warn', `${subject}: ${warning}`, { subject });

@@ -31,7 +31,7 @@ export interface Watch {
    * Values to redact from signals, in addition to anything that looks like a secret. Signals end up in incidents, and
    * those in the store.
    */
-  readonly secrets?: readonly string[];
+  readonly secrets?: readonly KnownSecret[];
 }
 
 /** One subject has a handful of detectors. A file with more than this is a mistake. */

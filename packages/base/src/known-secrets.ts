@@ -1,0 +1,51 @@
+// The forms in which a known secret may appear in a text. Programs take URLs apart, and escape what they put into JSON or a URL.
+import { attempt } from './errors.js';
+
+/** A value, or a variable with its value. The name of a variable is shown in place of its value. */
+export type KnownSecret = string | readonly [variable: string, value: string];
+
+/** Nobody puts a longer value into a URL. */
+const URL_CHARACTERS_MAX = 2000;
+const USER_AND_PASSWORD = /(?:^|(\w{1,20}):\/\/)([^\s:/@]*):(?!\/\/)([^\s,]+)@/g;
+const LONE_USER = /:\/\/([^\s:/@]+)@/g;
+const PARAMETER = /[?&;# ]([\w.-]{1,60})=([^\s&;#]+)/g;
+const SECRET_NAME = /key$|sig|token|secret|pass|pwd|credential|auth$|appid|^code$/i;
+/** A shorter part of a path is a name, such as that of a database. */
+const TOKEN_LENGTH_MIN = 16;
+
+/** Words and numbers do not mix digits with letters, and have no capital inside. */
+export const looksRandom = (word: string): boolean => /\d[a-zA-Z]|[a-zA-Z]\d|[a-z][A-Z]/.test(word);
+
+/** Returns the value itself, and the passwords and keys inside it, each also as JSON spells it. */
+export function formsOf(value: string): readonly string[] {
+  const parts = value.length > URL_CHARACTERS_MAX ? [] : secretParts(value);
+  const decoded = parts.flatMap((part) => attempt(() => decodeURIComponent(part)) ?? []);
+  return [value, ...parts, ...decoded].flatMap((form) => [form, JSON.stringify(form).slice(1, -1)]);
+}
+
+function secretParts(value: string): readonly string[] {
+  // In postgres://postgres:postgres@db, hiding the password would garble every text, and the gaps would give it away.
+  const passwords = [...value.matchAll(USER_AND_PASSWORD)].filter(([, scheme, user, word]) => word !== user && word !== scheme);
+  const isToken = (part: string): boolean => part.length >= TOKEN_LENGTH_MIN && looksRandom(part);
+  const parameters = [...value.matchAll(PARAMETER)].filter(([, name, part]) => SECRET_NAME.test(name!) || isToken(part!));
+  const path = /^(?:http|ws)s?:\/\/[^/?#]*([^?#]*)/.exec(value)?.[1] ?? '';
+  return [
+    ...passwords.map((found) => found[3]!),
+    ...parameters.map((found) => found[2]!),
+    ...[...[...value.matchAll(LONE_USER)].map((found) => found[1]!), ...path.split('/')].filter(isToken),
+  ];
+}
+
+/** Encoders differ in which characters they escape, so each may stand either way. Returns undefined if none would be escaped. */
+export function urlEncodingsOf(value: string): RegExp | undefined {
+  if (value.length > URL_CHARACTERS_MAX || !/[^\w.-]/.test(value)) return undefined;
+  return new RegExp(value.replace(/\W/gu, eitherWay), 'gu');
+}
+
+function eitherWay(character: string): string {
+  const code = character.codePointAt(0)!;
+  const hex = code.toString(16).toUpperCase();
+  const escaped = code < 0x80 ? `%${hex.padStart(2, '0')}` : (attempt(() => encodeURIComponent(character)) ?? '%EF%BF%BD');
+  const anyCase = escaped.replace(/[A-F]/g, (digit) => `[${digit}${digit.toLowerCase()}]`);
+  return `(?:${anyCase}|\\u{${hex}}${character === ' ' ? '|\\+' : ''})`;
+}
