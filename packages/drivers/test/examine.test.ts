@@ -224,3 +224,11 @@ test.each(['token=open/sesame', 'a:b/sesame4711=='])(
     expect(JSON.stringify(cause)).not.toContain('sesame');
   },
 );
+
+test.each([
+  ['Traceback (most recent call last):\n  File "a.py", line 1\nKeyError: 7\nshutting down', true],
+  ['CRITICAL cannot go on', true],
+  ['error: job 7 has failed\n100 jobs are done', undefined],
+])('exit code 0 after %j hides a crash: %s', async (output, expected) => {
+  expect((await examineExit(new DriverBench(), `echo '${output}'`))?.hidesCrash).toBe(expected);
+});

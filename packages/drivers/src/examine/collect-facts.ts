@@ -10,6 +10,7 @@ import {
   type ErrorBlock,
   errorBlocksIn,
   type LoggedError,
+  looksLikeCrash,
   type NoticeFacts,
   PARSING,
   portOf,
@@ -158,6 +159,8 @@ export class FactCollection {
     const final = state === 'exited' ? await logs.finalErrors(view, this.run, since) : undefined;
     if (final?.length === 0 && this.#facts.failedAtStart && (this.#request.exit?.code ?? 0) !== 0)
       this.unavailable.push('its log: it printed no message; if its output goes to a file, declare that as  log.file');
+    if (this.#request.exit?.code === 0 && final?.some((block) => looksLikeCrash(block, !logs.errors.isUsual(block, since))))
+      this.#add({ hidesCrash: true });
     const logged = final
       ?.filter((block) => !hasServed(this.run) || !logs.errors.isUsual(block, since))
       .map((block) => once('log', block));

@@ -97,6 +97,7 @@ export class Examiner {
         at: facts.at,
         ...(cause && { rootCause: presentable(cause, redact) }),
         ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
+        ...(facts.hidesCrash && { hidesCrash: true }),
         ...(facts.hasNewSettings && { hasNewSettings: true }),
         ...(facts.probe?.outcome === 'bad' && { answersBadly: true }),
         unavailable,

@@ -152,6 +152,8 @@ export interface CauseFacts {
   readonly exit?: ExitStatus | undefined;
   /** It exited with code 0, and left processes behind. */
   readonly hasDaemonised?: boolean;
+  /** It exited with code 0, but its output ends with a stack trace or a fatal error. */
+  readonly hidesCrash?: boolean;
   /** It is a plain program that is started again even after exit code 0. */
   readonly isService?: boolean;
   /** The process in question has never been well. */

@@ -6,7 +6,7 @@ export { isFull, staleLockFile } from './catalogue/storage.js';
 export { CURRENT_MS, describeSpan, isNearLimit, says } from './cause-entry.js';
 export type * from './facts.js';
 export { CAUSES, findRootCause, presentable, presentableLine } from './find-root-cause.js';
-export { type ErrorBlock, errorBlocksIn, finalErrorsIn, mayHoldErrors } from './log/error-blocks.js';
+export { type ErrorBlock, errorBlocksIn, finalErrorsIn, looksLikeCrash, mayHoldErrors } from './log/error-blocks.js';
 export { ErrorHistory } from './log/error-history.js';
 export { addressesIn, canonicalAddress, hostNameIn, hostOf, pathsIn, portOf, portsIn } from './log/mentions.js';
 export { Rhythms } from './log/rhythms.js';

@@ -78,6 +78,8 @@ export interface Examination {
   readonly newErrors?: readonly string[];
   /** An env or config file was changed after its present process had started. */
   readonly hasNewSettings?: true;
+  /** It has crashed, although its exit code is 0. */
+  readonly hidesCrash?: true;
   /** Its process answers the probe with an error. */
   readonly answersBadly?: true;
   /** The facts that could not be collected, each with the reason. */

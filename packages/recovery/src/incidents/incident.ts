@@ -174,6 +174,8 @@ export interface Incident {
   readonly rootCause?: RootCause;
   /** The measurements of the minutes before it, and the facts that could not be collected. */
   readonly examination?: { readonly samples: readonly HistorySample[]; readonly unavailable: readonly string[] };
+  /** Its process exited with code 0, but after a stack trace or a fatal error. */
+  readonly hidesCrash?: boolean;
   readonly plan?: Plan;
   readonly runs: readonly StepRun[];
   readonly readings: readonly Reading[];
@@ -309,6 +311,7 @@ export type Amendment = Partial<
     | 'diagnosis'
     | 'rootCause'
     | 'examination'
+    | 'hidesCrash'
     | 'plan'
     | 'runs'
     | 'readings'

@@ -27,11 +27,12 @@ const ONE_PROGRAM = () => ({ group: 'web' });
 interface Options {
   readonly policy?: (subject: string) => Partial<Policy>;
   readonly restartCures?: boolean;
+  readonly hidesCrash?: boolean;
   readonly examinationMs?: number;
 }
 
 /** By default there are three programs with one instance each. A restart destroys the evidence of a cause inside the process. */
-async function site({ policy, restartCures = true, examinationMs = 300 }: Options = {}) {
+async function site({ policy, restartCures = true, examinationMs = 300, hidesCrash }: Options = {}) {
   const causes = new Map<string, RootCause>();
   const notices: SubjectNotice[] = [];
   const pages: Page[] = [];
@@ -45,6 +46,7 @@ async function site({ policy, restartCures = true, examinationMs = 300 }: Option
           unavailable: [],
           history: [{ at: clock.wall(), descriptors: 7 }],
           ...(rootCause && { rootCause }),
+          ...(hidesCrash && { hidesCrash }),
         });
       });
     });
@@ -312,6 +314,15 @@ it.each([
   expect(conditionOf('n1')?.state).toBe(state);
   await pass(90);
   expect(pages).toMatchObject(expected);
+});
+
+it('a program that keeps exiting with code 0 after a stack trace is paged', async () => {
+  const { crash, pass, pages } = await site({ hidesCrash: true, examinationMs: 100 });
+  for (let count = 0; count < 5; count++) {
+    crash(0);
+    await pass(5);
+  }
+  expect(pages).toMatchObject([{ text: expect.stringContaining('it has crashed 5 times') }]);
 });
 
 it('a notice, and an examination on demand, change nothing', async () => {

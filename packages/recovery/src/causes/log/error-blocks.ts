@@ -153,3 +153,8 @@ export function finalErrorsIn(output: readonly string[]): readonly ErrorBlock[] 
     .map((line, linesAfter): ErrorBlock => ({ headline: line, lines: [line], severity: 'remark', linesAfter }));
   return [...blocks.slice(-FINAL_BLOCKS).reverse(), ...plain.filter(({ headline }) => headline !== '')];
 }
+
+/** A worker logs the failure of a job in the same way and goes on, so an error that is usual counts only as the very last output. */
+export const looksLikeCrash = ({ severity, lines, linesAfter }: ErrorBlock, isNew: boolean): boolean =>
+  (severity === 'trace' || (severity === 'error' && /\b(?:fatal|critical|panic)\b/i.test(lines[0] ?? ''))) &&
+  (isNew || linesAfter === 0);

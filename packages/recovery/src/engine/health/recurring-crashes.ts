@@ -29,7 +29,7 @@ export function recurringCrashes(
   const spanMs = last.moments.onset - series[0]!.moments.onset;
   if (Math.abs(now - last.moments.onset) > Math.max(STABLE_MS_MIN, (STABLE_INTERVALS * spanMs) / (series.length - 1)))
     return undefined;
-  const text = `it has crashed ${series.length} times in ${describeAge(spanMs)} (${describeExit(last.patient.exit)}), and is restarted each time`;
+  const text = `it has crashed ${series.length} times in ${describeAge(spanMs)} (${describeExit(last.patient.exit)}${last.hidesCrash ? ' after an error' : ''}), and is restarted each time`;
   return { problem: { text, next: `reknit incident ${last.id}` }, rootCause: last.rootCause ?? series.at(-2)?.rootCause };
 }
 
@@ -38,7 +38,7 @@ const involvesPerson = ({ request, history }: Incident): boolean =>
   request !== undefined || history.some(({ phase }) => phase === 'escalated');
 
 /** A worker may exit with code 0 by design. A plain SIGKILL is often an operator's test, so it takes twice as many. */
-function weightOf({ patient: { exit } }: Incident): number {
-  if (exit === undefined || exit.code === 0) return 0;
+function weightOf({ patient: { exit }, hidesCrash }: Incident): number {
+  if (exit === undefined || (exit.code === 0 && !hidesCrash)) return 0;
   return exit.signal === 'SIGKILL' && exit.oomKilled !== true ? 0.5 : 1;
 }

@@ -127,10 +127,12 @@ export function diagnosed(step: Step, diagnosis: Diagnosis): void {
 }
 
 /** The record keeps the minutes before the failure, and the best cause so far: a repair may destroy the evidence for it. */
-export function examined(step: Step, id: string, { rootCause, history, unavailable }: Examination): void {
+export function examined(step: Step, id: string, { rootCause, history, unavailable, hidesCrash }: Examination): void {
   const incident = step.open ?? step.handedOver;
   if (incident?.id !== id || (isPlannedChange(incident) && step.memory.exits.length === 0)) return;
   if (incident.examination === undefined) change(step, { examination: { samples: history, unavailable } });
+  if (hidesCrash && !incident.hidesCrash)
+    change(step, { hidesCrash }, 'it logged an error before exit code 0, so this counts as a crash');
   const { rootCause: known, ...withoutCause } = step.incident;
   // A signal explains one exit, but not why the next processes exit by themselves.
   if (rootCause === undefined && known?.name === 'signalled' && step.memory.exits.at(-1)?.exit?.code !== undefined) {
