@@ -42,6 +42,8 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       ? new Hysteresis({ failures, successes: Math.min(failures, SUCCESSES) })
       : new FailureWindow(window, failures);
   const slowness = new Hysteresis(SLOWNESS);
+  const spell = new Hysteresis({ failures: 1, successes: window === undefined ? 1 : SUCCESSES });
+  let firstFailedAt: number | undefined;
   let lastSlowMs = 0;
   let last = { detail: '', redacted: '' };
   const name = context.redact(probe.name);
@@ -59,6 +61,8 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
     if (outcome === 'good' && waitedMs > slowMs) lastSlowMs = Math.round(tookMs);
     if (detail !== last.detail) last = { detail, redacted: context.redact(detail) };
     const { failing, badInARow } = judge;
+    spell.note(outcome === 'good' ? 'good' : 'bad');
+    firstFailedAt = failing || spell.failing ? (firstFailedAt ?? context.stamp() - tookMs) : undefined;
     return {
       kind: 'probe',
       name,
@@ -68,6 +72,7 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       tookMs,
       failuresInARow: badInARow,
       failing,
+      ...(firstFailedAt !== undefined && { since: firstFailedAt }),
       ...(slowness.failing ? { slowMs: lastSlowMs } : {}),
     };
   };

@@ -39,6 +39,8 @@ export interface ProbeSignal {
   readonly tookMs: number;
   /** This is 0 while the probe passes. */
   readonly failuresInARow: number;
+  /** When the first of its present failures was asked. */
+  readonly since?: number;
   /** True if the declared number of failures was reached and not enough successes have followed. */
   readonly failing: boolean;
   /** The duration of its last slow answer, present while it is slow. Slowness is no illness. */

@@ -14,10 +14,18 @@ export const circumstantial = (facts: Facts): readonly string[] => OPENING.flatM
 interface Onset {
   readonly onset: number;
   readonly onsetSource: 'last heartbeat' | 'signal';
+  readonly alarm?: number;
+}
+
+/** Clients have had errors since the first failed probe, which may be long before enough of them have failed for an alarm. */
+export function onsetOf(facts: Facts, lastHeardAt: number): Onset {
+  const alarm = alarmOf(facts, lastHeardAt);
+  const first = Math.min(...badAmong(facts.signals).flatMap((signal) => (signal.kind === 'probe' ? (signal.since ?? []) : [])));
+  return first < alarm.onset ? { onset: first, onsetSource: 'signal', alarm: alarm.onset } : alarm;
 }
 
 /** A silent subject has been sick since its last answer, and an ill one since the first moment that a signal reports. */
-export function onsetOf(facts: Facts, lastHeardAt: number): Onset {
+function alarmOf(facts: Facts, lastHeardAt: number): Onset {
   if (facts.silence !== undefined) return { onset: lastHeardAt, onsetSource: 'last heartbeat' };
   const lasted = [facts.quorum, facts.lag].map((each) => facts.at - (each?.forMs ?? 0));
   const first = Math.min(facts.at, ...badAmong(facts.signals).map(({ at }) => at), ...lasted);

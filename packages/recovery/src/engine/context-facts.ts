@@ -1,7 +1,7 @@
 // Gathers the facts beyond a subject's own process: the agent's other subjects, the members' reports on each other, and
 // earlier repairs. Unknown facts are left out.
 import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../detect/facts.js';
-import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
+import { alarmedAt, type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
 import { illDependencies } from './dependencies.js';
 import type { HostContext } from './host-context.js';
@@ -85,7 +85,7 @@ function neighboursOf(host: HostContext, subject: string): readonly Neighbour[] 
     return {
       subject: other,
       incident: id,
-      since: moments.onset,
+      since: alarmedAt(moments),
       sameHost: true,
       sameGroup: theirs === group,
       dependsOn: dependsOn.includes(other) || dependsOn.includes(theirs),
@@ -94,8 +94,10 @@ function neighboursOf(host: HostContext, subject: string): readonly Neighbour[] 
   });
 }
 
-const onsetOf = (host: HostContext, subject: string): number | undefined =>
-  host.incidents().find((incident) => incident.subject === subject && !isClosed(incident))?.moments.onset;
+function onsetOf(host: HostContext, subject: string): number | undefined {
+  const open = host.incidents().find((incident) => incident.subject === subject && !isClosed(incident));
+  return open && alarmedAt(open.moments);
+}
 
 const recentOf = (host: HostContext, subject: string): readonly PastIncident[] =>
   host.incidents().flatMap((incident) => {

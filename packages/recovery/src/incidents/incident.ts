@@ -125,6 +125,8 @@ export interface KeptEvidence {
 export interface Moments {
   readonly onset: number;
   readonly onsetSource: OnsetSource;
+  /** When enough probes had failed, if the onset is the first of them. */
+  readonly alarm?: number;
   readonly detected?: number;
   readonly firstAction?: number;
   readonly servedAgain?: number;
@@ -217,6 +219,9 @@ const NEXT: Readonly<Record<PhaseKind, readonly PhaseKind[]>> = {
 };
 
 export const isPhaseKind = (value: unknown): value is PhaseKind => typeof value === 'string' && Object.hasOwn(NEXT, value);
+
+/** Failures are ordered by this. Whose probe fails first is chance, but the alarm of a program waits for that of its dependency. */
+export const alarmedAt = ({ alarm, onset }: Moments): number => alarm ?? onset;
 
 /** A final incident never changes again. */
 export const isFinal = (incident: Incident): boolean => NEXT[incident.phase.kind].length === 0;
@@ -345,6 +350,7 @@ export interface IncidentOpening {
   readonly request?: Incident['request'];
   readonly onset: number;
   readonly onsetSource: OnsetSource;
+  readonly alarm?: number;
   readonly evidence: string;
   readonly observers: readonly Observer[];
   readonly patient: Incident['patient'];
@@ -352,7 +358,12 @@ export interface IncidentOpening {
 
 export function openIncident(opening: IncidentOpening, id: string): Incident {
   const { subject, phase, onset, onsetSource, observers, patient, owner, request } = opening;
-  const moments: Moments = { onset, onsetSource, ...(phase.kind === 'detected' ? { detected: phase.at } : {}) };
+  const moments: Moments = {
+    onset,
+    onsetSource,
+    ...optional('alarm', opening.alarm),
+    ...(phase.kind === 'detected' ? { detected: phase.at } : {}),
+  };
   return {
     format: INCIDENT_FORMAT,
     id,

@@ -8,6 +8,7 @@ import type { Incident } from './incident.js';
 const TIME_FIELDS: ReadonlySet<string> = new Set(
   ['at', 'until', 'since', 'expiresAt', 'startedAt', 'endedAt', 'closedAt', 'changedAt'].concat([
     'onset',
+    'alarm',
     'detected',
     'firstAction',
     'servedAgain',

@@ -9,7 +9,7 @@ import { classOf, waitsFor } from '../faults/catalogue.js';
 import type { FaultName } from '../faults/fault-names.js';
 import { computes } from '../faults/shared/silence.js';
 import { DISK_IS_FULL, JOB_ADVICE } from '../incidents/advice.js';
-import type { Incident } from '../incidents/incident.js';
+import { alarmedAt, type Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
 import type { Action, DataLoss } from './actions.js';
 import { type BackOffOptions, isSpent, type RestartBudget } from './back-off.js';
@@ -391,10 +391,10 @@ function repairLock(action: Intent, question: WhyNotQuestion): readonly Reason[]
 
 function otherRepair(_action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
   if (view.condition === 'down' || incident?.diagnosis === undefined) return [];
-  const until = incident.moments.onset + WAIT_FOR_OTHERS_MS;
+  const until = alarmedAt(incident.moments) + WAIT_FOR_OTHERS_MS;
   const faults = waitsFor(incident.diagnosis.verdict);
   const first = view.underRepair?.find((other) => other.subject !== subject && faults.includes(other.fault));
-  if (first === undefined || Math.abs(view.at - incident.moments.onset) > WAIT_FOR_OTHERS_MS) return [];
+  if (first === undefined || Math.abs(view.at - alarmedAt(incident.moments)) > WAIT_FOR_OTHERS_MS) return [];
   const text = `the repair of ${first.subject} (${first.fault}) comes first`;
   return [{ kind: 'other-repair', text, until, next: `reknit why ${first.subject}` }];
 }

@@ -95,7 +95,7 @@ export const INCIDENT = objectOf<Incident>()({
   moments: v.object({
     onset: number(),
     onsetSource: text(),
-    ...v.entriesFromList(['detected', 'firstAction', 'servedAgain', 'redundancyRestored'], v.optional(number())),
+    ...v.entriesFromList(['alarm', 'detected', 'firstAction', 'servedAgain', 'redundancyRestored'], v.optional(number())),
   }),
   times: v.object(v.entriesFromList(['mttd', 'mtta', 'mttm', 'mttr'], v.optional(number()))),
   approval: v.optional(v.object({ by: text(), at: number(), fingerprint: text() })),

@@ -248,7 +248,7 @@ type InvestigationPurpose =
   | ({ readonly for: 'approval' } & Pending<Approval>);
 
 export type Patient = Omit<Incident['patient'], 'endpoint'>;
-export type Opening = Pick<IncidentOpening, 'onset' | 'onsetSource' | 'evidence' | 'patient'>;
+export type Opening = Pick<IncidentOpening, 'onset' | 'onsetSource' | 'alarm' | 'evidence' | 'patient'>;
 
 export interface Found {
   readonly process: ProcessIdentity;
