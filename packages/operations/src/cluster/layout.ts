@@ -25,6 +25,7 @@ import type { ProtocolName } from '@reknit/host/embedded';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { orElse } from '../common/files.js';
 import { formatBytes } from '../common/format.js';
+import { hideFromGit } from '../common/git-ignore.js';
 import { hasCode, invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { refuseOrphanedAgent } from './left-running.js';
 
@@ -127,6 +128,7 @@ export function writeLayout(dataDir: string, layout: Layout): void {
   refuseForeign(dataDir);
   refuseFull(dataDir, layout.nodes.length);
   const made = makeDirectory(dataDir);
+  hideDataFromGit(dataDir, layout);
   try {
     writeFileSync(secretPath(dataDir), randomBytes(SECRET_BYTES), { mode: 0o600, flag: 'wx' });
     sync(secretPath(dataDir));
@@ -138,8 +140,19 @@ export function writeLayout(dataDir: string, layout: Layout): void {
   }
 }
 
+/** The directory may be the project itself, so everything is hidden only if it is empty or has Reknit's name. */
+function hideDataFromGit(dataDir: string, { nodes }: Layout): void {
+  const isOwn = resolve(dataDir).endsWith('.reknit') || orElse(() => readdirSync(dataDir).length === 0, false);
+  hideFromGit(
+    dataDir,
+    'data and secrets',
+    isOwn ? ['*'] : ['/secret', '/secret.*', '/agent/', ...nodes.map(({ name }) => `/${name}/`)],
+  );
+}
+
 /** Replaces the stored layout atomically if its nodes or its store differ. */
 export function updateLayout(dataDir: string, layout: Layout): void {
+  hideDataFromGit(dataDir, layout);
   const changeable = (each: Layout | undefined): unknown => [each?.nodes, each?.store, each?.storeAccess];
   if (isDeepStrictEqual(changeable(readLayout(dataDir)), changeable(layout))) return;
   try {

@@ -18,6 +18,7 @@ import {
   writePem,
 } from '@reknit/host/tls';
 import { TlsError } from '@reknit/runtime/node';
+import { hideFromGit } from '../common/git-ignore.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 
 export interface CertsOptions {
@@ -40,6 +41,9 @@ interface PairFiles {
 const DAYS_DEFAULT = 365;
 /** The authority outlasts the certificate that it signs by this much, because replacing it concerns every client. */
 const AUTHORITY_EXTRA = 9 * 365 * DAY;
+const KEY_PATTERNS: readonly string[] = ['authority', 'member', 'clients', 'machines', 'monitoring', 'removed'].map(
+  (folder) => `/${folder}/**/*key.pem`,
+);
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
 const authorityFiles = (dir: string): PairFiles => ({
@@ -85,6 +89,7 @@ export async function issueMissing(
     const made = await issueCertificate({ commonName, purpose: 'authority', notAfter: notAfter + AUTHORITY_EXTRA });
     written.push(...writePair(authorityFiles(dir), made));
   }
+  hideFromGit(dir, 'private keys', KEY_PATTERNS);
   const authority = readAuthority(dir);
   for (const { folder, ...request } of holders) {
     if (existing.includes(folder)) continue;

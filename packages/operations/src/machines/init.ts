@@ -10,10 +10,17 @@ import { lstatSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { exposedSecretWarning } from '@reknit/host/agent';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import { hideFromGit } from '../common/git-ignore.js';
 import { OperationError, systemReason } from '../common/operation-error.js';
 import { type Holder, issueMissing, memberHolder } from './certificates.js';
 import { type InitPlan, machineFolder, planInit, sharedYamlPath } from './plan-init.js';
 import type { InitSettings, Machine } from './settings.js';
+
+const SECRET_PATTERNS: readonly string[] = [
+  '/secret',
+  '/secret.*',
+  ...['machines', 'removed'].flatMap((folder) => ['secret', '*.env', '*.key'].map((name) => `/${folder}/**/${name}`)),
+];
 
 export interface Initialised {
   readonly plan: InitPlan;
@@ -31,6 +38,7 @@ export async function initMachines(dir: string, hosts: readonly Machine[], given
     written.push(path);
   }
   for (const [path, content] of plan.files) if (writeNew(path, content)) written.push(path);
+  hideFromGit(dir, 'secrets', SECRET_PATTERNS);
   const warnings = [
     ...[...plan.files.keys()].filter(isSecret).flatMap((path) => exposedSecretWarning(path) ?? []),
     ...sizeWarnings(hosts),
