@@ -129,6 +129,11 @@ const resolved = field(
   'With `true` it is notified when any incident is resolved, and with `false` never. The default is `true` for PagerDuty and Alertmanager, and else for outages only.',
 );
 
+const quotes = field(
+  flag,
+  'With `false` a page names only its subject and the kinds of fault and cause, and quotes no log, answer or statement.',
+);
+
 const program = convert(
   list(WORDS, text('a text'), { min: 1 }),
   ([first, ...rest], given) => (first === undefined ? given.wrong(WORDS) : ([first, ...rest] as const)),
@@ -159,6 +164,7 @@ const KINDS = {
           "The service behind the URL. Without it the body is Reknit's own JSON.",
         ),
         secret: field(secret, 'The integration key for PagerDuty, or the signing secret for DingTalk or Feishu.'),
+        quotes,
       },
       ({ format }, given) => {
         const hasSecret = given.get('secret').isPresent;
@@ -178,6 +184,7 @@ const KINDS = {
       required: true,
     }),
     resolved,
+    quotes,
   }),
   heartbeat: map(ENTRY, {
     heartbeat: field(url, 'The URL that every agent calls regularly with GET.', { required: true }),

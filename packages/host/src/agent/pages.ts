@@ -7,18 +7,21 @@ import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
 import type { PageFormat } from './channels/formats/format.js';
 import { callUrl } from './channels/http-call.js';
 import { type Destination, type Environment, textFrom } from './channels/values.js';
+import { withoutQuotes } from './channels/without-quotes.js';
 
 const COMMAND_TIMEOUT_MS: Millis = 30_000;
 
 export function channelOf(spec: ChannelSpec, environment: Environment = process.env): PageChannel {
   const name = nameOf(spec);
-  if (!('webhook' in spec)) return { name, resolved: spec.resolved, send: (page) => run(spec.command, page, environment) };
+  const worded = (page: HumanPage): HumanPage => (spec.quotes === false ? withoutQuotes(page) : page);
+  if (!('webhook' in spec))
+    return { name, resolved: spec.resolved, send: (page) => run(spec.command, worded(page), environment) };
   const format = spec.format === undefined ? DEFAULT_FORMAT : FORMATS[spec.format];
   return {
     name,
     resolved: spec.resolved ?? format.tracksAlerts,
     needsRepeats: format.needsRepeats,
-    send: (page) => post({ ...spec, url: spec.webhook }, format, page, environment),
+    send: (page) => post({ ...spec, url: spec.webhook }, format, worded(page), environment),
   };
 }
 
