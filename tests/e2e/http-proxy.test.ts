@@ -46,6 +46,7 @@ async function startProxy() {
     http_proxy: `me:p%40ss@${address}`,
     https_proxy: `http://me:p%40ss@${address}`,
     no_proxy: 'exempt.test',
+    NODE_USE_ENV_PROXY: '1',
     ...S3_CREDENTIALS,
   };
   return { asked, address, certificate };
@@ -92,8 +93,33 @@ test('each page arrives once, through the proxy or directly, and a failure names
     const { code, text } = await page('/https/outside', '/https/inside');
     expect([code, arrived.pop(), arrived.length]).toEqual([1, '/https/inside', paths.length]);
     expect(text).toContain(`through the proxy in https_proxy (${cause}`);
+    expect(text).toContain(`accepted, but it was reached directly, because the proxy in https_proxy has failed (${cause}`);
     expect(text).not.toContain('mistaken');
   }
+});
+
+test('status says that a page has bypassed its proxy, and a channel on the loopback gets it directly and without quotes', async () => {
+  const { asked, certificate } = await startProxy();
+  const bodies = {};
+  const receive = async (call, response) => {
+    bodies[call.url] = (await call.toArray()).join('');
+    response.end();
+  };
+  const tls = { cert: readFileSync(certificate.certFile), key: readFileSync(certificate.keyFile) };
+  const script = 'until [ -e "$0" ]; do sleep 0.1; done; echo "TypeError: no order of Ada"; exit 1';
+  site.write('reknit.yaml', {
+    pages: [
+      { webhook: `https://inside.test:${await listenOnLoopback(createTlsServer(tls, receive))}/full` },
+      { webhook: `http://127.0.0.1:${await listenOnLoopback(createServer(receive))}/bare`, quotes: false },
+    ],
+    components: { web: { driver: 'process', command: ['sh', '-c', script, site.path('fail')], restart: 'never' } },
+  });
+  await site.begin();
+  site.write('fail', '');
+  await expect.poll(() => bodies['/bare'] ?? '', { timeout: 60_000 }).toContain('new-error');
+  expect([bodies['/full'].includes('Ada'), bodies['/bare'].includes('Ada')]).toEqual([true, false]);
+  expect(asked).toEqual(['CONNECT inside.test']);
+  expect((await site.command('status')).output).toContain('the proxy in https_proxy has failed (status 403)');
 });
 
 test('a backup is written to S3 and read back through the proxy, while a probe stays direct', async () => {

@@ -7,6 +7,9 @@ import { type Environment, proxyFor } from './proxy-variables.js';
 const SERVERS_MAX = 100;
 const servers: Map<string, ProxiedServer> = new Map();
 
+const mayFetchUseProxy = (): boolean =>
+  ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY'].some((name) => process.env[name]);
+
 /** Works like `fetch`, but obeys the proxy variables and follows no redirect. @throws NoRouteError, or as `fetch` does */
 export async function fetchOutbound(
   url: URL,
@@ -14,6 +17,7 @@ export async function fetchOutbound(
   environment: Environment = process.env,
 ): Promise<Response> {
   const proxy = proxyFor(url, environment);
+  if (proxy === undefined && mayFetchUseProxy()) return await (await import('./fetch-directly.js')).fetchDirectly(url, request);
   if (proxy === undefined) return await fetch(url, { ...request, body: request.body ?? null, redirect: 'manual' });
   const { ProxiedServer } = await import('./proxied-server.js');
   const key = JSON.stringify([url.origin, proxy]);

@@ -2,17 +2,18 @@
 // routes are tried. The second is taken only if the first gave no connection, and so no request is sent twice.
 import { Agent, type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Readable } from 'node:stream';
 import type { Millis } from '@reknit/base';
 import { connectDirectly, connectThrough, proxyAuthorization } from './connections.js';
 import { NoRouteError, type OutboundRequest } from './outbound-request.js';
 import type { ProxySetting } from './proxy-variables.js';
+import { responseOf } from './response-of.js';
 
 /** A firewall may drop the packets, and a page has ten seconds for both routes. */
 const CONNECT_MS_MAX: Millis = 4000;
 /** Many servers close an idle connection after five seconds. */
 const IDLE_MS_MAX: Millis = 4000;
-const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
+/** A proxy that has failed is passed over for this long, so that not every request waits for it. */
+const BYPASS_MS: Millis = 60_000;
 
 /** Its message is a code, because other texts may repeat the URL. */
 class ConnectError extends Error {}
@@ -28,6 +29,9 @@ export class ProxiedServer {
   readonly #variable: string;
   /** The one that has worked last comes first. */
   #routes: readonly Route[];
+  readonly #usualRoutes: readonly Route[];
+  readonly #proxied: Route;
+  #proxyFailure: { readonly code: string; readonly at: Millis } | undefined;
 
   constructor(server: URL, { variable, url: proxy }: ProxySetting) {
     const isPlain = server.protocol === 'http:';
@@ -43,18 +47,23 @@ export class ProxiedServer {
     this.#variable = variable;
     // Without TLS, a proxy's refusal looks like an answer of the server, and the direct route would never be tried.
     this.#routes = isPlain ? [direct, proxied] : [proxied, direct];
+    this.#usualRoutes = this.#routes;
+    this.#proxied = proxied;
   }
 
   async fetch(url: URL, outbound: OutboundRequest): Promise<Response> {
     const failures: string[] = [];
+    this.#forgetOldFailure();
     for (const route of this.#routes) {
       try {
         const response = responseOf(await send(route, url, outbound));
         const others = this.#routes.filter((each) => each !== route);
         this.#routes = route.reader !== undefined && !response.ok ? [...others, route] : [route, ...others];
+        this.#noteUse(route, outbound);
         return response;
       } catch (cause) {
         if (!(cause instanceof ConnectError)) throw new Error('the request failed', { cause });
+        if (route === this.#proxied) this.#proxyFailure = { code: cause.message, at: performance.now() };
         failures.push(`${route.name} (${cause.message})`);
       }
     }
@@ -62,6 +71,19 @@ export class ProxiedServer {
       ? 'renew the certificate, or name its authority in NODE_EXTRA_CA_CERTS'
       : `check the address and the password in ${this.#variable}, and that the proxy allows this server`;
     throw new NoRouteError(`there is no connection ${failures.join(' or ')}; ${cure}`);
+  }
+
+  #forgetOldFailure(): void {
+    if (this.#proxyFailure === undefined || performance.now() - this.#proxyFailure.at < BYPASS_MS) return;
+    this.#proxyFailure = undefined;
+    this.#routes = this.#usualRoutes;
+  }
+
+  #noteUse(route: Route, { onBypass }: OutboundRequest): void {
+    if (route === this.#proxied) this.#proxyFailure = undefined;
+    if (this.#proxyFailure === undefined) return;
+    const cause = `the proxy in ${this.#variable} has failed (${this.#proxyFailure.code})`;
+    onBypass?.(`it was reached directly, because ${cause}; check the proxy, or add the server to NO_PROXY`);
   }
 }
 
@@ -93,25 +115,4 @@ function send({ agent, reader }: Route, url: URL, { method, body, signal, ...giv
   return new Promise<IncomingMessage>((resolve, reject) =>
     request({ agent, method, path, headers, signal }, resolve).on('error', reject).end(body),
   ).then(unlessDenied);
-}
-
-function responseOf(answer: IncomingMessage): Response {
-  const { statusCode: status = 500 } = answer;
-  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);
-  const isEmpty = STATUSES_WITHOUT_BODY.includes(status);
-  if (isEmpty) answer.resume();
-  return new Response(isEmpty ? null : streamOf(answer), { status, headers });
-}
-
-/** `Readable.toWeb` is experimental in Node.js 20. */
-function streamOf(answer: Readable): ReadableStream<Uint8Array> {
-  const chunks = answer[Symbol.asyncIterator]();
-  return new ReadableStream({
-    pull: async (controller) => {
-      const { done, value } = await chunks.next();
-      if (done) controller.close();
-      else controller.enqueue(value);
-    },
-    cancel: () => void answer.destroy(),
-  });
 }

@@ -41,5 +41,7 @@ function show({ dataDir, sentBy, isApplied, channels }: PagesOutcome, file: stri
 function lineOf(channel: ChannelResult, all: readonly ChannelResult[]): string {
   const isAmbiguous = all.some((other) => other !== channel && other.name === channel.name);
   const name = isAmbiguous ? `${channel.name} (entry ${all.indexOf(channel) + 1})` : channel.name;
-  return channel.accepted ? `✔ ${name}: accepted` : `✘ ${name}: ${channel.reason}`;
+  return channel.accepted
+    ? `✔ ${name}: accepted${channel.warning === undefined ? '' : `, but ${channel.warning}`}`
+    : `✘ ${name}: ${channel.reason}`;
 }

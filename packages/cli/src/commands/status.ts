@@ -184,9 +184,12 @@ function show(terminal: Terminal, report: Report): void {
 }
 
 const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
-  [...drainedSentences(agent?.declaration?.rollout), agent?.unsharedRestraints, agent?.undeliveredPage].filter(
-    (text) => text !== undefined,
-  );
+  [
+    ...drainedSentences(agent?.declaration?.rollout),
+    agent?.unsharedRestraints,
+    agent?.undeliveredPage,
+    ...(agent?.pageWarnings ?? []),
+  ].filter((text) => text !== undefined);
 
 /** Prints what the agent is doing, what restrains it, and which other agents it knows. */
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {

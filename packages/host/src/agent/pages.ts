@@ -5,7 +5,7 @@ import { type ChannelSpec, type HeartbeatSpec, isHeartbeat, type PageSpec } from
 import type { HumanPage, PageChannel } from '@reknit/recovery';
 import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
 import type { PageFormat } from './channels/formats/format.js';
-import { callUrl } from './channels/http-call.js';
+import { callUrl, type HttpCall } from './channels/http-call.js';
 import { type Destination, type Environment, textFrom } from './channels/values.js';
 import { withoutQuotes } from './channels/without-quotes.js';
 
@@ -17,16 +17,20 @@ export function channelOf(spec: ChannelSpec, environment: Environment = process.
   if (!('webhook' in spec))
     return { name, resolved: spec.resolved, send: (page) => run(spec.command, worded(page), environment) };
   const format = spec.format === undefined ? DEFAULT_FORMAT : FORMATS[spec.format];
+  let warning: string | undefined;
   return {
     name,
+    warning: () => warning,
     resolved: spec.resolved ?? format.tracksAlerts,
     needsRepeats: format.needsRepeats,
-    send: (page) => post({ ...spec, url: spec.webhook }, format, worded(page), environment),
+    send: async (page) => {
+      warning = await post({ ...spec, url: spec.webhook }, format, worded(page), environment);
+    },
   };
 }
 
-export const callHeartbeat = ({ heartbeat, headers }: HeartbeatSpec): Promise<void> =>
-  callUrl({ url: heartbeat, headers }, { method: 'GET' }, process.env);
+export const callHeartbeat = ({ heartbeat, headers }: HeartbeatSpec, onBypass?: HttpCall['onBypass']): Promise<void> =>
+  callUrl({ url: heartbeat, headers }, { method: 'GET', onBypass }, process.env);
 
 export function kindOf(spec: PageSpec): 'webhook' | 'command' | 'heartbeat' {
   if (isHeartbeat(spec)) return 'heartbeat';
@@ -41,17 +45,32 @@ export function nameOf(spec: PageSpec): string {
   return `${kindOf(spec)} from ${'env' in url ? `$${url.env}` : url.file}`;
 }
 
-async function post(destination: Destination, format: PageFormat, page: HumanPage, environment: Environment): Promise<void> {
+/** Returns a warning about the route that it took, if any. */
+async function post(
+  destination: Destination,
+  format: PageFormat,
+  page: HumanPage,
+  environment: Environment,
+): Promise<string | undefined> {
   // A header carries only ASCII, and a key may hold a path.
   const key = page.key.replace(/[^ -~]+/g, (text) => Buffer.from(text).toString('hex'));
   const headers = { 'content-type': 'application/json', 'idempotency-key': key };
   const secret = destination.secret === undefined ? undefined : await textFrom(destination.secret, environment);
   const { body, query } = format.request(page, { now: Date.now(), secret });
+  const warnings: string[] = [];
   await callUrl(
     destination,
-    { method: 'POST', headers, query, body: JSON.stringify(body), refusal: format.refusal },
+    {
+      method: 'POST',
+      headers,
+      query,
+      body: JSON.stringify(body),
+      refusal: format.refusal,
+      onBypass: (text) => warnings.push(text),
+    },
     environment,
   );
+  return warnings[0];
 }
 
 function run([command, ...args]: readonly [string, ...string[]], page: HumanPage, environment: Environment): Promise<void> {

@@ -106,7 +106,13 @@ function sinceOf({ id, name }: HealthCondition, noticedAt: number, open: readonl
   return known.length === 0 ? [] : [[id, Math.round(Math.min(...known))]];
 }
 
-function warningsOf({ killSwitch, undeliveredPage, unsharedRestraints, modes }: EngineStatus): readonly string[] {
+function warningsOf({
+  killSwitch,
+  undeliveredPage,
+  pageWarnings = [],
+  unsharedRestraints,
+  modes,
+}: EngineStatus): readonly string[] {
   const restraining = modes.filter(({ mode }) => mode === 'observe' || mode === 'passive');
   return [
     killSwitch?.state === 'present'
@@ -115,6 +121,7 @@ function warningsOf({ killSwitch, undeliveredPage, unsharedRestraints, modes }: 
     killSwitch?.state === 'unreadable' ? `the kill switch ${killSwitch.path} cannot be read` : undefined,
     ...restraining.map(({ subject = 'everything', mode, by }) => `${by} has set the mode of ${subject} to ${mode}`),
     undeliveredPage,
+    ...pageWarnings,
     unsharedRestraints,
   ].filter((text) => text !== undefined);
 }

@@ -147,7 +147,6 @@ export class Engine {
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();
-    const undeliveredPage = this.#reporter.pager.whyUndelivered();
     return {
       observer: this.#host.observer,
       since: this.#since + this.#host.skewMs(),
@@ -157,7 +156,7 @@ export class Engine {
       modes: this.#host.restraints.modes(),
       ...(unsharedRestraints === undefined ? {} : { unsharedRestraints }),
       ...this.moves?.status(),
-      ...(undeliveredPage === undefined ? {} : { undeliveredPage }),
+      ...this.#reporter.pager.problems(),
       ...(controller === undefined ? {} : { controller }),
       ...(killSwitch === undefined ? {} : { killSwitch: { path: killSwitch.path, state: killSwitch.state } }),
     };

@@ -86,6 +86,8 @@ export interface EngineStatus {
   readonly drainedHosts?: readonly string[];
   /** Says why a channel has not taken a page, while that is tried again. */
   readonly undeliveredPage?: string;
+  /** What went wrong with pages that were delivered all the same. */
+  readonly pageWarnings?: readonly string[];
   /** This is absent while no controller is known. Only reflexes act then. */
   readonly controller?: KnownController & { readonly mine: boolean };
   readonly killSwitch?: { readonly path: string; readonly state: SwitchState };

@@ -19,6 +19,8 @@ export interface PageChannel {
   /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
   readonly needsRepeats?: boolean | undefined;
   send(page: Page): Promise<void>;
+  /** Says what went wrong with the last page that it has accepted, such as a proxy that had to be bypassed. */
+  warning?(): string | undefined;
 }
 
 /** Something that a human must act on although it is no incident, such as a certificate that will expire. */
@@ -64,6 +66,11 @@ export const withRootCause = (page: Page, rootCause: RootCause | undefined): Pag
 const backOffMs = (failures: number): Millis => Math.min(RETRY_CAP_MS, RETRY_FIRST_MS * 2 ** Math.min(failures - 1, 20));
 
 const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
+
+function warningsOf(channel: PageChannel): readonly string[] {
+  const warning = channel.warning?.();
+  return warning === undefined ? [] : [`${channel.name} accepted its last page, but ${warning}`];
+}
 
 export class Pager {
   readonly #options: PagerOptions;
@@ -158,6 +165,13 @@ export class Pager {
   /** Says why a page has not been delivered. Returns undefined if none has failed. */
   whyUndelivered(): string | undefined {
     return this.#failures > 0 && this.#next(new Set()) !== undefined ? this.#refusal : undefined;
+  }
+
+  /** Returns its part of the agent's status. */
+  problems(): { readonly undeliveredPage?: string; readonly pageWarnings?: readonly string[] } {
+    const undeliveredPage = this.whyUndelivered();
+    const pageWarnings = this.#options.channels.flatMap(warningsOf);
+    return { ...(undeliveredPage !== undefined && { undeliveredPage }), ...(pageWarnings.length > 0 && { pageWarnings }) };
   }
 
   end(): void {
@@ -257,6 +271,7 @@ export class Pager {
     try {
       await channel.send(page);
       onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
+      for (const warning of warningsOf(channel)) onTold(page, warning);
       return true;
     } catch (error) {
       this.#pause(channel, retryAfterOf(error));

@@ -16,6 +16,8 @@ export interface HttpCall {
   readonly query?: Readonly<Record<string, string>> | undefined;
   /** Without it the body of the answer is not read. */
   readonly refusal?: PageFormat['refusal'];
+  /** It gets a warning if the call went directly because its proxy had failed. */
+  readonly onBypass?: ((warning: string) => void) | undefined;
 }
 
 /** A service that takes longer is asked again. */

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { messageOf } from '@reknit/base';
 import { isHeartbeat, type PageSpec } from '@reknit/config';
 import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
+import type { Page } from './formats/format.js';
 
 export interface ChannelResult {
   readonly kind: 'webhook' | 'command' | 'heartbeat';
@@ -13,6 +14,8 @@ export interface ChannelResult {
   readonly accepted: boolean;
   /** The cause and the cure, if it was not accepted. */
   readonly reason?: string;
+  /** What went wrong although it was accepted. */
+  readonly warning?: string;
 }
 
 export interface PagesTest {
@@ -31,11 +34,23 @@ export function testPages(specs: readonly PageSpec[], by: string): Promise<reado
     specs.map(async (spec) => {
       const channel = { kind: kindOf(spec), name: nameOf(spec) };
       try {
-        await (isHeartbeat(spec) ? callHeartbeat(spec) : channelOf(spec).send(page));
-        return { ...channel, accepted: true };
+        const warning = await callOnce(spec, page);
+        return { ...channel, accepted: true, ...(warning !== undefined && { warning }) };
       } catch (error) {
         return { ...channel, accepted: false, reason: messageOf(error) };
       }
     }),
   );
+}
+
+/** Returns its warning, if any. */
+async function callOnce(spec: PageSpec, page: Page): Promise<string | undefined> {
+  if (isHeartbeat(spec)) {
+    const warnings: string[] = [];
+    await callHeartbeat(spec, (text) => warnings.push(text));
+    return warnings[0];
+  }
+  const channel = channelOf(spec);
+  await channel.send(page);
+  return channel.warning?.();
 }

@@ -191,6 +191,7 @@ const CHANNEL = v.object({
   name: text(),
   accepted: flag(),
   reason: v.optional(text('the cause and the cure, if it has not accepted')),
+  warning: v.optional(text('what went wrong although it has accepted')),
 });
 
 export const PAGES_TEST = objectOf<PagesTest>()({
