@@ -1,12 +1,12 @@
 // `reknit secret rotate` and `reknit auth reset`.
 import { readFileSync } from 'node:fs';
 import { findClusterWithSecret, type SecretOptions } from '@reknit/operations/cluster';
-import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
+import { invalidError, OperationError, passwordWarnings, systemReason } from '@reknit/operations/common';
 import { disableAuth, type RotateOptions, rotateSecret, setRootPassword } from '@reknit/operations/trust';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+import { printLine, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
 
 export async function rotate(options: RotateOptions & JsonFlag): Promise<number> {
   const terminal = terminalFor(options);
@@ -45,6 +45,7 @@ function passwordIn(file: string): string {
     });
   }
   const [password = ''] = text.split(/\r?\n/);
+  for (const text of passwordWarnings(file === '-' ? 'the input' : file, password)) printLine('stderr', `warning: ${text}`);
   if (password !== '') return password;
   throw invalidError('the new password is empty', 'write it on the first line of --root-password-file');
 }

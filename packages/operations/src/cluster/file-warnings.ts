@@ -1,9 +1,14 @@
-// Finds doubtful content in the files that components name. Such files have always been accepted, so these warnings fail no check.
+// Finds doubtful content in the files that a declaration names. Such files have always been accepted, so these warnings fail no check.
 import { statSync } from 'node:fs';
-import { instantiate, namesWithReferences, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { instantiate, namesWithReferences, type ProcessComponent, readPassword, subjectsOf } from '@reknit/drivers';
 import { orElse } from '../common/files.js';
+import { passwordWarnings } from '../common/password-warnings.js';
 
 export const fileWarnings = (components: readonly ProcessComponent[]): readonly string[] => components.flatMap(warningsOf);
+
+/** A file that cannot be read is an obstacle, which another check reports. */
+export const passwordFileWarnings = (file: string | undefined): readonly string[] =>
+  file === undefined ? [] : orElse(() => passwordWarnings(file, readPassword(file)), []);
 
 function warningsOf(component: ProcessComponent): readonly string[] {
   const { name, ports, config, expandEnv } = component;

@@ -141,18 +141,17 @@ export function writeLayout(dataDir: string, layout: Layout): void {
 }
 
 /** The directory may be the project itself, so everything is hidden only if it is empty or has Reknit's name. */
-function hideDataFromGit(dataDir: string, { nodes }: Layout): void {
+export function hideDataFromGit(dataDir: string, { nodes }: Layout): void {
   const isOwn = resolve(dataDir).endsWith('.reknit') || orElse(() => readdirSync(dataDir).length === 0, false);
   hideFromGit(
     dataDir,
     'data and secrets',
-    isOwn ? ['*'] : ['/secret', '/secret.*', '/agent/', ...nodes.map(({ name }) => `/${name}/`)],
+    isOwn ? ['*'] : ['/secret', '/secret.*', '/agent/', '/components/', ...nodes.map(({ name }) => `/${name}/`)],
   );
 }
 
 /** Replaces the stored layout atomically if its nodes or its store differ. */
 export function updateLayout(dataDir: string, layout: Layout): void {
-  hideDataFromGit(dataDir, layout);
   const changeable = (each: Layout | undefined): unknown => [each?.nodes, each?.store, each?.storeAccess];
   if (isDeepStrictEqual(changeable(readLayout(dataDir)), changeable(layout))) return;
   try {

@@ -22,7 +22,7 @@ import { journalledInstances } from './earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
 import { requireEtcdFiles } from './existing-etcd.js';
 import { expressionWarnings } from './expression-warnings.js';
-import { fileWarnings } from './file-warnings.js';
+import { fileWarnings, passwordFileWarnings } from './file-warnings.js';
 import { componentsOn } from './fleet-host.js';
 import { withRecordedNames } from './instance-names.js';
 import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './keyspace-ports.js';
@@ -55,7 +55,13 @@ export async function checkFile(path: string, options: Pick<PlanOptions, 'data' 
   const obstacles = runsElsewhere ? [] : await preflightProblems(file, options);
   const doubts = (read.warnings ?? []).map((each) => lineOf(path, each));
   const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
-  return { file, problems: [], warnings, obstacles, remarks: fileWarnings(file.components) };
+  return {
+    file,
+    problems: [],
+    warnings,
+    obstacles,
+    remarks: [...fileWarnings(file.components), ...passwordFileWarnings(file.fleet?.store?.passwordFile)],
+  };
 }
 
 /** Each obstacle is a sentence with its cause and its cure. */

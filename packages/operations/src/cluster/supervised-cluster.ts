@@ -35,10 +35,12 @@ import { type ClusterAccess, connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { refuseSplit, requireEtcdFiles } from './existing-etcd.js';
+import { passwordFileWarnings } from './file-warnings.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { configuredKeyspacePorts, keyspaceListeners } from './keyspace-ports.js';
 import { rememberUp } from './last-up.js';
 import {
+  hideDataFromGit,
   isPerHost,
   isSecure,
   isSpread,
@@ -179,6 +181,8 @@ export class SupervisedCluster {
       writeAgentConfig(dataDir, layout, settings);
     } else checkRunningAgent(dataDir, { ...settings, layout }, watcher.onNote);
     for (const note of notesOfKeptReleases(dataDir, configuredComponents(dataDir))) watcher.onNote(note);
+    for (const warning of passwordFileWarnings(layout.storeAccess?.passwordFile)) watcher.onNote(warning);
+    hideDataFromGit(dataDir, layout);
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);

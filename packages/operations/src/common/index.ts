@@ -11,5 +11,6 @@ export {
   unreachableError,
 } from './operation-error.js';
 export { operatorName } from './operator-name.js';
+export { passwordWarnings } from './password-warnings.js';
 export { type OnStep, warnings } from './progress.js';
 export { poll, sleep } from './sleep.js';
