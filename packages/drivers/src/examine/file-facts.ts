@@ -20,7 +20,7 @@ import { withPinned } from '../files/pinned-path.js';
 import { entryOf } from '../process/proc-table.js';
 import { withAncestors } from '../process/start-obstacle.js';
 import { declaredPaths } from './declared.js';
-import { isBound, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
+import { type FileLock, isBound, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
 import type { Habits } from './habits.js';
 import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
 import type { SubjectView } from './subject-view.js';
@@ -76,13 +76,6 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
     const path = resolve(scope.view.pids().length > 0 ? (scope.habits.realCwd ?? cwd) : cwd, name);
     const found = isKernelPath(path) ? undefined : await onMountOf(path, scope.mounts, () => walk(path));
     if (found === undefined) continue;
-    const { stats } = found.entries.at(-1)!;
-    const pid = lockFiles.get(path) || undefined;
-    const livingPid = pid && entryOf(pid)?.pid;
-    const locker = locks.find(
-      (lock) => found.exists && !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256,
-    );
-    const holder = locker !== undefined && locker.pid > 0 ? locker.pid : livingPid;
     facts.push({
       named: name,
       path,
@@ -90,13 +83,29 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
       isOwn: ownPaths.some((own) => isBelow(path, own)),
       mount: mountOf(found.realPath, scope.mounts).path,
       denied: denialIn(found, name, scope),
-      holder: holder === undefined || scope.view.pids().includes(holder) ? undefined : otherProcess(holder),
-      isInUse: locker !== undefined || (stats.isSocket() && isBound(basename(found.realPath))),
-      holdsData: stats.isFile() && stats.size > PID_FILE_BYTES_MAX,
-      deadPid: pid !== undefined && isUnusedPid(pid) ? pid : undefined,
+      ...useOf(found, lockFiles.get(path) || undefined, locks, scope),
     });
   }
   return facts;
+}
+
+/** @param pid the one that the file names */
+function useOf(
+  { entries, exists, realPath }: Walked,
+  pid: number | undefined,
+  locks: readonly FileLock[],
+  { view }: FileScope,
+): Partial<PathFacts> {
+  if (!exists) return {};
+  const { stats } = entries.at(-1)!;
+  const locker = locks.find((lock) => !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256);
+  const holder = locker !== undefined && locker.pid > 0 ? locker.pid : pid && entryOf(pid)?.pid;
+  return {
+    holder: holder === undefined || view.pids().includes(holder) ? undefined : otherProcess(holder),
+    isInUse: locker !== undefined || (stats.isSocket() && isBound(basename(realPath))),
+    holdsData: stats.isFile() && stats.size > PID_FILE_BYTES_MAX,
+    deadPid: pid !== undefined && isUnusedPid(pid) ? pid : undefined,
+  };
 }
 
 /** A restricted /proc hides living processes, so only the kernel's refusal counts. */

@@ -12,7 +12,7 @@ import { logRound } from './log-round.js';
 import { SERIES_MAX, samplesNamed } from './prometheus-text.js';
 import type { OutputLog, Round, RoundContext } from './round.js';
 import { SeriesJudge } from './series-judge.js';
-import type { Signal } from './signal.js';
+import type { ProbeSignal, Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';
 
 /** One good answer between failures is no recovery. Two of them take only seconds. */
@@ -42,8 +42,7 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       ? new Hysteresis({ failures, successes: Math.min(failures, SUCCESSES) })
       : new FailureWindow(window, failures);
   const slowness = new Hysteresis(SLOWNESS);
-  const spell = new Hysteresis({ failures: 1, successes: window === undefined ? 1 : SUCCESSES });
-  let firstFailedAt: number | undefined;
+  const onsetAfter = onsetTracker(window === undefined ? 1 : SUCCESSES);
   let lastSlowMs = 0;
   let last = { detail: '', redacted: '' };
   const name = context.redact(probe.name);
@@ -61,8 +60,6 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
     if (outcome === 'good' && waitedMs > slowMs) lastSlowMs = Math.round(tookMs);
     if (detail !== last.detail) last = { detail, redacted: context.redact(detail) };
     const { failing, badInARow } = judge;
-    spell.note(outcome === 'good' ? 'good' : 'bad');
-    firstFailedAt = failing || spell.failing ? (firstFailedAt ?? context.stamp() - tookMs) : undefined;
     return {
       kind: 'probe',
       name,
@@ -72,11 +69,24 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       tookMs,
       failuresInARow: badInARow,
       failing,
-      ...(firstFailedAt !== undefined && { since: firstFailedAt }),
+      ...onsetAfter({ outcome, failing }, context.stamp() - tookMs),
       ...(slowness.failing ? { slowMs: lastSlowMs } : {}),
     };
   };
   return { everyMs, run: () => context.lanes.run(ask), end: () => undefined };
+}
+
+/** Remembers when the first of a probe's present failures was asked. @param successes the good answers in a row that end them */
+function onsetTracker(
+  successes: number,
+): (answer: Pick<ProbeSignal, 'outcome' | 'failing'>, askedAt: number) => Pick<ProbeSignal, 'since'> {
+  const failures = new Hysteresis({ failures: 1, successes });
+  let since: number | undefined;
+  return ({ outcome, failing }, askedAt) => {
+    failures.note(outcome === 'good' ? 'good' : 'bad');
+    since = failing || failures.failing ? (since ?? askedAt) : undefined;
+    return since === undefined ? {} : { since };
+  };
 }
 
 function metricRound(spec: Extract<DetectSpec, { kind: 'metric' }>, context: RoundContext): Round {

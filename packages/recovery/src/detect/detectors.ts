@@ -3,7 +3,7 @@
 //
 // A new process of a subject begins with no signals. Those of its predecessor are no evidence against it, so the caller
 // has to call `watch` again after each start.
-import { assert, createRedactor, type Millis } from '@reknit/base';
+import { assert, createRedactor, type KnownSecret, type Millis } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
 import { ConcurrencyLimiter } from './concurrency-limiter.js';
 import { Detector, roundOf } from './detector.js';

@@ -135,7 +135,7 @@ function decide(step: Step, input: Input): void {
       return record.reading(step, input.check, input.answer);
     case 'examined':
       record.examined(step, input.incident, input.examination);
-      return trials.examined(step);
+      return trials.review(step);
     case 'order':
       return ordered(step, input.request, input.order);
     case 'announce-stop':
@@ -192,6 +192,7 @@ function answered(step: Step, answer: Answered): void {
       return hookEnded(step, answer);
     case 'wait':
       if ('run' in answer) return actions.tryAgain(step, answer.run, answer.for, answer.detail);
+      if (answer.for === 'trial') return trials.review(step);
       if (answer.for === 'held-order') return repair.goOn(step);
       return answer.for === 'back-off' ? starts.launch(step) : repair.verify(step, stateOf(step, 'living').boot, 'operator');
     default:

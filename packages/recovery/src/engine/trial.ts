@@ -22,7 +22,7 @@ export function trialOf(host: HostContext, subject: string): Trial | undefined {
   );
   if (cured !== undefined) return { kind: 'helped', at: cured.phase.at };
   const [first, ...later] = tried.filter((each) => !isFinal(each)).sort((a, b) => triedAt(a) - triedAt(b));
-  const isServed = all.some((each) => each !== first?.subject && serves(host, each));
+  const isServed = all.some((each) => ![first, ...later].some((trial) => trial?.subject === each) && serves(host, each));
   if (isServed && !hasOutsideCause(own)) return undefined;
   if (first !== undefined && first.subject !== subject && host.stamp() < turnOf(host, own, first, later))
     return { kind: 'unproven', subject: first.subject };

@@ -103,10 +103,11 @@ export function nextTrialAt(
   if (findings?.hasNewSettings) return earliest;
   const isRefuted = outsideCause?.goneAt !== undefined && findings?.rootCause?.name !== outsideCause.rootCause.name;
   if (isRefuted) return Math.max(earliest, outsideCause.goneAt + Math.max(NEXT_EXAMINATION_MS, startMs ?? 0));
+  if (trial?.kind === 'helped' && trial.at > lastAt) return Math.max(earliest, lastAt + (startMs ?? 0));
   // Without any cause it may only be warming up, so the pause grows until it is long enough for that.
   if (startMs !== undefined && outsideCause === undefined)
     return lastAt + Math.max(startMs, findings?.rootCause === undefined ? doubledMs : pauseMs);
-  return trial?.kind === 'helped' && trial.at > lastAt ? earliest : lastAt + pauseMs;
+  return lastAt + pauseMs;
 }
 
 export const AWAITS_NEXT_TRIAL = 'a trial restart has not helped, and is repeated with back-off';

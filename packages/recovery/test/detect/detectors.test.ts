@@ -1,5 +1,6 @@
 import type { Runtime } from '@reknit/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { ProbeSignal } from '../../src/detect/signal.js';
 import {
   Detectors,
   type DetectSpec,
@@ -86,6 +87,19 @@ beforeEach(() => {
 });
 
 describe('a probe', () => {
+  test('dates each outage from its first bad answer', async () => {
+    fixture.detectors.watch('web', { specs: [probe('health')] });
+    for (const _ of [1, 2]) {
+      fixture.answer = GOOD;
+      await fixture.clock.advance(5000);
+      fixture.answer = { outcome: 'bad', detail: '503' };
+      await fixture.clock.advance(1000);
+      const { at, tookMs } = fixture.signal() as ProbeSignal;
+      await fixture.clock.advance(4000);
+      expect(fixture.signal()).toMatchObject({ failing: true, since: at - tookMs });
+    }
+  });
+
   test('fails after as many bad answers in a row as declared; the listener hears of the turn, not of each answer', async () => {
     fixture.detectors.watch('web', { specs: [probe('health')] });
     await fixture.clock.advance(5000);

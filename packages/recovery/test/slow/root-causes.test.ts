@@ -334,3 +334,13 @@ it('a notice, and an examination on demand, change nothing', async () => {
   expect(agent.engine.why('n1').notices).toEqual(notices);
   expect([conditionOf('n1')?.state, pages, agent.engine.incidents()]).toEqual(['ok', [], []]);
 });
+
+it('the times of an incident count from the first failed probe', async () => {
+  const { world, skills, ill, fail, pass, agent } = await site();
+  const since = world.clock.wall();
+  Object.assign(skills, { signals: (subject: string) => (ill.has(subject) ? [{ ...failing(world.clock.wall()), since }] : []) });
+  await pass(7);
+  fail('n1');
+  await pass(5);
+  expect(agent.engine.incidents()[0]?.times.mttr).toBeGreaterThan(7000);
+});

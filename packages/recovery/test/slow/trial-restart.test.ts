@@ -12,7 +12,12 @@ const PASSWORD: RootCause = {
   evidence: [],
   nextStep: 'give it the password',
 };
-const DOWN: RootCause = { ...PASSWORD, name: 'dependency-down', location: 'dependency', blamed: { kind: 'component', name: 'n3' } };
+const DOWN: RootCause = {
+  ...PASSWORD,
+  name: 'dependency-down',
+  location: 'dependency',
+  blamed: { kind: 'component', name: 'n3' },
+};
 const ALL = ['n1', 'n2', 'n3'];
 
 describe.each(['never ready', 'ready but ill'] as const)('if a restarted process is %s', (manner) => {
@@ -40,7 +45,11 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
         newSettings.delete(subject);
         return fault.isCuredByStart;
       },
-      { recordsElsewhere: true, hasHealth: true, pages: [{ name: 'test', resolved: true, send: async (page) => void pages.push(page) }] },
+      {
+        recordsElsewhere: true,
+        hasHealth: true,
+        pages: [{ name: 'test', resolved: true, send: async (page) => void pages.push(page) }],
+      },
     );
     [isIll, now] = [(subject) => ill.has(subject), () => world.clock.now() / 1000];
     const pass = (seconds: number) => world.clock.advance(seconds * 1000);
@@ -48,9 +57,19 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
       for (const subject of subjects) ill.add(subject);
       return pass(seconds);
     };
-    /** A trial follows an examination, so each pause may be some seconds longer. */
+    /** They are in seconds, rounded down to tens. */
     const pauses = () => starts.slice(1).map(({ at }, index) => 10 * Math.floor((at - starts[index]!.at + 1) / 10));
-    return { agent, ill, fault, newSettings, pages, pass, failFor, pauses, restarted: () => starts.map(({ subject }) => subject) };
+    return {
+      agent,
+      ill,
+      fault,
+      newSettings,
+      pages,
+      pass,
+      failFor,
+      pauses,
+      restarted: () => starts.map(({ subject }) => subject),
+    };
   }
 
   it('the others follow a trial that helps, each time', async () => {
@@ -63,25 +82,24 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
     }
   });
 
-  it.each([
-    ['confirmed', PASSWORD],
-    ['likely', { ...PASSWORD, confidence: 'likely' }],
-  ] as const)('one instance is restarted with back-off for a %s cause, with one page', async (_, cause) => {
+  it('one instance is restarted with back-off, with one page', async () => {
     const { fault, failFor, pass, pauses, restarted, pages, ill } = await site();
-    fault.cause = cause;
-    await failFor(800);
-    expect(pauses()).toEqual([30, 60, 120, 240, 300]);
+    await failFor(480);
     expect(new Set(restarted()).size).toBe(1);
     fault.isCuredByStart = true;
-    await pass(330);
+    await pass(320);
+    expect(pauses()).toEqual([30, 60, 120, 240, 300, 0, 0]);
     expect([...ill]).toEqual([]);
-    expect(pages).toMatchObject([{ rootCause: cause }, { resolved: true }]);
+    expect(pages).toMatchObject([{ rootCause: PASSWORD }, { resolved: true }]);
   });
 
-  it('the trial is repeated for an unknown cause', async () => {
+  it.each([
+    ['a likely', { ...PASSWORD, confidence: 'likely' }],
+    ['an unknown', undefined],
+  ] as const)('the trial is repeated for %s cause', async (_, cause) => {
     const { fault, failFor, pauses } = await site();
-    fault.cause = undefined;
-    await failFor(120);
+    fault.cause = cause;
+    await failFor(110);
     expect(pauses()).toEqual([30, 60]);
   });
 
@@ -92,11 +110,13 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
     expect(pages).toMatchObject([{ rootCause: PASSWORD }]);
   });
 
-  it('another instance gets one restart every 15 minutes', async () => {
-    const { failFor, restarted } = await site();
-    await failFor(1900);
-    const [first] = restarted();
-    expect(restarted().filter((each) => each !== first).sort()).toEqual(ALL.filter((each) => each !== first));
+  it('another instance gets a restart after 15 minutes, and the first follows if that helps', async () => {
+    const { fault, failFor, pass, restarted, ill } = await site((name) => (name === 'n3' ? { group: name } : {}));
+    await failFor(890, ['n1', 'n2']);
+    expect(new Set(restarted()).size).toBe(1);
+    fault.isCuredByStart = true;
+    await pass(30);
+    expect([...ill]).toEqual([]);
   });
 
   it.each(['its settings change', 'the cause is gone'])('the trial is repeated at once when %s', async (news) => {
@@ -139,15 +159,20 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
     expect(restarted()).toHaveLength(2);
   });
 
-  it.each<Partial<Policy>>([{ state: 'volatile' }, { restart: 'never' }, { mode: 'passive' }])('there is no trial with %j', async (policy) => {
-    const { failFor, restarted, newSettings } = await site(() => policy);
-    newSettings.add('n1');
-    await failFor(200, ['n1']);
-    expect(restarted()).toEqual([]);
-  });
+  it.each<Partial<Policy>>([{ state: 'volatile' }, { restart: 'never' }, { mode: 'passive' }])(
+    'there is no trial with %j',
+    async (policy) => {
+      const { failFor, restarted, newSettings } = await site(() => policy);
+      newSettings.add('n1');
+      await failFor(40, ['n1']);
+      expect(restarted()).toEqual([]);
+    },
+  );
 
   it('a program whose declared dependency is down gets a trial only with new settings', async () => {
-    const { fault, failFor, pass, restarted, newSettings } = await site((name) => name === 'n3' ? { group: name, mode: 'observe' } : { dependsOn: ['n3'] });
+    const { fault, failFor, pass, restarted, newSettings } = await site((name) =>
+      name === 'n3' ? { group: name, restart: 'never' } : { dependsOn: ['n3'] },
+    );
     fault.cause = DOWN;
     await failFor(3, ['n3']);
     await failFor(100, ['n1']);

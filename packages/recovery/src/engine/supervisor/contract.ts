@@ -236,7 +236,7 @@ export type Question =
   /** Takes the repair lock, and asks whether the other voters can spare this one. */
   | ({ readonly kind: 'ask-voters' } & Pending<RepairOrder>)
   /** Answered after its delay. */
-  | { readonly kind: 'wait'; readonly for: 'back-off' | 'verification' | 'held-order' }
+  | { readonly kind: 'wait'; readonly for: 'back-off' | 'verification' | 'held-order' | 'trial' }
   | { readonly kind: 'wait'; readonly for: 'retry' | 'busy'; readonly run: StepRun; readonly detail: string };
 
 type InvestigationPurpose =

@@ -41,10 +41,11 @@ export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[])
   step.self.waitingStep = { wanted, incident: incident.id };
   const isByChoice = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval', 'unforeseen') !== undefined;
   if (first === undefined || isByChoice) return;
-  const heldMs = Math.abs(now - (incident.moments.detected ?? now));
+  const { outsideCause, trial } = step.view.hostView(step.state, step.memory);
+  // After a trial that has helped, it only waits for its turn.
+  const heldMs = Math.abs(now - (trial?.kind === 'helped' ? trial.at : (incident.moments.detected ?? now)));
   const isShared = reasonOf(reasons, 'outside-cause', 'trial') !== undefined;
-  const needsPerson =
-    first.kind === 'outside-cause' && step.view.hostView(step.state, step.memory).outsideCause?.goneAt === undefined;
+  const needsPerson = first.kind === 'outside-cause' && outsideCause?.goneAt === undefined;
   if (heldMs < (needsPerson ? OUTSIDE_CAUSE_MS : HELD_LONG_MS)) return;
   const turn = isShared ? WITHHELD_TURN : 'held';
   step.emit({ kind: 'page', incident, text: `not acted on: ${describeReasons(reasons)}`, turn, next: first.next });

@@ -11,6 +11,8 @@ import type { Step } from './step.js';
 
 /** A new process that has failed this long for a confirmed outside cause has shown that the restart did not help. */
 const DISPROVEN_AFTER_MS: Millis = 5000;
+/** A pause that ends before the next examination does not wait for that. */
+const FRESH_MS: Millis = 6000;
 
 interface FailedTrial {
   readonly incident: Incident;
@@ -18,9 +20,12 @@ interface FailedTrial {
   readonly dueAt: number;
 }
 
-export function examined(step: Step): void {
+/** It is called after each examination, and at the end of a pause. */
+export function review(step: Step): void {
   const trial = failedTrial(step);
   if (trial === undefined || step.awaits(({ kind }) => kind === 'hook')) return;
+  const leftMs = Math.ceil(trial.dueAt - step.now);
+  if (leftMs > 0 && leftMs <= FRESH_MS) step.send({ kind: 'wait', for: 'trial' }, ['state'], leftMs);
   if (step.open !== undefined) {
     const { outsideCause: cause } = trial.view;
     const isDisproven =
