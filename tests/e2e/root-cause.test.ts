@@ -13,7 +13,7 @@ const WEB = `require('http').createServer((_, response) => fetch(process.env.PAR
   .catch((error) => (console.error(error), (response.statusCode = 500))).then(() => response.end()))
   .listen(process.env.PORT, '127.0.0.1');`;
 
-test('a service that is down is named everywhere, and its caller is left running', { timeout: 300_000 }, async () => {
+test('a service that is down is named everywhere, and its caller gets a trial restart', { timeout: 300_000 }, async () => {
   const [port, partnerPort] = await freePorts(2);
   let calls = 0;
   const partner = createServer((_, response) => response.end(`${++calls}`)).listen(partnerPort, '127.0.0.1');
@@ -37,7 +37,7 @@ test('a service that is down is named everywhere, and its caller is left running
   stopPartner();
 
   await expect.poll(() => bench.lines('pages').length, PATIENT).toBe(1);
-  await running.said(/not acted on/);
+  await running.said(/a trial restart has not helped/);
   const page = JSON.parse(bench.lines('pages')[0]!);
   expect(page.rootCause).toMatchObject({ confidence: 'confirmed', summary: expect.stringContaining(address) });
   const { summary, nextStep } = page.rootCause;
@@ -54,20 +54,23 @@ test('a service that is down is named everywhere, and its caller is left running
   const tab = await visit(browser, logInLink(bench));
   await card(tab, 'State').getByText(summary).first().waitFor();
   await expectAccessible(tab);
-  await tab.getByRole('link', { name: /^Not restarting web-1/ }).click();
+  await tab
+    .getByRole('link', { name: /web-1 needs/ })
+    .first()
+    .click();
   await card(tab, 'Root cause').getByText(summary).first().waitFor();
   await card(tab, 'Private memory').locator('canvas').waitFor();
   await expectAccessible(tab);
 
   process.kill(bench.agent(), 'SIGKILL');
-  await running.said(/taking over incident.*not acted on/s);
+  await running.said(/taking over incident.*adopting it|taking over incident.*found running/s);
   const status = async (): Promise<string> => (await bench.command('status')).output;
   await expect.poll(status, { ...PATIENT, ...COMMAND_PACE }).toContain('unavailable: web is down');
   expect(bench.lines('pages')).toHaveLength(1);
 
   partner.listen(partnerPort, '127.0.0.1');
-  await running.said(/came back by itself/);
-  expect(bench.incidents().flatMap(({ runs }) => runs)).toEqual([]);
+  await running.said(/web-1: resolved/);
+  expect(bench.incidents().flatMap(({ runs }) => runs)).toMatchObject([{ action: 'restart', outcome: 'failed' }]);
 });
 
 test('a failed up and a failed apply name the cause', { timeout: 300_000 }, async () => {

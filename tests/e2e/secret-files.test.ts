@@ -17,7 +17,7 @@ test('git stages the project, but no secret of up or init', async () => {
   // An earlier version wrote none.
   rmSync(bench.path('.reknit/.gitignore'));
   await expectCleanStop(await bench.begin());
-  for (const words of ['init --hosts a=127.0.0.1,b=127.0.0.2,c=127.0.0.3', 'certs init --dir .', 'certs init --dir .'])
+  for (const words of ['init --hosts a=127.0.0.1,b=127.0.0.2,c=127.0.0.3', 'certs init .', 'certs init .'])
     expect(await bench.command(...words.split(' '))).toMatchObject({ code: 0 });
   git('add', '-A');
   const staged = git('ls-files').split('\n');

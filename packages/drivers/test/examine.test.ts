@@ -135,7 +135,7 @@ test('a single new error of a program that is well is shown without secrets, and
   expect(await driver.examine(SUBJECT, {})).not.toHaveProperty('newErrors');
   appendFileSync(log, 'Failed saving to /hidden/place\n');
   const examination = await driver.examine(SUBJECT, {});
-  expect(examination?.newErrors).toEqual([expect.stringMatching(/^Failed saving to \(left out\) \(once in the last /)]);
+  expect(examination?.newErrors).toEqual([expect.stringMatching(/^Failed saving to \(\$PLACE\) \(once in the last /)]);
   expect(examination?.rootCause).toBeUndefined();
 });
 

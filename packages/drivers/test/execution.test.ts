@@ -51,9 +51,9 @@ describe('an env file', () => {
       bench.write('a', `A=${value}\nB=a`);
       await bench.start(driver).ended;
       expect(bench.read('seen')).toBe(`${value} b\n`);
-      expect(driver.lastWords(SUBJECT)).toBe('(left out) b');
+      expect(driver.lastWords(SUBJECT)).toBe('($A) b');
     }
-    expect(bench.driver(declared).lastLines(SUBJECT).at(-1)).toBe('(left out) b');
+    expect(bench.driver(declared).lastLines(SUBJECT).at(-1)).toBe('($A) b');
   });
 
   it('that has changed calls for a restart, and the next agent still hides the old value', async () => {
@@ -69,7 +69,7 @@ describe('an env file', () => {
     onTestFinished(next.watch(SUBJECT, process, () => {}));
     next.noteReloaded(SUBJECT);
     expect(outdated()).toEqual([bench.path('a')]);
-    expect(next.lastWords(SUBJECT)).toBe('(left out)');
+    expect(next.lastWords(SUBJECT)).toBe('($A)');
   });
 });
 

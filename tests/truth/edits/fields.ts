@@ -33,7 +33,7 @@ export const OF_FILE: Values = {
   'fleet.remoteCommands': [false],
   pages: [
     [{ command: ['true'] }, { webhook: 'http://pager/', resolved: false, headers: { team: 'shop' } }],
-    [{ webhook: 'http://pager/', format: 'dingtalk', secret: 'signed' }],
+    [{ webhook: 'http://pager/', format: 'dingtalk', secret: 'signed', quotes: false }],
   ],
   'cluster.nodes': [1, 3, 'per-host'],
   'cluster.protocol': ['raft', 'zab'],

@@ -37,7 +37,7 @@ describe('a hook', () => {
       'after-stop': { command: ['no-such'], timeoutMs: 1 },
     };
     const driver = bench.driver({ env: { B: 'from-the-env' }, envFiles: [bench.path('.env')], hooks });
-    const detail = 'sh check (left out): exit code 3: bad (left out) | and (left out)';
+    const detail = 'sh check ($B): exit code 3: bad ($A) | and ($B)';
     expect(await driver.hook(SUBJECT, 'check', undefined)).toEqual({ ok: false, detail });
     expect(await driver.hook(SUBJECT, 'after-stop', undefined)).toEqual({
       ok: false,

@@ -271,7 +271,7 @@ describe('the process driver', () => {
       componentOf({ ...says('starting', login, '    at connect (db.js:1)', '', 'Node.js v20'), name: 'api' }),
     );
     await start(driver, 'api-1').ended;
-    const masked = 'Error: cannot log in at postgres://app:(left out)@db with the value (left out)';
+    const masked = 'Error: cannot log in at postgres://app:(left out)@db with the value ($SIGNATURE)';
     expect(driver.lastLines('api-1')).toEqual(['starting', masked, 'Node.js v20']);
     expect(driver.lastWords('api-1')).toBe(masked);
     // What the life before said is no word of this one.

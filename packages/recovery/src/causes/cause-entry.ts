@@ -13,7 +13,7 @@ export interface Finding extends Pick<RootCause, 'summary'>, Partial<Pick<RootCa
 
 export interface CauseEntry {
   readonly name: string;
-  /** A restart cures exactly the causes that lie in the process. */
+  /** A restart is known to cure only the causes that lie in the process. */
   readonly location: CauseLocation;
   /** These three are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
   readonly meaning: string;

@@ -28,7 +28,7 @@ export interface RootCause {
   readonly location: CauseLocation;
   /** Who is at fault, if not the subject: a declared component, the address of another service, or a foreign process. */
   readonly blamed?: { readonly kind: 'component' | 'address' | 'process'; readonly name: string };
-  /** Whether a restart of the subject removes the cause, at least for a while. */
+  /** Whether a restart of the subject is known to remove the cause, at least for a while. */
   readonly restartCures: boolean;
   readonly evidence: readonly CauseEvidence[];
   /** What a person should do, in the imperative. */
