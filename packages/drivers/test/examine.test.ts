@@ -232,3 +232,13 @@ test.each([
 ])('exit code 0 after %j hides a crash: %s', async (output, expected) => {
   expect((await examineExit(new DriverBench(), `echo '${output}'`))?.hidesCrash).toBe(expected);
 });
+
+test('does not take a call for hung because the agent itself has stood still', async () => {
+  const lane = new Lane();
+  const blamed = await lane.run('/', async () => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+    await new Promise((resolve) => setTimeout(resolve));
+    return lane.stuckOn ?? 'nothing';
+  });
+  expect(blamed).toBe('nothing');
+});
