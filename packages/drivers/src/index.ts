@@ -43,13 +43,14 @@ export {
   subjectsOf,
   VARIABLES,
 } from './process/component.js';
+export type { ProcessDriverOptions } from './process/driver-options.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
 export { envFileEntries, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
 export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';
 export { childrenOf } from './process/proc-table.js';
-export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
+export { ProcessDriver } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
 export { withReleases } from './process/releases.js';

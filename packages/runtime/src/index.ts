@@ -14,6 +14,7 @@ export {
   type SessionHandlers,
   UNAUTHENTICATED_FRAME_BYTES_MAX,
 } from './network.js';
+export { Pacer } from './pacer.js';
 export type { ProcessExit, Processes, ProcessIdentity, ProcessState, SpawnOptions } from './processes.js';
 export { MARKER_DESCRIPTOR } from './processes.js';
 export type { Random } from './random.js';

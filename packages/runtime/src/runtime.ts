@@ -7,6 +7,7 @@ import type { Clock } from './clock.js';
 import type { Disk } from './disk.js';
 import type { Logger } from './logger.js';
 import type { Network } from './network.js';
+import type { Pacer } from './pacer.js';
 import type { Processes } from './processes.js';
 import type { Random } from './random.js';
 
@@ -17,6 +18,8 @@ export interface Runtime {
   readonly network: Network;
   readonly processes: Processes;
   readonly log: Logger;
+  /** It is absent where work takes no time. Unlike the other parts, it may call back at once. */
+  readonly pacer?: Pick<Pacer, 'run'>;
   /**
    * Ends this process at once, without any clean-up that could still acknowledge something. It is for faults after which
    * memory cannot be trusted, such as a failed sync or a broken invariant.

@@ -2,6 +2,7 @@
 
 import { ownValue } from '@reknit/base';
 import type { Check, Hook, Policy } from '@reknit/recovery';
+import type { Runtime } from '@reknit/runtime';
 import { KINDS } from '../kinds/built-in.js';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
@@ -32,6 +33,12 @@ function buildPolicy(component: ProcessComponent, { place, instance }: ManagedIn
   // The instances are spread over the component's hosts in turn.
   const first = (place.instance - 1) % Math.max(1, hosts.length);
   return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
+}
+
+/** It shares the queue of the engine's work on that instance, so that an exit is handled before what follows from it. */
+export function inTurn({ pacer }: Runtime, managed: ManagedInstance | undefined, work: () => void): void {
+  if (pacer === undefined || managed === undefined || managed.component.replication !== undefined) work();
+  else pacer.run(managed.component.policy.group, work);
 }
 
 const checks: WeakMap<ManagedInstance['instance'], ReadonlySet<Check>> = new WeakMap();

@@ -39,11 +39,12 @@ import { Examiner } from '../examine/examiner.js';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
 import type { ProcessComponent, ProcessRollout } from './component.js';
+import type { ProcessDriverOptions } from './driver-options.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
 import { Heartbeat, heartbeatProbe, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
-import { checksOf, endpointOf, policyOf } from './instance-policy.js';
+import { checksOf, endpointOf, inTurn, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
 import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
@@ -57,20 +58,6 @@ import { Secrets } from './secrets.js';
 import { Servers } from './socket-holders.js';
 import { type Spawner, spawnInstance } from './spawn-instance.js';
 import { verifyDeclared } from './verify.js';
-
-export interface ProcessDriverOptions {
-  readonly runtime: Runtime;
-  readonly components: readonly ProcessComponent[];
-  /** Subjects that are declared no more. Those that still run are looked after until `forget`. */
-  readonly surplus?: readonly string[];
-  /** The absolute path of this agent's own directory, for the default logs and the port assignments. */
-  readonly directory: string;
-  readonly instruments: Instruments;
-  /** Without detectors the `detect` entries of the components are ignored. */
-  readonly detectors?: Detectors;
-  /** The default is the real machine. */
-  readonly platform?: ProcessPlatform;
-}
 
 type Ended = Pick<Incarnation, 'process' | 'bootId'> & { readonly code?: number | undefined };
 
@@ -479,8 +466,10 @@ export class ProcessDriver implements Driver {
   #ended(subject: string, incarnation: Ended, tell: () => void): void {
     this.#servers.delete(incarnation.process.pid);
     const stopping = this.#stopping.get(subject);
-    if (stopping !== undefined) return void stopping.then(() => this.#cleared(subject, incarnation, tell));
-    this.#cleared(subject, incarnation, tell);
+    const clear = (): void =>
+      inTurn(this.#runtime, this.#registry.bySubject.get(subject), () => this.#cleared(subject, incarnation, tell));
+    if (stopping === undefined) clear();
+    else void stopping.then(clear);
   }
 
   #cleared(subject: string, incarnation: Ended, tell: () => void): void {

@@ -37,6 +37,7 @@ export class Examiner implements Examinations {
   readonly #host: HostContext;
   readonly #send: (subject: string, input: Input) => void;
   readonly #failures: WeakMap<Supervisor, Failure> = new WeakMap();
+  readonly #awaitingTurn: WeakSet<Supervisor> = new WeakSet();
   #reviewedAt = 0;
 
   constructor(host: HostContext, send: (subject: string, input: Input) => void) {
@@ -50,7 +51,17 @@ export class Examiner implements Examinations {
     if (now - this.#reviewedAt < REVIEW_EVERY_MS) return;
     this.#reviewedAt = now;
     const { supervisors, defects } = this.#host;
-    for (const [subject, supervisor] of supervisors) defects.guard(subject, () => this.follow(supervisor));
+    for (const [subject, supervisor] of supervisors) defects.guard(subject, () => this.#followInTurn(supervisor));
+  }
+
+  #followInTurn(supervisor: Supervisor): void {
+    if (!this.#hasFailingProcess(supervisor)) return this.follow(supervisor);
+    if (this.#awaitingTurn.has(supervisor)) return;
+    this.#awaitingTurn.add(supervisor);
+    this.#host.pace(supervisor.subject, () => {
+      this.#awaitingTurn.delete(supervisor);
+      this.follow(supervisor);
+    });
   }
 
   /** A new incident is examined at once, and a lasting failure again and again. */

@@ -44,6 +44,9 @@ interface Slot {
  */
 const SYNCED_BEFORE: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['stop', 'fence', 'act', 'hook']);
 
+/** A `start` must follow the last look at once, an `evict` has a deadline, and waiting for the service costs nothing. */
+const UNPACED: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['start', 'evict', 'await-service']);
+
 export class Executor {
   readonly examiner: Examiner;
   readonly #host: HostContext;
@@ -238,10 +241,10 @@ export class Executor {
         return void relayIncident(host, this.#reporter, effect.incident);
       case 'command':
         if (!slot.supervisor.awaits(effect.id)) return;
-        if (effect.delayMs === 0) return this.#begin(slot, effect.id, effect.command);
+        if (effect.delayMs === 0) return this.#beginInTurn(slot, effect.id, effect.command);
         return void slot.cancellers.set(
           effect.id,
-          host.defects.clockOf(subject).after(effect.delayMs, () => this.#begin(slot, effect.id, effect.command)),
+          host.defects.clockOf(subject).after(effect.delayMs, () => this.#beginInTurn(slot, effect.id, effect.command)),
         );
       default:
         return unreachable(effect);
@@ -253,6 +256,13 @@ export class Executor {
     this.#isSynced = true;
   }
 
+  #beginInTurn(slot: Slot, id: number, command: Command): void {
+    if (UNPACED.has(command.kind)) return this.#begin(slot, id, command);
+    this.#host.pace(slot.supervisor.subject, () => {
+      if (!slot.isSuspended && slot.supervisor.awaits(id)) this.#begin(slot, id, command);
+    });
+  }
+
   #begin(slot: Slot, id: number, command: Command): void {
     const { supervisor } = slot;
     const answer = (result: Results[keyof Results]): void => this.#step(slot, { kind: 'answer', id, result });
@@ -261,14 +271,16 @@ export class Executor {
     if (command.kind === 'wait') return answer(undefined);
     if (command.kind === 'await-service')
       return void slot.cancellers.set(id, { cancel: this.#host.service.await(() => answer(undefined)) });
+    const stepInTurn = (input: Input): void => this.#host.pace(supervisor.subject, () => this.#step(slot, input));
     const task: Task = {
       host: this.#host,
       supervisor,
       isCancelled: () => slot.isSuspended === true || !supervisor.awaits(id),
-      progress: (check, reading) => this.#step(slot, { kind: 'progress', id, check, answer: reading }),
+      progress: (check, reading) => stepInTurn({ kind: 'progress', id, check, answer: reading }),
     };
     void carryOut(task, command).then(
-      answer,
+      // An old "not ready" would charge the wait for its turn to the program's start limit.
+      command.kind === 'identify' ? answer : (result) => stepInTurn({ kind: 'answer', id, result }),
       (error: unknown) => slot.isSuspended || this.#host.defects.note(supervisor.subject, error),
     );
   }

@@ -36,6 +36,7 @@ interface Watched {
   /** The CPU time of its main thread when it last answered. */
   effortAtLast: Effort | undefined;
   isProbing: boolean;
+  awaitsTurn: boolean;
   /** When it last reported without being asked. */
   reportedAt: number;
   unfollow?: (() => void) | undefined;
@@ -75,6 +76,7 @@ export class HealthMonitor {
       lastHeardAt: since,
       effortAtLast: this.#effort(process),
       isProbing: false,
+      awaitsTurn: false,
       reportedAt: Number.NEGATIVE_INFINITY,
       wasSuspected: false,
       accusedInARow: 0,
@@ -143,10 +145,19 @@ export class HealthMonitor {
       this.#probe(watched).catch((error: unknown) => this.#host.defects.note(watched.subject, error));
     watched.accusedInARow = this.#isAccused(watched) ? watched.accusedInARow + 1 : 0;
     if (!this.#isSilent(watched) && !this.#isIll(watched)) watched.doubt = undefined;
-    else if (this.#mayAccuse(watched)) {
-      const facts = { ...this.#factsAtHand(watched), silence: this.silence(watched.subject) };
-      this.#judge(watched.subject, watched.process, { kind: 'suspect', facts });
+    else if (!watched.awaitsTurn) {
+      watched.awaitsTurn = true;
+      this.#host.pace(watched.subject, () => this.#accuse(watched));
     }
+  }
+
+  /** While it has waited for its turn, the subject may have exited or recovered. */
+  #accuse(watched: Watched): void {
+    const { subject, process } = watched;
+    watched.awaitsTurn = false;
+    const isSuspect = this.#watched.get(subject) === watched && (this.#isSilent(watched) || this.#isIll(watched));
+    if (!isSuspect || !this.#mayAccuse(watched)) return;
+    this.#judge(subject, process, { kind: 'suspect', facts: { ...this.#factsAtHand(watched), silence: this.silence(subject) } });
   }
 
   async #probe(watched: Watched): Promise<void> {

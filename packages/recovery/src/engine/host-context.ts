@@ -4,6 +4,7 @@
 // Moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that
 // setting the clock cannot make a repair look shorter than it was.
 
+import { attempt } from '@reknit/base';
 import { FailureDetector } from '@reknit/failure-detector';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { RootCause } from '../causes/root-cause.js';
@@ -155,6 +156,14 @@ export class HostContext {
     const now = this.runtime.clock.now();
     this.detector.check(now);
     this.detector.expect(now + CHECK_EVERY_MS);
+  }
+
+  /** The work on a program waits its turn, because leases are renewed on this thread. That on a member or a database never waits. */
+  pace(subject: string, work: () => void): void {
+    const { pacer } = this.runtime;
+    const policy = pacer && this.supervisors.has(subject) ? attempt(() => this.policy(subject)) : undefined;
+    if (policy === undefined || policy.replication !== undefined || this.role(subject).servesStore) work();
+    else pacer?.run(policy.group, () => this.defects.guard(subject, work));
   }
 
   /** How far the wall clock was set forward since this agent began. */

@@ -1,4 +1,5 @@
 import type { Logger } from '../logger.js';
+import { Pacer } from '../pacer.js';
 import type { Runtime } from '../runtime.js';
 import { createNodeClock } from './clock.js';
 import { createNodeDisk } from './disk.js';
@@ -20,8 +21,10 @@ export interface NodeRuntimeOptions {
 
 /** Creates the runtime with the real clock, files and TCP. Only starting and observing other processes needs Linux. */
 export function createNodeRuntime({ log, onFatal, tls, acceptsPlain }: NodeRuntimeOptions): Runtime {
+  const clock = createNodeClock();
   return {
-    clock: createNodeClock(),
+    clock,
+    pacer: new Pacer(clock),
     random: createNodeRandom(),
     disk: createNodeDisk(),
     network: createNodeNetwork({ tls, acceptsPlain, log }),
