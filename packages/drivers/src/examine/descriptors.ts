@@ -1,5 +1,6 @@
 // What processes have open: files, TCP sockets and file locks. Reading a link in /proc does not touch the file behind it.
 import { createReadStream, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
 import { canonicalAddress, type OtherProcess } from '@reknit/recovery/causes';
@@ -73,7 +74,7 @@ export function readSockets(): Promise<readonly TcpSocket[]> {
 }
 
 async function readTable(name: string): Promise<readonly TcpSocket[]> {
-  const chunks = await createReadStream(`/proc/net/${name}`, { encoding: 'latin1', end: TABLE_BYTES_MAX })
+  const chunks = await createReadStream(`/proc/self/net/${name}`, { encoding: 'latin1', end: TABLE_BYTES_MAX })
     .toArray()
     .catch(() => []);
   return chunks
@@ -126,18 +127,26 @@ export interface FileLock {
   readonly isAwaited: boolean;
 }
 
-export const readLocks = (): readonly FileLock[] =>
-  [...readText('/proc/locks').matchAll(/^\d+: +(-> )?\w+ +\w+ +\w+ +(-?\d+) \w+:(\w+):(\d+)/gm)].map(
-    ([, arrow, pid, minor, inode]) => ({
-      pid: Number(pid),
-      minorDevice: Number.parseInt(minor!, 16),
-      inode: Number(inode),
-      isAwaited: arrow !== undefined,
-    }),
-  );
-
 /** The table has each path as its process spelled it, perhaps relative or through a link, so only the names are compared. */
 export const isBound = (socketName: string): boolean =>
-  readText('/proc/net/unix')
+  readText('/proc/self/net/unix')
     .split('\n')
     .some((line) => line.endsWith(`/${socketName}`) || line.endsWith(` ${socketName}`));
+
+let readingLocks: Promise<string> | undefined;
+
+/** The kernel makes each reader of this table wait for all processors, so one read on another thread serves all who ask meanwhile. */
+export function readLocks(): Promise<readonly FileLock[]> {
+  readingLocks ??= readFile('/proc/locks', 'latin1')
+    .catch(() => '')
+    .finally(() => (readingLocks = undefined));
+  return readingLocks.then(locksIn);
+}
+
+const locksIn = (table: string): readonly FileLock[] =>
+  [...table.matchAll(/^\d+: +(-> )?\w+ +\w+ +\w+ +(-?\d+) \w+:(\w+):(\d+)/gm)].map(([, arrow, pid, minor, inode]) => ({
+    pid: Number(pid),
+    minorDevice: Number.parseInt(minor!, 16),
+    inode: Number(inode),
+    isAwaited: arrow !== undefined,
+  }));

@@ -68,7 +68,7 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
     : new Map<string, number>();
   const opened = lockFiles.size > 0 || errors.some((error) => says(error, /locked/)) ? scope.habits.written.slice(-4) : [];
   const named = [...new Set(errors.flatMap(pathsIn))].slice(0, PATHS_MAX);
-  const locks = named.length + lockFiles.size + opened.length === 0 ? [] : readLocks();
+  const locks = named.length + lockFiles.size + opened.length === 0 ? [] : await readLocks();
   const ownPaths = scope.habits.ownPaths(scope.view);
   const { cwd } = scope.view.managed.instance;
   const facts: PathFacts[] = [];

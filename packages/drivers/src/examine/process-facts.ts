@@ -98,8 +98,8 @@ function descriptorUsage(pids: readonly number[], descriptors: readonly Descript
   return nearest && { ...nearest, commonest: [...counts].sort((a, b) => b[1] - a[1])[0]?.[0] ?? 'unknown' };
 }
 
-function awaitedLockOf(pids: readonly number[], descriptors: readonly Descriptor[]): ProcessFacts['awaitedLock'] {
-  const locks = readLocks();
+async function awaitedLockOf(pids: readonly number[], descriptors: readonly Descriptor[]): Promise<ProcessFacts['awaitedLock']> {
+  const locks = await readLocks();
   const at = locks.findIndex(({ pid, isAwaited }) => isAwaited && pids.includes(pid));
   // Waiters are listed after the holder.
   const held = locks.slice(0, Math.max(0, at)).findLast(({ isAwaited }) => !isAwaited);
@@ -126,7 +126,7 @@ export async function collectProcess(
     memory: memoryOf(pids[0]!),
     tasks: tasksOf(pids),
     waits: lasting,
-    awaitedLock: awaitedLockOf(pids, descriptors),
+    awaitedLock: await awaitedLockOf(pids, descriptors),
     ...load,
   };
 }

@@ -43,6 +43,7 @@ export class InstanceCommands {
   }
 
   hooks(managed: ManagedInstance): readonly Hook[] {
+    if (managed.component.hooks === undefined && newest(managed).hooks === undefined) return [];
     return HOOKS.filter((hook) => (hook === 'after-stop' ? managed.component : newest(managed)).hooks?.[hook] !== undefined);
   }
 

@@ -39,6 +39,10 @@ export class PeerViews {
     return this.#heard.size === 0;
   }
 
+  hasReported(subject: string): boolean {
+    return this.#heard.has(subject);
+  }
+
   note(subject: string, vitals: Vitals): void {
     const at = this.#clock.now();
     const before = this.#heard.get(subject);

@@ -1,6 +1,7 @@
 // Gathers the facts beyond a subject's own process: the agent's other subjects, the members' reports on each other, and
 // earlier repairs. Unknown facts are left out.
 import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../detect/facts.js';
+import { sampleNeighbours } from '../detect/sample-neighbours.js';
 import { alarmedAt, type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
 import { illDependencies } from './dependencies.js';
@@ -21,12 +22,13 @@ export const isBlank = ({ quorum, claims, lag, locks }: ReturnType<typeof cluste
 
 export function contextFactsOf(host: HostContext, subject: string, servesSince: number | undefined): Partial<ContextFacts> {
   const kin = host.kin();
+  const onset = onsetOf(host, subject);
   return {
     servesSince,
-    onset: onsetOf(host, subject),
+    onset,
     reach: host.peerViews.reach(groupOf(host, subject)),
     peers: peersOf(host, subject),
-    neighbours: neighboursOf(host, subject),
+    neighbours: sampleNeighbours(neighboursOf(host, subject), onset ?? host.stamp()),
     recentIncidents: recentOf(host, subject),
     fleet: { total: kin.length, unwell: kin.filter(({ isWell, subject: name }) => !isWell || name === subject).length },
     ...host.driver.surroundings(subject),

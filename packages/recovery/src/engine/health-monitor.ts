@@ -212,7 +212,7 @@ export class HealthMonitor {
   /** Both ends of the link have said so for a while, though no member is silent and nobody is accused by a majority. */
   #hasBadLink(subject: string): boolean {
     const host = this.#host;
-    return !host.peerViews.isEmpty && badLinkOf(host.peerViews.reach(groupOf(host, subject)), subject) !== undefined;
+    return host.peerViews.hasReported(subject) && badLinkOf(host.peerViews.reach(groupOf(host, subject)), subject) !== undefined;
   }
 
   /**

@@ -16,6 +16,8 @@ let closing: NodeJS.Timeout | undefined;
 /** Returns undefined if there is no such process. */
 export function readStatLine(pid: number): string | undefined {
   const known = files.get(pid);
+  // An exception costs many times as much, and hundreds of processes may have ended at once.
+  if (known === undefined && !fs.existsSync(`/proc/${pid}`)) return undefined;
   let file = known;
   try {
     file ??= fs.openSync(`/proc/${pid}/stat`, 'r');
