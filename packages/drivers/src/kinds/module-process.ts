@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
 import type { Timer } from '@reknit/runtime';
+import { nodeProgram } from '@reknit/runtime/node';
 import { answerTimeout } from '../answer-timeout.js';
 import { killGroup } from '../probes/ask-command.js';
 import { type CallRequest, type DescribeRequest, type Description, oneLine, type Refusal, skipped } from './run-kind.js';
@@ -31,14 +32,14 @@ export function resolveModule(specifier: string, directory: string): string | un
     if (Object(error).code !== 'ERR_PACKAGE_PATH_NOT_EXPORTED') return undefined;
     // A package may export only for `import`, and Node.js 20 takes conditions only as a flag.
     const args = ['--conditions=import', '--print', 'require.resolve(process.argv[1])', '--', specifier];
-    const { status, stdout } = spawnSync(process.execPath, args, { cwd: directory, encoding: 'utf8' });
+    const { status, stdout } = spawnSync(nodeProgram(), args, { cwd: directory, encoding: 'utf8' });
     return status === 0 ? stdout.trimEnd() : undefined;
   }
 }
 
 /** @throws if the module cannot be loaded, is malformed, throws or hangs */
 export function describeModule(path: string, request: DescribeRequest): Description | Refusal {
-  const { output, error, status, signal } = spawnSync(process.execPath, [fileURLToPath(MAIN), path], {
+  const { output, error, status, signal } = spawnSync(nodeProgram(), [fileURLToPath(MAIN), path], {
     input: JSON.stringify(request),
     stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
     encoding: 'utf8',
@@ -84,7 +85,7 @@ export class ModuleProcess {
 
   #start(): Running {
     // It leads a process group, so that the commands that the module runs are killed with it.
-    const child = spawn(process.execPath, [fileURLToPath(MAIN), this.#path], {
+    const child = spawn(nodeProgram(), [fileURLToPath(MAIN), this.#path], {
       detached: true,
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     });

@@ -12,7 +12,7 @@ export function listenersOn(port: number, address: string = ''): readonly string
   // The table shows an address as a number in the machine's byte order.
   const own = octets && new Uint32Array(Uint8Array.from(octets).buffer)[0];
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  const [v4 = [], v6 = []] = ['/proc/net/tcp', '/proc/net/tcp6'].map((table) => attempt(() => listeningRows(table)));
+  const [v4 = [], v6 = []] = ['/proc/self/net/tcp', '/proc/self/net/tcp6'].map((table) => attempt(() => listeningRows(table)));
   const isAtAddress = (fields: readonly string[]): boolean =>
     own === undefined || [0, own].includes(Number.parseInt(fields[1]!, 16));
   return [...v4.filter(isAtAddress), ...v6].flatMap((fields) => (fields[1]?.endsWith(suffix) ? (fields[9] ?? []) : []));

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { isHiddenProcess } from '@reknit/runtime/node';
 
 export interface ProcessEntry extends ProcessIdentity {
   readonly parent: number;
@@ -23,7 +24,12 @@ export function entryOf(pid: number): ProcessEntry | undefined {
   return { pid, parent: field(4), group: field(5), session: field(6), startTime: field(22), cpuTicks };
 }
 
-export const isLiving = ({ pid, startTime }: ProcessIdentity): boolean => entryOf(pid)?.startTime === startTime;
+export const isLiving = (process: ProcessIdentity): boolean =>
+  entryOf(process.pid)?.startTime === process.startTime || isHidden(process);
+
+/** It lives, but a restricted /proc does not show it. */
+export const isHidden = (process: ProcessIdentity): boolean =>
+  isHiddenProcess(process) && readProcFile(process.pid, 'stat') === '';
 
 const SIGKILL_BIT: number = 1 << 8;
 

@@ -6,7 +6,7 @@ import { MARKER_DESCRIPTOR, type ProcessIdentity } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { pidsIn } from './cgroups.js';
 import type { Limits } from './component.js';
-import { entryOf, environmentOf, listPids, type ProcessEntry, readLink } from './proc-table.js';
+import { entryOf, environmentOf, isHidden, listPids, type ProcessEntry, readLink } from './proc-table.js';
 
 export interface Tree {
   /** `NAME=value` in the environment of its processes; it names the instance and the agent's directory. */
@@ -46,7 +46,10 @@ export function findTreeProcesses(tree: Tree, leader: 'just seen' | 'unknown'): 
 const LOOKS_MAX = 3;
 
 function treeProcessesAmong(pids: readonly number[], tree: Tree, leader: 'just seen' | 'unknown'): readonly ProcessEntry[] {
-  const all = pids.flatMap((pid) => entryOf(pid) ?? []);
+  const hidden = [tree.leader, ...tree.seen]
+    .filter(isHidden)
+    .map((each) => ({ parent: 0, group: 0, session: 0, cpuTicks: 0, ...each }));
+  const all = [...pids.flatMap((pid) => entryOf(pid) ?? []), ...hidden];
   const candidates = all.filter(({ pid, startTime }) => startTime >= tree.leader.startTime && pid !== process.pid);
   const living = new Set(all.map(({ pid }) => pid));
   const contained = new Set(tree.cgroup === undefined ? [] : pidsIn(tree.cgroup));

@@ -2,9 +2,12 @@
 //
 // A record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
 
+import { statSync } from 'node:fs';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
+import { noteProcessOfThisBoot } from '@reknit/runtime/node';
 import { ownerMark } from './owner-variables.js';
 import { listDirectory, machineBoot } from './proc-table.js';
 import { keep, readStateFile } from './state-file.js';
@@ -18,10 +21,15 @@ export function readTrees(disk: Disk, directory: string): Map<string, Tree> {
   for (const name of listDirectory(directory).filter((each) => each.endsWith(SUFFIX))) {
     const subject = name.slice(0, -SUFFIX.length);
     const record = readStateFile(disk, join(directory, name));
-    if (isTreeOf(ownerMark(subject, directory), record)) trees.set(subject, record);
+    if (!isTreeOf(ownerMark(subject, directory), record)) continue;
+    trees.set(subject, record);
+    if (machineBoot() !== '' || isWrittenSinceBoot(join(directory, name))) noteProcessOfThisBoot(record.leader);
   }
   return trees;
 }
+
+/** A restricted /proc may hide the id of the boot. */
+const isWrittenSinceBoot = (path: string): boolean => (attempt(() => statSync(path).mtimeMs) ?? 0) > Date.now() - uptime() * 1000;
 
 /** Errors are ignored, because a full disk must not prevent a start. */
 export function writeTree(disk: Disk, directory: string, subject: string, tree: Tree | undefined): void {

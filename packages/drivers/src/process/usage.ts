@@ -1,4 +1,5 @@
 // Measures what the processes of an instance use, from /proc.
+import { uptime } from 'node:os';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { entryOf, isLiving, listPids, type ProcessEntry, readText } from './proc-table.js';
 
@@ -16,7 +17,7 @@ const TICK_MS = 10;
 /** Covers each process with its session and its descendants. The result has no entry for a process that has ended. */
 export function usageByPid(leaders: readonly ProcessIdentity[]): ReadonlyMap<number, Usage> {
   const all = leaders.length === 0 ? [] : listPids().flatMap((pid) => entryOf(pid) ?? []);
-  const sinceBootMs = Number.parseFloat(readText('/proc/uptime')) * 1000;
+  const sinceBootMs = uptime() * 1000;
   const usageOf = ({ pid, startTime }: ProcessIdentity): Usage => {
     const tree = treeOf(pid, all);
     return {

@@ -1,8 +1,10 @@
 export { createNodeClock } from './clock.js';
 export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
+export { isHiddenProcess, noteProcessOfThisBoot } from './hidden-processes.js';
 export { borrowLock, lockWarning } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
+export { nodePath, nodeProgram } from './own-node.js';
 export { createNodeProcesses, supervisionObstacle } from './processes.js';
 export { createNodeRandom } from './random.js';
 export { type ReplaceNodeFileOptions, replaceNodeFile } from './replace-file.js';

@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, uptime } from 'node:os';
 import { join } from 'node:path';
 import {
   MARKER_DESCRIPTOR,
@@ -14,6 +14,8 @@ import {
   type ProcessState,
   type SpawnOptions,
 } from '../processes.js';
+import { isHiddenProcess, noteProcessOfThisBoot } from './hidden-processes.js';
+import { nodePath, nodeProgram } from './own-node.js';
 import { readProcessStatus, toProcessState } from './process-status.js';
 
 /** The exit of a process that is not a child is polled for. With many of them the pause grows, so that an idle agent stays cheap. */
@@ -45,7 +47,8 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
   const input = options.input === undefined ? 'ignore' : openInput(options.input, options.ids);
   try {
     if (options.ids !== undefined) giveLog(output, options.logFile, options.ids);
-    const child = spawn(options.command, options.args, {
+    const child = spawn(options.command === nodePath() ? nodeProgram() : options.command, options.args, {
+      argv0: options.command,
       detached: true,
       ...options.ids,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
@@ -117,10 +120,11 @@ function openMarker(path: string): number | undefined {
 function observe(child: ChildProcess, command: string, onExit: (exit: ProcessExit) => void): ProcessIdentity {
   // The missing pid below reports the same failure. Without a listener this event would end our process.
   child.on('error', () => {});
-  // Until its exit is reported, a child that ended stands in /proc as a zombie: it always has an identity here.
-  const identity = child.pid === undefined ? undefined : identify(child.pid);
+  // Until its exit is reported, a child that ended stands in /proc as a zombie, unless it is hidden.
+  const identity = child.pid === undefined ? undefined : (identify(child.pid) ?? identifyHiddenChild(child.pid));
   if (identity === undefined) throw new Error(`cannot start "${command}": not found, not executable, or no process left`);
   child.on('exit', (code, signalName) => {
+    estimatedStarts.delete(identity.pid);
     // The signal that ended the child may be pending here too. Between two immediates the event loop reads its signals once more.
     setImmediate(() => setImmediate(onExit, { code: code ?? undefined, signal: signalName ?? undefined }));
   });
@@ -130,12 +134,32 @@ function observe(child: ChildProcess, command: string, onExit: (exit: ProcessExi
 
 function identify(pid: number): ProcessIdentity | undefined {
   const status = readProcessStatus(pid);
-  return status === undefined ? undefined : { pid, startTime: status.startTime };
+  const identity = status && { pid, startTime: status.startTime };
+  if (identity !== undefined) noteProcessOfThisBoot(identity);
+  return identity;
+}
+
+/** The children that were hidden at their start. Each keeps its estimate until its exit notice, even if it comes into view. */
+const estimatedStarts: Map<number, number> = new Map();
+
+function identifyHiddenChild(pid: number): ProcessIdentity {
+  // It is a second early, so that none of its descendants seems to be older.
+  const identity = { pid, startTime: Math.max(1, Math.floor((uptime() - 1) * 100)) };
+  estimatedStarts.set(pid, identity.startTime);
+  noteProcessOfThisBoot(identity);
+  return identity;
+}
+
+function readState(identity: ProcessIdentity): ProcessState {
+  const status = readProcessStatus(identity.pid);
+  if (status === undefined) return isHiddenProcess(identity) ? 'running' : 'gone';
+  if ((estimatedStarts.get(identity.pid) ?? status.startTime) !== identity.startTime) return 'gone';
+  noteProcessOfThisBoot(identity);
+  return toProcessState(status);
 }
 
 function state(identity: ProcessIdentity): ProcessState {
-  const status = readProcessStatus(identity.pid);
-  const found = status === undefined || status.startTime !== identity.startTime ? 'gone' : toProcessState(status);
+  const found = readState(identity);
   tellWatches(identity, found);
   return found;
 }

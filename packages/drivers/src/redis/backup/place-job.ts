@@ -5,6 +5,7 @@ import { BackupError, type BackupFault, type Dump, type DumpLabel, type DumpList
 import type { Millis } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
 import type { Call } from '@reknit/recovery';
+import { nodeProgram } from '@reknit/runtime/node';
 import type { SnapshotSource } from './snapshot-stream.js';
 
 type Owner = Pick<DumpLabel, 'origin' | 'generation'>;
@@ -46,6 +47,7 @@ export function runOnPlace(job: PlaceJob, { signal, onProgress }: Call): Promise
   if (signal.aborted) return Promise.reject(cancelled);
   return new Promise((resolve, reject) => {
     const child = fork(fileURLToPath(new URL('place-program.js', import.meta.url)), [task.kind], {
+      execPath: nodeProgram(),
       execArgv: [],
       env: { ...process.env, ...(settings.caFile && { NODE_EXTRA_CA_CERTS: settings.caFile }) },
       stdio: ['ignore', task.kind === 'fetch' ? task.output : 'ignore', 'ignore', 'ipc'],

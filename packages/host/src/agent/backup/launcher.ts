@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createRedactor, type Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
+import { nodeProgram } from '@reknit/runtime/node';
 import type { AgentConfig } from '../agent-config.js';
 import { agentDirectory } from '../agent-files.js';
 import { clientFiles } from '../agent-tls.js';
@@ -45,7 +46,11 @@ function startWorker(job: Job, events: WorkerEvents, { clock, cleared }: { clock
   const exited = new Promise<string>((resolve) => {
     const program = fileURLToPath(new URL('../../backup/backup-program.js', import.meta.url));
     // The argument only lets an operator tell the processes apart.
-    const child = fork(program, [job.scratchDirectory], { execArgv: [], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+    const child = fork(program, [job.scratchDirectory], {
+      execPath: nodeProgram(),
+      execArgv: [],
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    });
     let output = '';
     signal = (name) => void child.kill(name);
     child.on('error', (error) => resolve(`with ${error.message}`));
