@@ -6,6 +6,7 @@ const DEFAULTS: DriverAbilities = {
   observed: () => undefined,
   whyNotStartable: () => undefined,
   whyNotReady: () => undefined,
+  whyImpaired: () => undefined,
   whyUnchecked: () => undefined,
   exitMark: () => undefined,
   lastWords: () => undefined,

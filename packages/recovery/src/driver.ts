@@ -85,6 +85,8 @@ export interface Inspects {
   whyNotReady(subject: string): string | undefined;
   /** Returns why its probe proves nothing at present, although it has not failed. */
   whyUnchecked(subject: string): string | undefined;
+  /** Returns what is wrong with a process that serves, and that no repair may touch for it. */
+  whyImpaired(subject: string): string | undefined;
   /** Returns the mark that the last boot left if it exited by itself. */
   exitMark(subject: string): ExitMark | undefined;
   /** Returns the most informative of its last log lines, shortened. */

@@ -32,7 +32,7 @@ export const limits = omitEmpty(
   map('a map such as { memory: 512MB, cpu: 0.5, files: 4096 }', {
     memory: field(
       size('a size of 4MB or more, such as 512MB', MEMORY_BYTES_MIN),
-      'Beyond this size the kernel kills the instance.',
+      'Beyond this size the kernel kills the instance. Without a cgroup the agent restarts it.',
       {
         as: 'memoryBytes',
       },

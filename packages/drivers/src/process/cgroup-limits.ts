@@ -31,7 +31,7 @@ export function findController(controller: Controller): { readonly version: Cgro
 }
 
 export const notEnforced = (controller: Controller, obstacle: string): string =>
-  `limits.${controller} is not enforced: ${obstacle}`;
+  `limits.${controller} is not enforced${controller === 'memory' ? ' by the kernel, so the agent polls it' : ''}: ${obstacle}`;
 
 /**
  * Lets the children of a version 2 cgroup use the controller. Except in the root, the kernel demands that the cgroup has no process
@@ -72,6 +72,10 @@ export function writeLimit(
     attempt(() => write('memory.memsw.limit_in_bytes', memoryBytes));
   }
 }
+
+/** No limit reads `max` in version 2, and nearly 2^63 in version 1. */
+export const hasMemoryLimit = (cgroup: string): boolean =>
+  ['memory.max', 'memory.limit_in_bytes'].some((file) => Number.isSafeInteger(Number.parseInt(readText(join(cgroup, file)), 10)));
 
 export const hadOomKill = (cgroup: string): boolean =>
   ['memory.events', 'memory.oom_control'].some((file) => /^oom_kill [1-9]/m.test(readText(join(cgroup, file))));

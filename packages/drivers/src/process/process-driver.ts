@@ -51,6 +51,7 @@ import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
 import { shownLines, tellingLine } from './last-output.js';
 import { Logs } from './logs.js';
 import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
+import { MemoryLimits } from './memory-limits.js';
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { noteRollBackTarget } from './roll-back-target.js';
@@ -78,6 +79,7 @@ export class ProcessDriver implements Driver {
   readonly #commands: InstanceCommands;
   readonly #secrets: Secrets = new Secrets();
   readonly #logs: Logs;
+  readonly #memory: MemoryLimits;
   /** The listening processes, keyed by the pid of an incarnation that has been ready. */
   readonly #servers: Map<number, Servers> = new Map();
   /** Subjects that were asked to end, and have not all ended yet. */
@@ -112,6 +114,7 @@ export class ProcessDriver implements Driver {
     const processOf = (subject: string): ProcessIdentity | undefined => this.leaderOf(subject);
     this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf, instruments });
     this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf });
+    this.#memory = new MemoryLimits({ runtime, directory, trees, bySubject, processOf });
     this.#spawner = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets: this.#secrets };
     if (this.#platform.hasProc) this.examiner = new Examiner({ ...this.#spawner, instruments, bySubject, processOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
@@ -196,6 +199,7 @@ export class ProcessDriver implements Driver {
       this.#ended(subject, { process, bootId: token, code: exit.code }, () => onEnd(this.#endOf(subject, process, exit))),
     );
     this.examiner?.noteProcess(subject);
+    this.#memory.noteProcess(managed);
     this.#incarnations.begin(subject, { process, bootId: token, way });
     this.#registry.noteStarted(managed, process, files);
     this.#heartbeat.forget(subject);
@@ -209,6 +213,7 @@ export class ProcessDriver implements Driver {
     if (managed.started?.process.pid !== process.pid) this.#registry.noteStarted(managed, process);
     if (managed.component.observe === undefined) this.#host.trees?.adopt(subject, process, incarnation.bootId);
     this.examiner?.noteProcess(subject);
+    this.#memory.noteProcess(managed);
     return this.#runtime.processes.watch(process, () =>
       this.#ended(subject, incarnation, () => onEnd(this.#endOf(subject, process, undefined))),
     );
@@ -394,12 +399,17 @@ export class ProcessDriver implements Driver {
 
   /** Returns the newest signal of each of its detectors. */
   signals(subject: string): readonly Signal[] {
-    return this.#detectors?.signals(subject) ?? [];
+    return [...(this.#detectors?.signals(subject) ?? []), ...this.#memory.signals(subject)];
+  }
+
+  whyImpaired(subject: string): string | undefined {
+    return this.#memory.describeSpared(subject);
   }
 
   /** Releases everything and leaves the processes running. */
   end(): void {
     this.examiner?.end();
+    this.#memory.end();
     this.#logs.end();
     this.#commands.end();
     this.#host.trees?.end();

@@ -6,9 +6,10 @@
 import { basename, join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer, untilMultiple } from '@reknit/runtime';
+import { noteProcessOfThisBoot } from '@reknit/runtime/node';
 import { goneWithin } from '../gone-within.js';
-import { hadOomKill } from './cgroup-limits.js';
-import { cgroupOf, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
+import { hadOomKill, hasMemoryLimit } from './cgroup-limits.js';
+import { cgroupOf, pidsIn, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
 import type { Limits, StopSignal } from './component.js';
 import { InstanceCgroups } from './instance-cgroups.js';
 import { ownerMark } from './owner-variables.js';
@@ -77,6 +78,20 @@ export class ProcessTrees {
     if (tree !== undefined) return cgroupsOf(tree).some(hadOomKill);
     const killed = this.#oomKilled.get(subject);
     return killed?.pid === leader.pid && killed.startTime === leader.startTime;
+  }
+
+  /** Whether the kernel limits the memory of its present incarnation. Undefined if there is none. */
+  hasMemoryLimit(subject: string): boolean | undefined {
+    const tree = this.#trees.get(subject);
+    return tree && cgroupsOf(tree).some(hasMemoryLimit);
+  }
+
+  /** Unlike `processesOf` it does not search /proc, so it may lack a process that is under a second old. */
+  trackedPids(subject: string): readonly number[] {
+    const tree = this.#trees.get(subject);
+    if (tree === undefined) return [];
+    const contained = tree.cgroup === undefined ? [] : pidsIn(tree.cgroup);
+    return [...new Set([...[tree.leader, ...tree.seen].filter(isLiving).map(({ pid }) => pid), ...contained])];
   }
 
   /** Tracks an incarnation that an earlier agent started. */
@@ -172,6 +187,8 @@ export class ProcessTrees {
   #remember(subject: string, tree: Tree, entries: readonly ProcessIdentity[]): void {
     const before = new Map(tree.seen.map(({ pid, startTime }) => [pid, startTime]));
     const seen = entries.filter(({ pid }) => pid !== tree.leader.pid).map(({ pid, startTime }) => ({ pid, startTime }));
+    // The census notices the end of each before its pid can be given out again.
+    if (tree.cgroup === undefined) seen.forEach(noteProcessOfThisBoot);
     if (seen.some(({ pid, startTime }) => before.get(pid) !== startTime)) this.#write(subject, { ...tree, seen });
   }
 

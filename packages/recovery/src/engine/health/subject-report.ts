@@ -151,7 +151,7 @@ function whyLeftRunning({ supervisor, view }: SubjectSources): string {
 }
 
 const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string | undefined =>
-  driver.whyUnchecked(subject) ?? upstreams?.whyNotAdmitted(subject);
+  driver.whyUnchecked(subject) ?? upstreams?.whyNotAdmitted(subject) ?? driver.whyImpaired(subject);
 
 /** Full shards do not make the store as a whole refuse writes. The condition of their keyspace says what does. */
 function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources): Finding | undefined {
