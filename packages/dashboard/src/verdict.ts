@@ -17,6 +17,7 @@ const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
   component: 'Component {name}',
   keyspace: 'Keyspace {name}',
   certificates: 'TLS on {name}',
+  agent: 'The agent on {name}',
   proxy: 'The proxy on {name}',
   revision: 'The revision of the fleet',
 };

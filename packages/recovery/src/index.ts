@@ -151,11 +151,13 @@ export {
   noticesAmong,
   nounOf,
   problemsAmong,
+  warningsAmong,
 } from './health/condition.js';
 export { deriveConditions, localEvidence } from './health/derive.js';
 export {
   ACTIVITIES,
   type Activity,
+  type AgentReport,
   type Alarm,
   type BackupEvidence,
   type CertificateEvidence,

@@ -19,6 +19,7 @@ import {
   readLastUp,
   SupervisedCluster,
   secretPath,
+  warningsOfAgent,
   warningsOfEtcd,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
@@ -98,7 +99,7 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
     });
     if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
     const hasKeyspaces = isReady.then(() => createKeyspaces(dataDir, declaredKeyspaces, tell));
-    const isStarted = hasKeyspaces.then(() => warnOfEtcd(dataDir, show, tell));
+    const isStarted = hasKeyspaces.then(() => warnAfterStart(dataDir, show, tell));
     // A host that has learnt of its removal is about to stop, and is never ready.
     const first = await Promise.race([isStarted.then(() => removalIn(dataDir) && stop.ended), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
@@ -143,8 +144,9 @@ function firstNotes({ hint }: Foreground, secretFile: string): readonly string[]
   );
 }
 
-/** In the foreground an incident says so, but `up -d` has returned by then. */
-async function warnOfEtcd(dataDir: string, { isDetached }: Foreground, tell: (text: string) => void): Promise<undefined> {
+/** In the foreground an incident tells of a failing etcd, but `up -d` has returned by then. */
+async function warnAfterStart(dataDir: string, { isDetached }: Foreground, tell: (text: string) => void): Promise<undefined> {
+  for (const text of await warningsOfAgent(dataDir)) tell(text);
   if (isDetached === true) for (const text of await warningsOfEtcd(dataDir)) tell(text);
 }
 

@@ -8,6 +8,7 @@ import {
   noticesAmong,
   nounOf,
   problemsAmong,
+  warningsAmong,
 } from '@reknit/recovery';
 import { evidenceRows, labelledLines, lossLines, noticeLines } from './causes.js';
 import type { Paint } from './terminal.js';
@@ -18,6 +19,7 @@ export function conditionLines(paint: Paint, health: Health, conditions: readonl
   const lines = [
     ...problems.flatMap((condition) => linesOf(paint, condition, problems)),
     ...noticesAmong(conditions).flatMap((notice) => noticeLines(paint, notice)),
+    ...warningsAmong(conditions).map((text) => `  ${paint.yellow('warning'.padEnd(STATE_WIDTH))}  ${text}`),
   ];
   return [`  ${colour(`${health}: ${summaryOf(health, conditions, problems)}`)}`, ...(lines.length === 0 ? [] : ['', ...lines])];
 }

@@ -103,6 +103,7 @@ export const CHINESE = {
   'Member {name}': '成员 {name}',
   'Component {name}': '组件 {name}',
   'Keyspace {name}': '键空间 {name}',
+  'The agent on {name}': '{name} 上的 Reknit 代理',
   'The proxy on {name}': '{name} 上的代理',
   'The revision of the fleet': '各主机的部署版本',
   'TLS on {name}': '{name} 的 TLS',

@@ -1,13 +1,15 @@
 // The process of `reknit agent --config FILE`.
 import { fstatSync, readFileSync, writeSync } from 'node:fs';
-import { messageOf, printable, printableJson } from '@reknit/base';
+import { attempt, messageOf, printable, printableJson } from '@reknit/base';
+import type { Problem } from '@reknit/recovery';
 import type { Logger } from '@reknit/runtime';
-import { createNodeRuntime, supervisionObstacle } from '@reknit/runtime/node';
+import { createNodeRuntime, nodePath, supervisionObstacle } from '@reknit/runtime/node';
 import { takeSystemd } from '../systemd.js';
 import { parseAgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import type { LoadDashboard } from './dashboard/listener.js';
-import { startKeeper, takeKeeperRequest } from './keeper.js';
+import { Installation } from './guards/installation.js';
+import { type Keeper, startKeeper, takeKeeperRequest } from './keeper.js';
 import { runAgent } from './run-agent.js';
 import { startWatchdog } from './watchdog.js';
 
@@ -24,7 +26,7 @@ export async function runAgentCommand(
   { json = false, loadDashboard }: AgentCommandOptions = {},
 ): Promise<number> {
   let endWatchdog = (): void => undefined;
-  let dismissKeeper = (): void => undefined;
+  let keeper: Keeper | undefined;
   let isSignalled = false;
   // Only `reknit up` speaks to systemd. A program that inherited its socket could declare the whole service stopped.
   takeSystemd(process.env);
@@ -35,14 +37,25 @@ export async function runAgentCommand(
     const config = parseAgentConfig(readConfig(configFile));
     const runtime = createNodeRuntime({ log: stderrLogger() });
     const { dataDir } = config;
+    process.execPath = nodePath();
     const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const onLocked = (): void => {
       endWatchdog = startWatchdog({ runtime, dataDir, command, environment: process.env, inherited });
     };
-    const agent = await runAgent(config, runtime, undefined, onLocked, configFile, loadDashboard);
+    const installation = attempt(() => new Installation(process.argv[1] ?? ''));
+    const check = (): readonly Problem[] => [...(installation?.check() ?? []), ...(keeper?.problems() ?? [])];
+    const agent = await runAgent(
+      config,
+      runtime,
+      undefined,
+      onLocked,
+      configFile,
+      loadDashboard && afterCheck(check, loadDashboard),
+      check,
+    );
     if (inherited !== undefined) {
       const commands = { start: command, stop: [...process.argv.slice(0, 2), 'down', '--on-signal', '--data', dataDir] };
-      dismissKeeper = startKeeper({ runtime, dataDir, commands, environment: { ...process.env, ...inherited } });
+      keeper = startKeeper({ runtime, dataDir, commands, environment: { ...process.env, ...inherited } });
     }
     for (const signal of ['SIGTERM', 'SIGINT'] as const)
       process.on(signal, () => {
@@ -56,7 +69,7 @@ export async function runAgentCommand(
     writeLine(STDOUT, json ? printableJson(ready) : `agent ready: ${what}, pid ${process.pid}`);
     await agent.ended;
     // Everything has stopped, and a full disk may have had no room for the mark of that.
-    if (!isSignalled) dismissKeeper();
+    if (!isSignalled || keeper?.wasKilled() === true) keeper?.dismiss();
     return 0;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
@@ -68,6 +81,14 @@ export async function runAgentCommand(
     if (!isSignalled) endWatchdog();
   }
 }
+
+/** The package may have been replaced a moment ago, and a module that has failed to load is never tried again. */
+const afterCheck =
+  (check: () => unknown, load: LoadDashboard): LoadDashboard =>
+  (sources) => {
+    check();
+    return load(sources);
+  };
 
 function readConfig(path: string): string {
   try {

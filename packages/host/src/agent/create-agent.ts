@@ -77,6 +77,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       return known();
     },
   );
+  platform.guards?.declare(components);
   const channels = new AgentChannels(runtime, config.pages ?? [], platform.channelOf);
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
@@ -98,6 +99,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     replication,
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
+      agent: platform.guards?.report,
       declaration: (): DeclarationReport | undefined => fleetRollouts?.report(),
       fallBacks: () => fallBacks.report(),
       shards: { store: clients.shards, names: drivers.keyspaces },
@@ -117,6 +119,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {
         components = declaration.components;
+        platform.guards?.declare(components);
         channels.declare(declaration.pages);
         routes?.declare(components);
       },
@@ -228,6 +231,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       fallBacks.end();
       const deregistered = core.stop();
       drivers.end();
+      platform.guards?.fencing.end();
       replication.close();
       channels.stop();
       server.close();

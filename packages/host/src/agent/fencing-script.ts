@@ -17,6 +17,8 @@ export const RUN_SCRIPT: string = `eval "$${SCRIPT_VARIABLE}"`;
 /**
  * Bash and BusyBox wait by reading, with a timeout, from a pipe or a terminal to which nobody writes. Dash needs `sleep`, and watches
  * the clock while that cannot be started. Times are in hundredths of a second, and a pause ends at the deadline or after a second.
+ *
+ * Where /proc/uptime is hidden, the start time of a subshell tells the time on the same clock. Only that needs a new process.
  */
 const WAIT = `
 exec 3<<END
@@ -27,7 +29,11 @@ if read -r -t 5 -d . _ <&3; then
   if [ -p /proc/self/fd/3 ]; then silent=/proc/self/fd/3; else silent=/dev/ptmx; fi
   command exec 4<> $silent || silent=
 fi
-read_clock() { read -r uptime _ < /proc/uptime && now=$((\${uptime%.*} * 100 + 1\${uptime#*.} - 100)); }
+start_over() { report; exec "$shell" -c "$${SCRIPT_VARIABLE}" "$0" "$file" "$shell" "\${searched:--}"; }
+read_clock() {
+  if read -r uptime _ < /proc/uptime; then now=$((\${uptime%.*} * 100 + 1\${uptime#*.} - 100)); return; fi
+  now=$(read_stat self && echo "$started")
+}
 read_deadline() {
   { read -r seconds && { read -r fraction || true; }; } < "$file" || return
   case $seconds in '' | 0?* | *[!0-9]*) return 1 ;; esac
@@ -51,13 +57,17 @@ read_stat() {
   [ "$1" != Z ] || [ "\${18}" -gt 1 ]
 }
 is_chosen() { case "$chosen " in *" $1 "*) return 0 ;; esac; return 1; }
+read_leader() {
+  if read_stat "$1"; then [ "$started" = "$2" ] && leaders="$leaders $1"
+  elif ! read -r _ < "/proc/$1/stat" && kill -0 "$1"; then hidden="$hidden $1"; fi
+}
 read_instances() {
-  marks= tags= leaders=
+  marks= tags= leaders= hidden=
   {
     read -r _
     while read -r line; do
       case $line in
-        leader=*) line=\${line#*=}; read_stat "\${line%:*}" && [ "$started" = "\${line#*:}" ] && leaders="$leaders \${line%:*}" ;;
+        leader=*) line=\${line#*=}; read_leader "\${line%:*}" "\${line#*:}" ;;
         hundredths=*) ;;
         *=*) marks=\${marks:+$marks$newline}$line ;;
         ?*) tags=\${tags:+$tags$newline}$line ;;
@@ -103,7 +113,7 @@ choose_by_marker() {
 
 /** A shell exits when it cannot fork, so it then replaces itself with a new one, which keeps the pid. */
 export const FENCING_SCRIPT: string = `
-file=$1 shell=$2 reads_well= silent= searched=$3 newline='
+file=$1 shell=$2 reads_well= silent= killed= searched=$3 newline='
 '
 exec 2> /dev/null
 trap '' XFSZ
@@ -125,11 +135,14 @@ report() {
   for process in $killed; do echo "the agent has not renewed its deadline: killed pid $process"; done
   killed=
 }
+trap start_over EXIT
 while pause; [ -e "$file" ] && [ -e "$file.holder" ]; do
   read -r holder < "$file.holder" && [ "$holder" != $$ ] && break
   is_due && is_due && read_instances || continue
   [ -n "$tags" ] || break
   found= killed= chosen= before=none searched=$until
+  # A restricted /proc shows nothing of these, so their process groups are killed.
+  for leader in $hidden; do is_due && kill -9 "-$leader" && killed="$killed $leader"; done
   # The kernel's lists of children spare the search of all processes, which is too slow for a short lease.
   for leader in $leaders; do choose_tree "$leader"; done
   kill_chosen
@@ -137,12 +150,11 @@ while pause; [ -e "$file" ] && [ -e "$file.holder" ]; do
   # A child has a lower pid than its parent once the pids have wrapped around.
   for _ in 1 2 3; do [ "$before" = "$chosen" ] || { before=$chosen; choose is_related; }; done
   kill_chosen
-  trap 'report; exec "$shell" -c "$${SCRIPT_VARIABLE}" "$0" "$file" "$shell" "$searched"' EXIT
   choose has_mark
   kill_chosen
   choose_by_marker
   kill_chosen
-  trap - EXIT
   report
   [ -n "$found" ] || break
-done`;
+done
+trap - EXIT`;

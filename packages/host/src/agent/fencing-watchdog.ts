@@ -4,12 +4,12 @@
 //
 // The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
 import { ownerTag } from '@reknit/drivers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import { sinceBootMs } from './boot-clock.js';
 import { FENCING_SCRIPT, RUN_SCRIPT, SCRIPT_VARIABLE } from './fencing-script.js';
 import { replaceSmallFile } from './small-file.js';
 
@@ -90,13 +90,13 @@ const TICK_MS: Millis = 10;
 
 function isKilling(file: string, process: ProcessIdentity): boolean {
   const [deadline, ...lines] = readFileSync(file, 'utf8').split('\n');
-  const overdue = uptime() - Number(`${deadline}.${/^hundredths=(\d+)/.exec(lines[0] ?? '')?.[1] ?? 0}`);
+  const overdue = sinceBootMs() / 1000 - Number(`${deadline}.${/^hundredths=(\d+)/.exec(lines[0] ?? '')?.[1] ?? 0}`);
   return overdue >= 0 && overdue < SEARCH_SECONDS && lines.includes(leaderLine(process));
 }
 
 /** A log from before the start of the process is about an earlier one with its pid. */
 function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolean {
-  const startedAt = Date.now() - uptime() * 1000 + startTime * TICK_MS;
+  const startedAt = Date.now() - sinceBootMs() + startTime * TICK_MS;
   return statSync(log).mtimeMs > startedAt && readFileSync(log, 'utf8').includes(`killed pid ${pid}\n`);
 }
 
@@ -104,7 +104,7 @@ function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolea
 const NOBODY = '0';
 
 /** It counts ticks since boot. */
-const deadlineOf = (leftMs: Millis): number => Math.max(0, Math.floor((uptime() * 1000 + leftMs) / TICK_MS));
+const deadlineOf = (leftMs: Millis): number => Math.max(0, Math.floor((sinceBootMs() + leftMs) / TICK_MS));
 
 /** The watchdog of an older agent reads only the first line as its deadline, and takes the second for a mark that nothing has. */
 const deadlineLines = (ticks: number): readonly string[] => [

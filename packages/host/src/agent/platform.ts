@@ -13,6 +13,7 @@ import type { DashboardListener } from './dashboard/listener.js';
 import type { Specification } from './desired/specification.js';
 import type { EventLog } from './event-log.js';
 import type { FencingWatchdogOptions } from './fencing-watchdog.js';
+import type { AgentGuards } from './guards/agent-guards.js';
 import type { PrimaryRoutes } from './primary-route.js';
 
 export interface AgentPlatform {
@@ -35,6 +36,8 @@ export interface AgentPlatform {
   /** The default is the real machine. */
   readonly processes?: ProcessPlatform;
   readonly createFencingWatchdog: (options: FencingWatchdogOptions) => FencingWatchdog;
+  /** Without it the fencing watchdog counts as proven. */
+  readonly guards?: AgentGuards;
   readonly openDatabases: (processes: () => ProcessDriver) => DatabaseDrivers;
   readonly launchBackup: Launch;
   readonly channelOf: (spec: ChannelSpec) => PageChannel;

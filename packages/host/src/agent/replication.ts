@@ -13,7 +13,7 @@ const MEMORY = v.object({ epoch: v.number(), version: v.number(), dataset: v.opt
 
 /** @param directory that of the components */
 export function openReplication(
-  { runtime, openDatabases, createFencingWatchdog }: AgentPlatform,
+  { runtime, openDatabases, createFencingWatchdog, guards }: AgentPlatform,
   directory: string,
   processes: () => ProcessDriver,
 ): ReplicationOptions & DatabaseDrivers {
@@ -30,6 +30,7 @@ export function openReplication(
     }
   };
   return {
+    fencingProof: guards?.fencing,
     driverOf: (subject, isRunning) => drivers.driverOf(subject, isRunning),
     checkDisk: (subject) => drivers.checkDisk(subject),
     isKilled: (subject, process) => processes().isKilled(subject, process),

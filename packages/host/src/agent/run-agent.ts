@@ -2,7 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createInstruments, createNodePlatform, provingPlatform, ReplicationDrivers } from '@reknit/drivers';
-import type { StoreClient } from '@reknit/recovery';
+import type { Problem, StoreClient } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { findOwnershipProblem } from '../own-directory.js';
 import { exposedSecretWarning, followSecretFile } from '../secret-file.js';
@@ -17,6 +17,7 @@ import type { LoadDashboard } from './dashboard/listener.js';
 import { agentConfigPath } from './desired/config-file.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { createWitnessProbe } from './gossip/witness-probe.js';
+import { createAgentGuards } from './guards/agent-guards.js';
 import { startNodeServices } from './node-services.js';
 import { channelOf } from './pages.js';
 import { PrimaryRoutes } from './primary-route.js';
@@ -27,6 +28,7 @@ import { takeGroupStop } from './watchdog.js';
  * @param onLocked called as soon as this is the only agent of its directory
  * @param configFile where `config` was read; a declaration can be applied only if that is `agent/config.json` of the data directory
  * @param loadDashboard without it no dashboard is served
+ * @param checkProcess returns what would keep this process from being replaced
  */
 export async function runAgent(
   config: AgentConfig,
@@ -35,6 +37,7 @@ export async function runAgent(
   onLocked?: () => void,
   configFile?: string,
   loadDashboard?: LoadDashboard,
+  checkProcess: () => readonly Problem[] = () => [],
 ): Promise<RunningAgent> {
   const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
   const exposed = exposedSecretWarning(config.secretFile);
@@ -58,6 +61,7 @@ export async function runAgent(
       instruments: createInstruments(runtime.log),
       nodes: provingPlatform(createNodePlatform(tls), secret),
       createFencingWatchdog,
+      guards: createAgentGuards(runtime, config.dataDir, checkProcess),
       openDatabases: (processes) => new ReplicationDrivers(processes),
       launchBackup: backupLauncher(config, runtime.clock),
       channelOf,

@@ -40,8 +40,17 @@ const RUN = 'eval "$REKNIT_WATCHDOG_SCRIPT"';
  */
 const START_OVER = `read -t 1 _ 2> /dev/null <> /dev/ptmx; exec /bin/sh -c '${RUN}' watchdog "$1"`;
 
+/** Defines `become PROGRAM ARGUMENTS` for a child of the agent. It holds the agent's Node.js open, in case that is uninstalled. */
+export const BECOME: string = `
+{ [ -x /proc/self/fd/9 ] || command exec 9< /proc/${process.pid}/exe; } 2> /dev/null
+become() {
+  [ -x "$1" ] || [ ! -x /proc/self/fd/9 ] || { shift; exec /proc/self/fd/9 "$@"; }
+  exec "$@" 9<&-
+}`;
+
 /** Silence is counted in hundredths of a second, as /proc counts processor time. A wait for the disk counts a tenth, a debugger nothing. */
 const SCRIPT = `
+${BECOME}
 silence=0 steady=0 heard=
 trap 'silence=0; { read -r heard _ < /proc/uptime; } 2> /dev/null' CONT
 leave() { trap - EXIT; kill -9 -$$; exit; }
@@ -75,7 +84,7 @@ take_over() {
   trap - EXIT
   unset REKNIT_WATCHDOG_SCRIPT
   export REKNIT_WATCHDOG_REPLACED=$((killed + 1))
-  exec "$@"
+  become "$@"
 }
 [ -z "$killed" ] || take_over "$@"
 lives || leave

@@ -7,6 +7,7 @@ import {
   type HealthCondition,
   healthOf,
   problemsAmong,
+  warningsAmong,
 } from '@reknit/recovery';
 import type { IncidentRow, Overview, Streams } from './api.js';
 import { sharedFor } from './caching.js';
@@ -55,7 +56,7 @@ export class Overviews {
       open,
       pauses: status.pauses,
       rollout: rollout && { rollout, restraint, waitingFor },
-      warnings: warningsOf(status),
+      warnings: [...warningsOf(status), ...warningsAmong(conditions)],
     };
   }
 

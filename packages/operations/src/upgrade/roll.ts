@@ -4,6 +4,8 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { newestLevel, utf8Decode } from '@reknit/base';
+import { whyFencingFails } from '@reknit/host/agent';
+import { createNodeRuntime, supervisionObstacle } from '@reknit/runtime/node';
 import { connectTo } from '../cluster/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { readMembers } from '../cluster/members.js';
@@ -104,6 +106,7 @@ async function roll(context: Roll): Promise<Rolled> {
       'note',
       'This cluster finishes the upgrade by itself once all its members and agents are new. After that only a restore leads back.',
     );
+  if (direction === 'forward') await warnOfFencing(options.onStep);
   const changed: string[] = [];
   for (;;) {
     const [next] = hostsToChange(now.hosts, goal);
@@ -118,6 +121,14 @@ async function roll(context: Roll): Promise<Rolled> {
   const remaining = hostsToChange(now.hosts, goal).map(({ name }) => name);
   options.onStep('note', conclusion(now, goal));
   return { direction, snapshot: record?.snapshot ?? null, changed, remaining };
+}
+
+/** An older agent does not test its fencing watchdog, so the operator would learn of a failure only from the new one. */
+async function warnOfFencing(onStep: OnStep): Promise<void> {
+  if (supervisionObstacle() !== undefined) return;
+  const failure = await whyFencingFails(createNodeRuntime({ log: { log: () => undefined } }), process.cwd());
+  if (failure !== undefined)
+    onStep('note', `warning: on ${hostname()} the new version will promote no database that has replicas, because ${failure}`);
 }
 
 /** Repeats `attempt` until it succeeds or the time of a step is over. */

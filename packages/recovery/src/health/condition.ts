@@ -11,7 +11,8 @@ export type ConditionKind =
   | 'backup'
   | 'certificates'
   | 'revision'
-  | 'proxy';
+  | 'proxy'
+  | 'agent';
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -85,6 +86,10 @@ export function describeHostLoss({
 
 export const noticesAmong = (all: readonly HealthCondition[]): readonly SubjectNotice[] =>
   all.flatMap(({ notices = [] }) => notices);
+
+/** The risks of which agents warn although their condition is ok. */
+export const warningsAmong = (all: readonly HealthCondition[]): readonly string[] =>
+  all.filter(({ kind, state }) => kind === 'agent' && state === 'ok').map(({ name, reason }) => `on ${name}, ${reason}`);
 
 /** A null stands for what is not known. Times are those of the wall clock. */
 export interface BackupFigures {
@@ -205,6 +210,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   revision: (name) => `the revision of ${name === 'fleet' ? 'the fleet' : name}`,
   keyspace: (name) => `keyspace ${name}`,
   backup: (name) => (name === BACKUP_ID ? 'the backup' : `the backup of ${name}`),
+  agent: (name) => `the agent on ${name}`,
   proxy: (name) => `the proxy on ${name}`,
   certificates: (name) => `TLS on ${name}`,
 };

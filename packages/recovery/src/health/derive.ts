@@ -7,7 +7,7 @@ import { databaseBackupConditions } from './database-backups.js';
 import type { HealthEvidence } from './evidence.js';
 import { fallBackConditions } from './fall-backs.js';
 import { withHostLosses } from './host-loss.js';
-import { certificateConditions, hostCondition } from './hosts.js';
+import { agentConditions, certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
 import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
@@ -26,6 +26,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const backups = [...backupConditions(evidence, stored), ...databaseBackupConditions(evidence, components)];
   const conditions = [
     ...stored,
+    ...evidence.hosts.flatMap((host) => agentConditions(host, evidence)),
     ...proxies,
     ...withRootCauses(components, subjects),
     ...backups,

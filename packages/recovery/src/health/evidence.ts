@@ -162,8 +162,17 @@ export interface FallBackReport {
   readonly fields: readonly string[];
 }
 
+/** What an agent has found out about itself. */
+export interface AgentReport {
+  readonly problems: readonly Problem[];
+  /** A risk that depends on how the machine is used. It changes no state. */
+  readonly warning?: string | undefined;
+}
+
 export interface HostReport {
   readonly fallBacks?: readonly FallBackReport[] | undefined;
+  /** This is absent while there is nothing to say. */
+  readonly agent?: AgentReport | undefined;
   /** This is absent outside a fleet, and from the report of an older agent. */
   readonly declaration?: DeclarationReport | undefined;
   readonly subjects: readonly SubjectReport[];

@@ -1,4 +1,4 @@
-// The conditions of a host and of its certificates.
+// The conditions of a host, of its agent and of its certificates.
 import type { Millis } from '@reknit/base';
 import { conditionOf, type HealthCondition, type Judgement } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isFresh, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
@@ -31,6 +31,22 @@ function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Jud
   if (isInMaintenance(report, host)) return { state: 'down', reason: `${silence}, during a maintenance`, next, expected: true };
   // Nobody can type a command on a host that is lost.
   return { state: 'down', reason: `${silence}; ${cure}`, next: `reknit why host/${host.name}`, nextOn: undefined };
+}
+
+/** The result is empty while the agent has nothing to say of itself. With a warning alone it is `ok`. */
+export function agentConditions(host: HostEvidence, { now }: HealthEvidence): readonly HealthCondition[] {
+  if (!isReporting(host) || host.report.agent === undefined) return [];
+  const { problems, warning } = host.report.agent;
+  return [
+    conditionOf('agent', host.name, {
+      state: problems.length === 0 ? 'ok' : 'degraded',
+      reason: [...problems.map(({ text }) => text), warning].filter(Boolean).join('; '),
+      evidenceAt: now - host.ageMs,
+      next: problems[0]?.next,
+      nextOn: nameIfRemote(host),
+      expected: isInMaintenance(host.report, host),
+    }),
+  ];
 }
 
 /** The result is empty for a host without TLS, or without a fresh report. */

@@ -12,6 +12,7 @@ const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
   host: 60_000,
   certificates: 60_000,
   proxy: 60_000,
+  agent: 300_000,
   component: 300_000,
   member: 300_000,
   store: 300_000,
@@ -113,10 +114,10 @@ function graceOf({ kind, name, backup, keepsCrashing }: HealthCondition): Millis
 const hasLasted = (episode: Episode | undefined, graceMs: Millis, now: Millis): boolean =>
   episode !== undefined && now - episode.since >= graceMs && now - episode.coveredAt >= AFTER_CAUSE_MS;
 
-/** Hosts that are lost together have one cause, such as a cut. So have certificates or proxies that fail together. */
+/** Hosts that are lost together have one cause, such as a cut. So have certificates, proxies or agents that fail together. */
 function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): string {
   const root = causeChain(condition, all).at(-1) ?? condition;
-  return ['host', 'certificates', 'proxy'].includes(root.kind) ? root.kind : root.id;
+  return ['host', 'certificates', 'proxy', 'agent'].includes(root.kind) ? root.kind : root.id;
 }
 
 /**

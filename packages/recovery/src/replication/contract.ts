@@ -104,6 +104,8 @@ export interface RoleView {
   /** The peers whose agents are heard, and do not declare the component. */
   readonly undeclared: readonly string[];
   readonly restraint: RoleRestraint | undefined;
+  /** Its fencing watchdog is not proven to work, so it begins no term. */
+  readonly whyUnfenceable?: string | undefined;
   /** The grounds of the plan that an operator has approved. */
   readonly approvedGrounds: string | undefined;
   /** The epoch that the last plan which an operator has rejected would have begun. */

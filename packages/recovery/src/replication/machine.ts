@@ -222,6 +222,7 @@ function standWithoutPrimary(step: Step, record: RoleRecord | undefined): void {
   const candidate = asCandidate(step, current);
   if (step.view.isStopping) self.whyNotPromoted = 'it is being stopped';
   else if (record?.restoring !== undefined) self.whyNotPromoted = continueRestore(step, record, record.restoring, current);
+  else if (step.view.whyUnfenceable !== undefined) self.whyNotPromoted = step.view.whyUnfenceable;
   else self.whyNotPromoted = record === undefined ? foundOrRecover(step, candidate) : elect(step, record, candidate);
 }
 

@@ -78,6 +78,7 @@ function whyAbandoned(step: Step, record: RoleRecord, { on }: Restoring, current
 
 function promoteRestored(step: Step, record: RoleRecord, restoring: Restoring, current: Observation): string | undefined {
   if (current.role !== 'replica' || current.upstream !== undefined) return 'it starts on the restored data';
+  if (step.view.whyUnfenceable !== undefined) return step.view.whyUnfenceable;
   const epoch = record.epoch + 1;
   return take(step, { fitness: 'lossless' }, current, {
     ...{ stage: 'promoting', epoch, isInPlace: false, onset: step.self.known?.since ?? step.now },

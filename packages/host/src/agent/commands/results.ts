@@ -79,7 +79,7 @@ const BACKUP_FIGURES = v.object({
 
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
-  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'revision', 'proxy']),
+  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'revision', 'proxy', 'agent']),
   name: text(),
   state: oneOf(['ok', 'degraded', 'down', 'unknown'], '`unknown`: the evidence is missing or old'),
   reason: text(),

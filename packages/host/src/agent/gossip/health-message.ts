@@ -104,6 +104,7 @@ const DECLARATION: Fields<DeclarationReport> = {
   problem: v.optional(v.string()),
 };
 const REPORT: Fields<HostReport> = {
+  agent: v.optional(v.object({ problems: list(v.object(PROBLEM), ITEMS_MAX), warning: v.optional(v.string()) })),
   declaration: v.optional(v.object(DECLARATION)),
   fallBacks: v.optional(list(v.object({ component: text, fields: texts }), ITEMS_MAX)),
   subjects: list(v.object(SUBJECT), ITEMS_MAX),

@@ -106,6 +106,7 @@ export class HealthWatch {
       store: this.#probe.report(),
       shards: this.#shards?.report(),
       replicas: replicas.length === 0 ? undefined : replicas,
+      agent: this.#options.agent?.(),
       backup: backup?.(),
       certificates: certificates?.(),
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),

@@ -1,5 +1,6 @@
 // The evidence that the model of health needs from outside the engine.
 import type {
+  AgentReport,
   BackupEvidence,
   CertificateEvidence,
   DeclarationReport,
@@ -38,6 +39,7 @@ export interface HealthOptions {
   readonly shards?: ShardOptions | undefined;
   /** Tells whether a rollout has left an instance out of its proxy. */
   readonly isDrained?: ((subject: string) => boolean) | undefined;
+  readonly agent?: (() => AgentReport | undefined) | undefined;
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
   readonly declaration?: (() => DeclarationReport | undefined) | undefined;

@@ -6,6 +6,8 @@ import type { RoleMemory } from '../../replication/contract.js';
 
 /** What the engine needs for the subjects whose policy has `replication`. */
 export interface ReplicationOptions {
+  /** Whether the fencing watchdog works on this host. Without it that is taken for granted. */
+  readonly fencingProof?: { readonly isProven: boolean; readonly failure: string | undefined; begin(): void } | undefined;
   /** Returns the driver for its running process, or else for its next one. */
   driverOf(subject: string, isRunning: boolean): BackedUpDriver;
   /** Resolves once its disks have completed a write, however long that takes. */

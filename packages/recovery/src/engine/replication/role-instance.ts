@@ -72,7 +72,7 @@ export class RoleInstance {
       tell: (text) => reporter.tell(subject, `${subject}: ${text}`),
       onNews: () => options.onNews(this),
       afterStep: (report, failover) => {
-        this.#last = { report: this.#withBackup(report), at: clock.now() };
+        this.#last = { report: this.#withBackup(this.#withFencing(report)), at: clock.now() };
         if ((this.#process ?? this.#ended) !== this.#ended) this.#ended = undefined;
         if (this.#process !== undefined || report.activity !== undefined) this.activeAt = clock.now();
         this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0);
@@ -110,8 +110,22 @@ export class RoleInstance {
     return backup === undefined ? report : { ...report, backup };
   }
 
+  /** Nobody hands over to a replica that cannot be fenced. Such a primary may outlive its lease, so replacing it needs an approval. */
+  #withFencing(report: RoleReport): RoleReport {
+    const text = this.settings.peers.length > 1 ? this.#options.fencingProof?.failure : undefined;
+    if (text === undefined) return report;
+    if (report.term !== undefined) return { ...report, restraint: report.restraint ?? { kind: 'passive', text } };
+    return report.observation?.upstream === undefined ? report : { ...report, restraint: { kind: 'off', text } };
+  }
+
+  #whyUnfenceable(): string | undefined {
+    const proof = this.settings.peers.length > 1 ? this.#options.fencingProof : undefined;
+    proof?.begin();
+    return proof?.isProven === false ? (proof.failure ?? 'its fencing watchdog is being tested') : undefined;
+  }
+
   report(): RoleReport {
-    return this.#withBackup(this.role.report());
+    return this.#withBackup(this.#withFencing(this.role.report()));
   }
 
   /** Its report as of its last step, for the other instances of this host. */
@@ -156,6 +170,7 @@ export class RoleInstance {
       reports,
       undeclared,
       restraint: this.#restraint(),
+      whyUnfenceable: this.#whyUnfenceable(),
       approvedGrounds: this.incident.approvedGrounds,
       rejectedEpoch: this.incident.rejectedEpoch,
     };

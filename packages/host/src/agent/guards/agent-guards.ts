@@ -1,0 +1,46 @@
+// Gathers what keeps the agent itself from doing its job, for its condition.
+import type { Millis } from '@reknit/base';
+import type { ProcessComponent } from '@reknit/drivers';
+import type { AgentReport, Problem } from '@reknit/recovery';
+import type { Runtime } from '@reknit/runtime';
+import { lockWarning } from '@reknit/runtime/node';
+import { agentDirectory, lockPath } from '../agent-files.js';
+import { FencingProof } from './fencing-proof.js';
+
+/** The report is asked for several times a second. */
+const CHECK_EVERY_MS: Millis = 1000;
+
+export interface AgentGuards {
+  readonly fencing: FencingProof;
+  /** Begins the proof of the fencing watchdog if one of these relies on it. */
+  declare(components: readonly ProcessComponent[]): void;
+  /** Returns undefined if all is well. */
+  report(): AgentReport | undefined;
+}
+
+/** Call it once the agent holds the lock of its directory. */
+export function createAgentGuards(runtime: Runtime, dataDir: string, checkProcess: () => readonly Problem[]): AgentGuards {
+  const { clock, log } = runtime;
+  const fencing = new FencingProof(runtime, agentDirectory(dataDir));
+  const warning = lockWarning(lockPath(dataDir));
+  let problems: readonly Problem[] = [];
+  let checkedAt = Number.NEGATIVE_INFINITY;
+  const check = (): void => {
+    const before = problems.map(({ text }) => text);
+    const unfenced = {
+      text: `no database with replicas is promoted here, and a singleton may run twice, because ${fencing.failure}`,
+      next: 'findmnt -R /proc',
+    };
+    problems = [...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess()];
+    checkedAt = clock.now();
+    for (const { text } of problems) if (!before.includes(text)) log.log('warn', `the agent is degraded: ${text}`);
+  };
+  const report = (): AgentReport | undefined => {
+    if (clock.now() - checkedAt >= CHECK_EVERY_MS) check();
+    return problems.length === 0 && warning === undefined ? undefined : { problems, warning };
+  };
+  return { fencing, report, declare: (components) => (components.some(needsFencing) ? fencing.begin() : undefined) };
+}
+
+const needsFencing = ({ replication, policy: { hosts = [], whenCutOff } }: ProcessComponent): boolean =>
+  replication === undefined ? hosts.length > 1 && whenCutOff === 'stop' : replication.peers.length > 1;

@@ -1,0 +1,62 @@
+// Notices that the files from which this agent runs were removed or replaced, and keeps it working.
+//
+// The agent loads its dashboard, its metrics and the clients of databases on first use, and `npm install` deletes their modules. So it
+// holds the package's modules open, which costs no memory, and loads them from these descriptors once the package has changed.
+import { existsSync, openSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { register } from 'node:module';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { attempt } from '@reknit/base';
+import type { Problem } from '@reknit/recovery';
+import { nodePath } from '@reknit/runtime/node';
+
+/** These hooks of the module loader have no file, because that would be gone too. */
+const HOOKS = `
+import { readFileSync } from 'node:fs';
+let held;
+export const initialize = (descriptors) => void (held = descriptors);
+export function resolve(specifier, context, next) {
+  const url = specifier.startsWith('./') ? new URL(specifier, context.parentURL).href : specifier;
+  return held.has(url) ? { url, shortCircuit: true } : next(specifier, context);
+}
+export const load = (url, context, next) =>
+  held.has(url) ? { format: 'module', source: readFileSync('/proc/self/fd/' + held.get(url)), shortCircuit: true } : next(url, context);`;
+
+export class Installation {
+  readonly #main: string;
+  /** The script names the other modules by their hashes, so it changes with any of them. */
+  readonly #script: string;
+  readonly #descriptors: Map<string, number> = new Map();
+  #isRedirected = false;
+
+  /** @param main the script of the command */
+  constructor(main: string) {
+    this.#main = realpathSync(main);
+    this.#script = readFileSync(this.#main, 'utf8');
+    const home = dirname(this.#main);
+    for (const name of attempt(() => readdirSync(home)) ?? [])
+      if (name.endsWith('.js'))
+        attempt(() => this.#descriptors.set(pathToFileURL(join(home, name)).href, openSync(join(home, name), 'r')));
+  }
+
+  /** Looks at the files now, and turns to the held modules if they have changed. */
+  check(): readonly Problem[] {
+    const change = this.#changeOfPackage();
+    if (change !== undefined && !this.#isRedirected) {
+      this.#isRedirected = true;
+      attempt(() => register(`data:text/javascript,${encodeURIComponent(HOOKS)}`, { data: this.#descriptors }));
+    }
+    const causes = [change, existsSync(nodePath()) ? undefined : `its Node.js, ${nodePath()}, was removed`].filter(Boolean);
+    if (causes.length === 0) return [];
+    const byHand = `end  reknit up  or its keeper with  kill -9 , run  kill ${process.pid} , and start  reknit up  again, which leaves the programs running`;
+    return [{ text: `${causes.join(', and ')}; restart its service, or ${byHand}`, next: "pgrep -af 'reknit.* up'" }];
+  }
+
+  #changeOfPackage(): string | undefined {
+    if (!existsSync(this.#main)) return `${this.#main} was removed, so nothing could replace a dead agent`;
+    const script = attempt(() => readFileSync(this.#main, 'utf8')) ?? this.#script;
+    return script === this.#script
+      ? undefined
+      : `another version of Reknit was installed in ${dirname(this.#main)} since its start`;
+  }
+}
