@@ -18,6 +18,8 @@ export const bestShell = (): string => (existsSync('/bin/bash') ? '/bin/bash' : 
 
 /** These would make bash run a file first, or exit at the first command that fails. */
 const PLAIN_SHELL = { BASH_ENV: '', SHELLOPTS: '', BASHOPTS: '', SHLVL: '1', LC_ALL: 'C' };
+/** The shell's first heap is then large enough for its whole life, so it asks for no memory when it has to kill. */
+const RESERVED_HEAP = { MALLOC_TOP_PAD_: `${2 * 1024 * 1024}` };
 
 export interface FencingWatchdogOptions {
   readonly runtime: Runtime;
@@ -44,7 +46,7 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
   };
   const start = (): ProcessIdentity => {
     const args = ['-c', RUN_SCRIPT, 'reknit-leash', file, shell];
-    const env = { ...PLAIN_SHELL, [SCRIPT_VARIABLE]: FENCING_SCRIPT };
+    const env = { ...PLAIN_SHELL, ...RESERVED_HEAP, [SCRIPT_VARIABLE]: FENCING_SCRIPT };
     const started = runtime.processes.spawn({ command: shell, args, env, logFile: `${file}.log` }, () => {
       if (holder === started) holder = undefined;
     });
