@@ -143,8 +143,12 @@ export class InstanceProcesses {
   /** @returns the pids that this record accounts for */
   #recorded(subject: string, { leader, token }: Tree): readonly number[] {
     if (this.#processes.state(leader) === 'gone') return this.killLeftovers(subject, { process: leader, bootId: token });
-    if (!this.#isHeld(subject)) this.#onStray(subject, leader.pid);
-    else if (!this.#known.has(subject)) this.adopt(subject, leader);
+    if (this.#isHeld(subject)) {
+      if (!this.#known.has(subject)) this.adopt(subject, leader);
+      // Its other processes are left alone anyway. A search of /proc for each of hundreds of instances would outlast a lease.
+      return [leader.pid];
+    }
+    this.#onStray(subject, leader.pid);
     return this.#trees?.processesOf(subject, leader).map(({ pid }) => pid) ?? [];
   }
 

@@ -133,7 +133,6 @@ export class MemoryLimits {
 
 function whySpared({ component: { replication, policy } }: ManagedInstance, { isExempt }: Reading): string | undefined {
   if (replication !== undefined) return 'it is a database';
-  if (policy.voters === true) return 'it is a member of a quorum';
   if (policy.state === 'volatile') return 'a restart would lose its data';
   return isExempt ? 'it was above that limit before the upgrade' : undefined;
 }
