@@ -44,10 +44,12 @@ export const failingDependencies = (host: HostContext, subject: string): readonl
 
 /** Returns the subjects that are stopped before this one and whose stop is not over. */
 export function runningDependants(host: HostContext, subject: string): readonly string[] {
-  const stoppable = (name: string): Stoppable => ({ ...host.policy(name), subject: name, isMember: host.role(name).stopsLast });
-  return [...host.stopping].filter(
-    (name) => name !== subject && host.supervisors.has(name) && needs(stoppable(name), stoppable(subject)),
-  );
+  const stoppable = (name: string): Stoppable => {
+    const { group, dependsOn } = host.policy(name);
+    return { subject: name, group, dependsOn, isMember: host.role(name).stopsLast };
+  };
+  const own = stoppable(subject);
+  return [...host.stopping].filter((name) => name !== subject && host.supervisors.has(name) && needs(stoppable(name), own));
 }
 
 function dependenciesWhere(host: HostContext, subject: string, fails: (instance: string) => boolean): readonly string[] {

@@ -5,6 +5,7 @@ import { assert, messageOf, unreachable } from '@reknit/base';
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import type { ProcessEnd } from '../driver.js';
 import { sameProcess } from '../incidents/incident.js';
+import type { PlannedStopMark } from '../journal/entries.js';
 import { carryOut, type Task } from './commands.js';
 import { Examiner } from './examiner.js';
 import { HealthMonitor } from './health-monitor.js';
@@ -62,6 +63,7 @@ export class Executor {
   > = new Map();
   #lastRequest = 0;
   #isSynced = true;
+  #isAnnouncing = false;
 
   constructor(host: HostContext, reporter: Reporter, onStep: EngineOptions['onStep']) {
     this.#host = host;
@@ -109,6 +111,14 @@ export class Executor {
   send(subject: string, input: Input): void {
     const slot = this.#slots.get(subject);
     if (slot !== undefined) this.#step(slot, input);
+  }
+
+  /** One sync makes all marks durable, because hundreds of syncs in a row would outlast a lease. */
+  announceStop(subjects: readonly string[], mark: PlannedStopMark): void {
+    this.#isAnnouncing = true;
+    for (const subject of subjects) this.send(subject, { kind: 'announce-stop', mark });
+    this.#isAnnouncing = false;
+    this.#sync();
   }
 
   /** `respond` is called once, and before this returns if the order needs no command. */
@@ -216,7 +226,7 @@ export class Executor {
         this.#isSynced = false;
         return host.journal.note(effect.entry);
       case 'sync':
-        return this.#sync();
+        return this.#isAnnouncing ? undefined : this.#sync();
       case 'publish':
         this.#isSynced = false;
         return this.#reporter.publish(effect.incident, effect.change, effect.text);

@@ -21,6 +21,8 @@ export interface StartConditions {
 /** A stop of everything has no end of its own: it ends when an agent starts again, or after a day. */
 const STOP_ALL_FOR_MS = 24 * 3600 * 1000;
 const EXIT_POLL_MS = 50;
+/** Asking whether a subject may stop looks at all others. For more than these it is spread over turns of the event loop. */
+const ASKED_AT_ONCE_MAX = 32;
 
 export class Shutdown {
   readonly #host: HostContext;
@@ -97,14 +99,18 @@ export class Shutdown {
     const mark = this.#mark(by);
     const waiting = new Set(subjects.filter((subject) => supervisors.has(subject)));
     const outcomes = new Map<string, StopOutcome>([...waiting].map((subject) => [subject, 'already-gone']));
-    for (const subject of waiting) {
-      stopping.add(subject);
-      this.#executor.send(subject, { kind: 'announce-stop', mark });
-    }
+    for (const subject of waiting) stopping.add(subject);
+    this.#executor.announceStop([...waiting], mark);
     if (this.#areSignalled) await this.#awaitExits();
     const running = new Map<string, Promise<void>>();
     while (waiting.size + running.size > 0) {
-      const free = [...waiting].filter((subject) => this.#mayStop(subject));
+      const runningBefore = running.size;
+      const isAskedAtOnce = waiting.size <= ASKED_AT_ONCE_MAX;
+      const free = isAskedAtOnce
+        ? [...waiting].filter((subject) => this.#mayStop(subject))
+        : await this.#findFreeInTurns(waiting);
+      // A stop that has ended meanwhile may have freed one that was asked before.
+      if (free.length === 0 && running.size < runningBefore) continue;
       // A circle of dependencies is cut at its first subject.
       for (const subject of free.length + running.size > 0 ? free : [...waiting].slice(0, 1)) {
         waiting.delete(subject);
@@ -133,6 +139,15 @@ export class Shutdown {
     );
     if (outcome !== 'still-there') await ended;
     return outcome;
+  }
+
+  async #findFreeInTurns(waiting: ReadonlySet<string>): Promise<readonly string[]> {
+    const free: string[] = [];
+    for (const subject of waiting) {
+      await new Promise<void>((resolve) => this.#host.runtime.clock.soon(resolve));
+      if (this.#mayStop(subject)) free.push(subject);
+    }
+    return free;
   }
 
   #mayStop(subject: string): boolean {
