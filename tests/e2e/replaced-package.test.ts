@@ -21,5 +21,7 @@ test('an agent whose package was replaced says so, and still serves its dashboar
   const { dashboardUrl, metricsUrl } = JSON.parse(site.read('.reknit/agent/agent.json'));
   expect((await fetch(dashboardUrl)).status).toBe(200);
   expect(await (await fetch(metricsUrl)).text()).toContain('reknit_');
-  await expect.poll(() => site.command('status')).toMatchObject({ code: 1, output: expect.stringContaining('another version of Reknit') });
+  await expect
+    .poll(() => site.command('status'))
+    .toMatchObject({ code: 1, output: expect.stringContaining('another version of Reknit') });
 });
