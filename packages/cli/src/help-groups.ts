@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 const GROUPS: Readonly<Record<string, string>> = {
   'Daily commands': 'up down status logs restart stop start switchover reload run dashboard',
   Deploying: 'apply scale history rollback config',
-  'Incidents and repairs': 'incidents incident why ack approve reject pause resume mode repair recreate pages bundle',
+  'Incidents and repairs': 'incidents incident why ack approve reject pause resume mode repair recreate copies pages bundle',
   'Managing the cluster': 'host rebalance member protocol keyspace check upgrade',
   'Backup and migration': 'backup restore import export',
   'Setup and security': 'init install unit ports certs auth secret',

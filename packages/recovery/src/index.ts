@@ -121,6 +121,7 @@ export { EXAMINATION_MS_MAX } from './engine/examiner.js';
 export type { ExternalStore, FleetLink, HealthOptions } from './engine/health/options.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
+export type { Copies, CopyOrder, CopyState } from './engine/replication/copy-order.js';
 export type { ReplicationOptions } from './engine/replication/options.js';
 export type { ReadableReplica } from './engine/replication/readable-replica.js';
 export type { Primary } from './engine/replication/replication.js';
@@ -238,6 +239,9 @@ export {
 export type { Failover, HeardReport, RoleMemory, RoleReport, RoleRestraint, RoleView } from './replication/contract.js';
 export type {
   Call,
+  Clearance,
+  Extent,
+  FileScan,
   Inspection,
   Observation,
   Peer,
@@ -246,9 +250,11 @@ export type {
   ReplicationDriver,
   ReplicationMode,
   ReplicationSettings,
+  Volume,
 } from './replication/driver.js';
 export { NO_LOSS } from './replication/eligibility.js';
 export { RoleExecutor, type RolePorts } from './replication/executor.js';
+export { ANCESTORS_MAX, endsOf, isWithin, reaches } from './replication/extent.js';
 export {
   generationOf,
   historyOf,
@@ -259,6 +265,7 @@ export {
   withGeneration,
 } from './replication/generation.js';
 export { isShortLease } from './replication/lease.js';
+export { isClearedBy } from './replication/overwrite.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './replication/record.js';
 export { isServing } from './serving.js';
 export {

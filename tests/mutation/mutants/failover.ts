@@ -139,7 +139,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'replicas beyond maxLag need an approval that states the loss',
     'An asynchronous replica is promoted however far it is behind.',
     MODES,
-    edit('eligibility.ts', 'lag <= maxLagBytes', 'lag >= 0'),
+    edit('eligibility.ts', 'return lag <= maxLagBytes', 'return lag >= 0'),
   ),
   mutant(
     'old-position-trusted',
@@ -176,6 +176,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'An instance follows the primary whatever data it has.',
     REDIS,
     edit('replica.ts', 'isForeign(current, dataset) || ', ''),
+    edit('overwrite.ts', "return { kept: 'foreign' }", 'return clear(overwrite)'),
   ),
   mutant(
     'forgotten-rejection',
@@ -233,6 +234,27 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'The last primary starts as a primary before it has its lease.',
     LEASES,
     edit('resume.ts', "isHeld && isWithinDeadline(step, term) ? 'primary' : undefined", "'primary'"),
+  ),
+  mutant(
+    'last-primary-trusted',
+    'a primary that has lost one write waits for the replicas that load, and gives way',
+    'The last primary is promoted without a look at the positions of its replicas.',
+    MODES,
+    edit('eligibility.ts', 'lacksAcknowledged(ballot, extent) || isOutrun', 'lacksAcknowledged(ballot, extent) && isOutrun'),
+  ),
+  mutant(
+    'watermark-forgotten',
+    'a primary whose data went back is not promoted alone',
+    'An agent does not remember how far its primary had come.',
+    MODES,
+    edit('state.ts', 'watermark: memory.watermark,', 'watermark: undefined,'),
+  ),
+  mutant(
+    'any-tail-is-cleared',
+    'the replicas of a reverted primary are kept until an operator promotes one',
+    'A copy is overwritten whatever it has beyond the primary.',
+    REDIS,
+    edit('overwrite.ts', 'return isWaived && hasAcknowledged(overwrite, theirs)', 'return isWaived || fork !== undefined'),
   ),
   ofHold('hold-promise-not-kept', 'A guarantor ends the hold of a host although it has promised not to.', {
     file: 'hold-promises.ts',

@@ -57,7 +57,15 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
     ['pause --for 1m', 'resume', 'mode passive', 'mode declared', 'stop', 'start'].map((command) => `${command} ${name}`),
   ),
   moving: [
-    ...['switchover db', 'switchover cache', 'host drain b', 'host undrain b', 'rebalance', 'down --fleet --dry-run'],
+    ...[
+      'switchover db',
+      'switchover cache',
+      'copies db',
+      'host drain b',
+      'host undrain b',
+      'rebalance',
+      'down --fleet --dry-run',
+    ],
     ...['host add d=10.0.0.4', 'host replace c d=10.0.0.4', 'host remove c'].map((command) => `${command} --dry-run -f ${YAML}`),
   ],
   storing: [

@@ -1,4 +1,4 @@
-// Declares `reknit logs`, `stop`, `start` and `switchover`. Their code is loaded when they run.
+// Declares `reknit logs`, `stop`, `start`, `switchover` and `copies`. Their code is loaded when they run.
 import type { ReknitCommand } from '../command.js';
 import { moment, whole } from '../flag-values.js';
 
@@ -55,4 +55,19 @@ export function addInstances(program: ReknitCommand): void {
     .examples('switchover db', 'switchover db --to b')
     .routes()
     .runs(async (name, options) => (await import('./switchover.js')).switchover(name, options));
+  program
+    .command('copies')
+    .summary('Compare the copies of a database, and decide on a kept one')
+    .description(
+      'Shows how far the data of each instance reach. Reknit does not overwrite a copy that may hold acknowledged writes which the primary lacks: it keeps that copy until you promote or discard it. Both choices state their loss, and change nothing without --yes. It works on any host of the database. Exit code 0: listed, or done and verified; 1: refused or failed; 3: no agent answers.',
+    )
+    .argument('<name>', 'a component with  driver: postgres  or  driver: redis')
+    .option('--promote <instance>', 'make this kept copy the primary, and give up what only the present primary has')
+    .option('--discard <instance>', "replace this kept copy with the primary's data, or go on without its missing volume")
+    .option('-y, --yes', 'accept the loss')
+    .locates()
+    .json('copies')
+    .examples('copies db', 'copies db --discard db-2 --yes')
+    .routes()
+    .runs(async (name, options) => (await import('./copies.js')).copies(name, options));
 }

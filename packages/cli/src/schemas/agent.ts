@@ -132,5 +132,6 @@ export const AGENT_OUTPUTS = {
       v.object({ ...SWITCHOVER, ...optionals(SWITCHED), dryRun: v.literal(true), unreplicated: v.unwrap(SWITCHED.unreplicated) }),
     ]),
   ),
+  copies: document('reknit copies --json', '', { component: text(), ...COMMANDS.copies.result.entries }),
   why: document('reknit why --json', '', { source: SOURCE, ...COMMANDS.why.result.entries }),
 };

@@ -3,11 +3,12 @@
 // That happens after a crash during a transaction with more than 64 subtransactions: the standby waits for the primary to say which
 // transactions run. If all instances are in that state, one must be promoted without a connection, and so needs a position.
 import type { Millis } from '@reknit/base';
-import type { Call, Position } from '@reknit/recovery';
+import type { Call, Extent } from '@reknit/recovery';
 import { childTitles, runningPostmaster } from './data-directory.js';
 import type { Site } from './site.js';
-import { lsnText, parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
-import { readControlData, ToolFailure } from './tools.js';
+import { parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
+import { readControlData } from './tools.js';
+import { readWalEnd } from './wal-end.js';
 
 /** Replay that stays this long in one segment has most likely ended. If it has not, the position is still that of WAL on the disk. */
 const SETTLED_MS: Millis = 3000;
@@ -25,7 +26,7 @@ export class ClosedStandby {
   readonly #site: Site;
   #replay: Replay | undefined;
   #lookedAt = Number.NEGATIVE_INFINITY;
-  #found: { readonly replay: Replay; readonly position: Position | undefined } | undefined;
+  #found: { readonly replay: Replay; readonly extent: Extent | undefined } | undefined;
 
   constructor(site: Site) {
     this.#site = site;
@@ -51,43 +52,24 @@ export class ClosedStandby {
   }
 
   /** Returns the end of the WAL of a detached standby, once replay has stopped and the data are consistent. */
-  async position(call: Call): Promise<Position | undefined> {
+  async extent(call: Call): Promise<Extent | undefined> {
     const isDue = this.#found !== undefined || performance.now() - this.#lookedAt >= LOOK_EVERY_MS;
     const replay = isDue ? this.look() : undefined;
     if (replay === undefined || replay.hasReceiver || performance.now() - replay.since < SETTLED_MS) return undefined;
-    if (this.#found?.replay !== replay) this.#found = { replay, position: await this.#readEnd(replay.segment, call) };
-    return this.#found.position;
+    if (this.#found?.replay !== replay) this.#found = { replay, extent: await this.#readEnd(replay.segment, call) };
+    return this.#found.extent;
   }
 
-  async #readEnd(segment: string, call: Call): Promise<Position | undefined> {
+  async #readEnd(segment: string, call: Call): Promise<Extent | undefined> {
     const { layout } = this.#site;
     const tools = this.#site.tools(call);
     const { reached, segmentBytes, field } = await readControlData(tools, layout.data);
     if (field('Backup start location') !== '0/0') return undefined;
-    const timeline = tipOf(readLineage(layout, Number.parseInt(segment.slice(0, 8), 16)));
+    const lineage = readLineage(layout, Number.parseInt(segment.slice(0, 8), 16));
     const checkpoint = parseLsn(field('Latest checkpoint location'));
-    const from = Math.max(timeline.begin, checkpoint, segmentStart(segment, segmentBytes) - segmentBytes);
-    // pg_waldump reports the end of the WAL as an error.
-    const output = await tools
-      .run('pg_waldump', ['-p', layout.wal, '-t', `${timeline.number}`, '-s', lsnText(from)])
-      .catch((error) => {
-        if (error instanceof ToolFailure) return error.output;
-        throw error;
-      });
-    const [, bytes, lsn] = [...output.matchAll(/^rmgr: .*?\/ *(\d+), tx: +\d+, lsn: (\w+\/\w+)/gm)].at(-1) ?? [];
-    if (lsn === undefined) return undefined;
+    const from = Math.max(tipOf(lineage).begin, checkpoint, segmentStart(segment, segmentBytes) - segmentBytes);
+    const extent = await readWalEnd(tools, layout, { lineage, from, segmentBytes });
     // Before this point the data files are not consistent, and a promotion would fail.
-    const offset = recordEnd(parseLsn(lsn), Number(bytes), segmentBytes);
-    return offset < reached.offset ? undefined : { history: timeline.history, offset };
+    return extent === undefined || extent.position.offset < reached.offset ? undefined : extent;
   }
-}
-
-const PAGE_BYTES = 8192;
-
-/** Records are aligned to 8 bytes, and each page that they continue on begins with a header. */
-function recordEnd(start: number, bytes: number, segmentBytes: number): number {
-  let end = start + Math.ceil(bytes / 8) * 8;
-  for (let page = start - (start % PAGE_BYTES) + PAGE_BYTES; page < end; page += PAGE_BYTES)
-    end += page % segmentBytes === 0 ? 40 : 24;
-  return end;
 }

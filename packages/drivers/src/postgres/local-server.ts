@@ -38,6 +38,8 @@ export interface Status {
   readonly standbyNames: string;
   readonly received: string | null;
   readonly replayed: string | null;
+  /** The wall-clock time of the last commit that it has replayed since its start. */
+  readonly committedAt: number | null;
   readonly hasReceiver: boolean;
   readonly receiver: { readonly status: string; readonly host: string; readonly port: number } | null;
   /** What the process that replays WAL waits for. */
@@ -51,6 +53,7 @@ export const OUT_OF_WAL = 'RecoveryRetrieveRetryInterval';
 const STATUS = `select pg_is_in_recovery() as "isStandby", pg_postmaster_start_time()::text as started,
   current_setting('primary_conninfo') as conninfo, current_setting('synchronous_standby_names') as "standbyNames",
   a."replayWait", a."hasReceiver", pg_last_wal_receive_lsn() as received, pg_last_wal_replay_lsn() as replayed,
+  round(1000 * extract(epoch from pg_last_xact_replay_timestamp()))::float8 as "committedAt",
   (select json_build_object('status', status, 'host', sender_host, 'port', sender_port) from pg_stat_wal_receiver) as receiver,
   (select coalesce(json_agg(json_build_object('name', application_name, 'state', w.state, 'flushed', flush_lsn, 'priority', sync_priority)), '[]')
     from pg_stat_get_wal_senders() w, pg_stat_get_activity(w.pid) where w.state <> 'startup' or sync_priority > 0) as senders

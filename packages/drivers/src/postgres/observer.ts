@@ -1,6 +1,6 @@
 // Says what an instance is and how far it has got.
 import type { Millis } from '@reknit/base';
-import type { Call, Observation, Peer } from '@reknit/recovery';
+import type { Call, Observation, Peer, Position } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { askTcp } from '../probes/ask-tcp.js';
 import type { ClosedStandby } from './closed-standby.js';
@@ -23,6 +23,7 @@ import type { Site } from './site.js';
 import type { SynchronousSet } from './synchronous.js';
 import { forkOf, parseLsn, readLineage, tipOf } from './timelines.js';
 import { hasUnloggedRelations } from './unlogged.js';
+import { extentAt, mayEndInRecord, recordEnd } from './wal-end.js';
 
 /** Two segments of WAL. A server that cannot create the next one exits. */
 const FREE_BYTES_MIN: number = 32 * MB;
@@ -42,6 +43,8 @@ export class Observer {
   readonly #closed: ClosedStandby;
   /** The start of the postmaster that was seen to have replayed all its own WAL. */
   #recovered: string | undefined;
+  /** The last end of a complete record that was seen. */
+  #complete: (Position & { readonly started: string }) | undefined;
   #unlogged: { readonly at: string; readonly exist: boolean } | undefined;
   #limits: { readonly at: Millis; readonly areLower: boolean } = { at: Number.NEGATIVE_INFINITY, areLower: false };
 
@@ -53,7 +56,10 @@ export class Observer {
   }
 
   async observe(isRunning: boolean, call: Call): Promise<Observation> {
-    const { layout } = this.#site;
+    const { layout, volume } = this.#site;
+    // Its socket and its files are out of reach then, and those at the path say nothing about it.
+    if (isRunning && volume.isDisplaced() && volume.isDisplaced(runningPostmaster(layout)?.pid))
+      return { data: 'present', role: 'starting', isDisplaced: true };
     const isBroken = fs.existsSync(rewindMark(layout));
     const control = isBroken ? undefined : readControl(layout.data);
     const process = isRunning ? await this.#running(call) : await this.#stopped(control);
@@ -78,11 +84,15 @@ export class Observer {
     const { timeline, offset } = control.checkpoint;
     const at = `${control.dataset} ${offset}`;
     if (this.#unlogged?.at !== at) this.#unlogged = { at, exist: hasUnloggedRelations(layout) };
+    const lineage = readLineage(layout, timeline);
+    // The size of a segment is not known here. It is at least 1 MB, and decides the size of a page's header.
+    const [end, atMost] = [1024 * MB, MB].map((segmentBytes) => recordEnd(offset, CHECKPOINT_BYTES, segmentBytes));
     return {
       role: 'stopped',
+      extent: extentAt(lineage, end!, { atMost }),
       canResume: this.#unlogged.exist,
       ...(hasLowerLimits(this.#site) && { canResume: true, restartsInPlace: true }),
-      position: { history: tipOf(readLineage(layout, timeline)).history, offset: offset + CHECKPOINT_BYTES },
+      position: { history: tipOf(lineage).history, offset: offset + CHECKPOINT_BYTES },
     };
   }
 
@@ -99,10 +109,10 @@ export class Observer {
 
   async #withoutQueries(call: Call): Promise<Process> {
     const starting = this.#starting();
-    const position = starting.upstream === undefined ? await this.#closed.position(call) : undefined;
-    return position === undefined
+    const extent = starting.upstream === undefined ? await this.#closed.extent(call) : undefined;
+    return extent === undefined
       ? starting
-      : { role: 'replica', position, isStreaming: false, staysReadOnly: this.#staysReadOnly() };
+      : { role: 'replica', position: extent.position, extent, isStreaming: false, staysReadOnly: this.#staysReadOnly() };
   }
 
   #starting(): Process {
@@ -119,11 +129,13 @@ export class Observer {
     const inForce = await this.#synchronous.inForce(status, call);
     const replicas = peers.flatMap((peer) => {
       const sender = status.senders.find(({ name, state }) => name === slotOf(peer) && state === 'streaming');
-      return sender?.flushed ? [{ name: peer.name, offset: parseLsn(sender.flushed) }] : [];
+      if (!sender?.flushed) return [];
+      const offset = parseLsn(sender.flushed);
+      return [{ name: peer.name, offset, ...(mayEndInRecord(offset) && { mayEndInRecord: true }) }];
     });
     const synchronous = peers.filter((peer) => inForce.includes(slotOf(peer))).map(({ name }) => name);
     // The position is read last, so that it includes every commit that has not waited.
-    return { role: 'primary', ...(await this.#positions(call)), replicas, synchronous, ...this.#pendingLimits() };
+    return { role: 'primary', ...(await this.#positions(status, call)), replicas, synchronous, ...this.#pendingLimits() };
   }
 
   #pendingLimits(): Pick<Observation, 'restartsInPlace'> {
@@ -140,9 +152,11 @@ export class Observer {
     const { peers } = this.#site.instance;
     const followed = this.#peerAt(conninfo);
     const connected = peers.find(({ address, port }) => address === receiver?.host && port === receiver.port);
+    const { position, extent } = await this.#positions(status, call);
     return {
       role: 'replica',
-      position: (await this.#positions(call)).position,
+      position,
+      extent,
       upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? UNKNOWN),
       isStreaming: receiver?.status === 'streaming' && followed !== undefined && followed === connected,
       staysReadOnly: this.#staysReadOnly(),
@@ -156,9 +170,20 @@ export class Observer {
     return fs.existsSync(readOnlyMark(layout)) && !fs.existsSync(layout.inData('promote'));
   }
 
-  async #positions(call: Call): Promise<Pick<Observation, 'position' | 'forkedFrom'>> {
+  async #positions(status: Status, call: Call): Promise<Pick<Observation, 'position' | 'extent' | 'forkedFrom'>> {
     const { timeline, xlogpos } = (await this.#server.query<Identity>('IDENTIFY_SYSTEM', call))[0]!;
     const lineage = readLineage(this.#site.layout, Number(timeline));
-    return { position: { history: tipOf(lineage).history, offset: parseLsn(xlogpos) }, forkedFrom: forkOf(lineage) };
+    const { history, begin } = tipOf(lineage);
+    const offset = parseLsn(xlogpos);
+    const earlier =
+      this.#complete?.started === status.started && this.#complete.history === history ? this.#complete.offset : begin;
+    const complete = mayEndInRecord(offset) ? Math.max(earlier, parseLsn(status.replayed ?? '0/0')) : offset;
+    this.#complete = { started: status.started, history, offset: complete };
+    const writtenAt = status.isStandby ? (status.committedAt ?? undefined) : Date.now();
+    const extent = extentAt(lineage, complete, {
+      writtenAt,
+      ...(complete < offset && status.replayWait !== OUT_OF_WAL && { atMost: offset }),
+    });
+    return { position: { history, offset }, extent, forkedFrom: forkOf(lineage) };
   }
 }

@@ -6,15 +6,18 @@ import type {
   BackupReader,
   BackupSource,
   Call,
+  FileScan,
   Inspection,
   Observation,
   Peer,
   ReplicaSet,
   RestoreOutlook,
+  Volume,
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { expireTail } from '../kinds/saved-tail.js';
 import { accessCheck } from './access-check.js';
 import { readActivity } from './activity.js';
 import { Archive } from './archive/archive.js';
@@ -32,7 +35,7 @@ import { removeTree } from './layout.js';
 import { LocalServer } from './local-server.js';
 import { Observer } from './observer.js';
 import { prepareStart } from './prepare-start.js';
-import { clone, rewind } from './resync.js';
+import { clone, rewind, savedWal } from './resync.js';
 import { checkSettings } from './settings-check.js';
 import { Shutdown } from './shutdown.js';
 import { Site } from './site.js';
@@ -43,6 +46,7 @@ import { checkTablespaces } from './tablespaces.js';
 import { UnloggedTables } from './unlogged.js';
 import { UserSlots } from './user-slots.js';
 import { WriteCheck } from './verify-write.js';
+import { scanFiles } from './wal-end.js';
 import { discardOldWal } from './wal-volume.js';
 
 /** A checkpoint that takes longer goes on, and the shutdown waits for the rest. */
@@ -127,9 +131,23 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     // No other call comes during a stop, whoever has asked for it.
     if (isRunning) this.#parts.shutdown.hasten();
     const observation = await this.#parts.observer.observe(isRunning, call);
-    if (observation.role === 'stopped' && observation.fault !== undefined)
+    if (observation.role === 'stopped' && observation.fault !== undefined) {
+      await this.#expireTail();
       await dropBacklogOfStopped(this.#parts.site.layout).catch(() => undefined);
+    }
     return observation;
+  }
+
+  async scan(call: Call): Promise<FileScan> {
+    return scanFiles(this.#parts.site, call);
+  }
+
+  volume(isRunning: boolean): Volume {
+    return this.#parts.site.volume.look(isRunning);
+  }
+
+  #expireTail(): Promise<void> {
+    return expireTail(savedWal(this.#parts.site.layout)).catch(() => undefined);
   }
 
   async initialize(call: Call): Promise<void> {
@@ -195,6 +213,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
   }
 
   async inspect(call: Call): Promise<Inspection> {
+    await this.#expireTail();
     return this.#parts.inspector.inspect(call);
   }
 

@@ -25,6 +25,7 @@ import { settleWalVolume } from './wal-volume.js';
 export async function prepareStart(site: Site, call: Call, as: 'replica' | 'primary'): Promise<void> {
   const { layout, instance } = site;
   await site.claim();
+  site.volume.noteStart();
   if (readControl(layout.data) === undefined || fs.existsSync(rewindMark(layout)))
     throw new Error(`${layout.data} has no usable data: it needs a clone of the primary first`);
   await settleWalVolume(layout);

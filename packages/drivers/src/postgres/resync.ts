@@ -1,16 +1,25 @@
 // Makes stopped data a copy of the primary's: by pg_rewind in place, or by pg_basebackup into a new directory.
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
-import type { Call, Peer } from '@reknit/recovery';
+import { type Call, isClearedBy, type Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
+import { describeSavedTail, hasRoomForTail } from '../kinds/saved-tail.js';
 import { hasOtherDisk, moveAsidesOut, shortage } from '../kinds/scratch-disk.js';
 import { saveUnarchived } from './archive/queue.js';
 import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
-import { datasetOf, majorOf, readControl, refuseMountPoint, renewIncarnation, rewindMark } from './data-directory.js';
+import {
+  datasetOf,
+  incarnationOf,
+  majorOf,
+  readControl,
+  refuseMountPoint,
+  renewIncarnation,
+  rewindMark,
+} from './data-directory.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, type User } from './names.js';
 import { askSource, fileReaderAt, type Source, withRemote } from './remote.js';
-import { replaceData, requireSpace } from './replace-data.js';
+import { replaceData } from './replace-data.js';
 import { checkpointStatement } from './roles.js';
 import { runSingleUser } from './single-user.js';
 import type { Site } from './site.js';
@@ -49,11 +58,19 @@ async function begin({ site, from, dataset, call }: Resync): Promise<Source> {
   const own = fs.existsSync(rewindMark(layout)) ? dataset : (datasetOf(layout.data) ?? dataset);
   if (own !== dataset)
     throw new Error(`${layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
+  requireCleared(layout, call);
   writePasswords(site);
   await settleWalVolume(layout);
   const source = await askSource(site, from, dataset, call);
   await saveUnarchived(layout, source, call);
   return source;
+}
+
+/** A volume may be mounted at any moment of a long copy. */
+function requireCleared(layout: Layout, { clearance }: Call): void {
+  const dataset = fs.existsSync(rewindMark(layout)) ? undefined : datasetOf(layout.data);
+  if (clearance && dataset && !isClearedBy(clearance, { data: 'present', dataset, incarnation: incarnationOf(layout) }))
+    throw new Error(`other data have appeared in ${layout.data}, and are compared with the primary's first`);
 }
 
 const loginAs = (user: User, { site, from }: Resync): string =>
@@ -101,6 +118,7 @@ export async function clone(resync: Resync): Promise<void> {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
     await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));
     if (datasetOf(staging) !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
+    requireCleared(layout, call);
   });
   await settleWalVolume(layout);
 }
@@ -115,8 +133,9 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   const control = await readControlData(tools, layout.data);
   const { reached } = control;
   const own = readLineage(layout, reached.timeline);
-  if (hasClash(own, source.lineage) || control.field('wal_log_hints setting') !== 'on') return 'needs-clone';
   const fork = forkBetween(own, source.lineage);
+  await saveWal(resync, { from: fork, to: reached.offset, segmentBytes: source.segmentBytes });
+  if (hasClash(own, source.lineage) || control.field('wal_log_hints setting') !== 'on') return 'needs-clone';
   if (fork < source.oldest) return 'needs-clone';
   if (contains(source.lineage, tipOf(own), reached.offset) && !(await hasRecordAt(tools, layout, reached.timeline, fork))) {
     if (reached.offset < source.oldest || reached.offset > source.flushed) return 'needs-clone';
@@ -129,7 +148,7 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   const user = await fileReaderAt(site, resync.from, call);
   writePasswords(site, user);
   await checkpointSource(resync, source, user);
-  await saveWal(layout, { from: fork, to: reached.offset, segmentBytes: source.segmentBytes });
+  requireCleared(layout, call);
   renewIncarnation(layout);
   layout.write(rewindMark(layout), '');
   try {
@@ -192,9 +211,11 @@ function checkpointSource({ site, from, call }: Resync, { lineage, major }: Sour
   });
 }
 
+export const savedWal = (layout: Layout): string => layout.inOwn('rewound-wal');
+
 /** Keeps the WAL that the rewind removes and nobody else has: that after the fork, and what waits for the archive. */
 async function saveWal(
-  layout: Layout,
+  { site: { layout }, call }: Resync,
   { from, to, segmentBytes }: Record<'from' | 'to' | 'segmentBytes', number>,
 ): Promise<void> {
   const segments = listDirectory(layout.wal).filter((name) => /^[0-9A-F]{24}$/.test(name));
@@ -205,11 +226,13 @@ async function saveWal(
   const names = segments.filter(
     (name) => isAfterFork(name) || fs.existsSync(join(layout.wal, 'archive_status', `${name}.ready`)),
   );
-  const saved = layout.inOwn('rewound-wal');
+  if (!names.some(isAfterFork)) return;
+  const saved = savedWal(layout);
   await removeTree(saved);
-  requireSpace(layout, { bytes: (names.length + 1) * segmentBytes, purpose: 'saving the WAL before a rewind' });
+  if (!hasRoomForTail(saved, names.length * segmentBytes)) return;
   layout.makeDirectory(saved);
   for (const name of names) await fs.promises.copyFile(join(layout.wal, name), join(saved, name), layout.ids);
+  call.tell?.(describeSavedTail(saved));
 }
 
 /** A recycled segment has a future name, but its first page still has an old address. */

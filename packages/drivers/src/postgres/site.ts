@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { scratchOf } from '../kinds/scratch-disk.js';
 import type { Launch } from '../process/launch.js';
@@ -14,6 +15,7 @@ import { endLeftovers, findBinaries, Tools } from './tools.js';
 export class Site {
   readonly instance: ReplicatedInstance<PostgresSettings>;
   readonly layout: Layout;
+  readonly volume: DataVolume;
   /** Its driver was closed, so a call that is still under way has an outdated declaration. */
   isClosed = false;
   readonly #bin: string | undefined;
@@ -23,6 +25,7 @@ export class Site {
     const options = instance.launch();
     this.instance = instance;
     this.layout = new Layout(data, options, (path) => scratchOf(instance, path));
+    this.volume = new DataVolume(resolve(options.cwd, data));
     this.#bin = bin === undefined ? undefined : resolve(options.cwd, bin);
   }
 

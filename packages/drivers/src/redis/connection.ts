@@ -196,4 +196,5 @@ export function unlessUnreachable(error: unknown): undefined {
   return undefined;
 }
 
-export const replicationUser = (dataset: string): string => `reknit-${dataset}`;
+export const replicationUser = (dataset: string, epoch?: number): string =>
+  `reknit-${dataset}${epoch === undefined ? '' : `+${epoch}`}`;

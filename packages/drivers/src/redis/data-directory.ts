@@ -14,17 +14,20 @@ const { link, lstat, open, readdir, readFile, realpath, rename, rm, stat, statfs
 
 export const CONFIGURATION_FILE = 'reknit.conf';
 const LABEL_FILE = 'reknit-dataset.json';
+export const POSITION_FILE = 'reknit-position.json';
 export const SNAPSHOT = 'dump.rdb';
-const LOG_DIRECTORY = 'appendonlydir';
+export const LOG_DIRECTORY = 'appendonlydir';
 /** The append-only file of Redis 6. Later versions move it into their directory when they start. */
 const SINGLE_LOG = 'appendonly.aof';
-const MANIFEST = `${SINGLE_LOG}.manifest`;
+export const MANIFEST: string = `${SINGLE_LOG}.manifest`;
 const SET_ASIDE = '.unused-';
 /** The snapshot may be older than the append-only file, so it goes aside first. An interruption then leaves all data or none. */
-const USUAL = [SNAPSHOT, SINGLE_LOG, LOG_DIRECTORY, LABEL_FILE];
+const USUAL = [SNAPSHOT, SINGLE_LOG, LOG_DIRECTORY, POSITION_FILE, LABEL_FILE];
 /** The prefixes of directories. They lie inside the data directory, because that may be a mount point. */
 export const SCRATCH = 'reknit-scratch-';
 export const REPLACED = 'reknit-replaced-';
+/** Damaged or discarded data stay until their instance streams again. */
+export const OLD = 'reknit-old-';
 /** With less than this, the next writes to the append-only file fail. */
 const FREE_BYTES_MIN = 64 * 1024;
 
@@ -52,7 +55,7 @@ export class DataDirectory {
   }
 
   async label(): Promise<Label | undefined> {
-    const text = await this.#read(LABEL_FILE);
+    const text = await this.read(LABEL_FILE);
     if (text === undefined) return undefined;
     const label = attempt(() => JSON.parse(text) as Label | null);
     if (typeof label?.dataset === 'string') return label;
@@ -60,12 +63,12 @@ export class DataDirectory {
   }
 
   writeLabel(label: Label, owner: Owner): Promise<void> {
-    return this.#write(LABEL_FILE, `${JSON.stringify(label)}\n`, owner);
+    return this.write(LABEL_FILE, `${JSON.stringify(label)}\n`, owner);
   }
 
   /** A full disk must stop neither a start nor a backup. */
   async noteHome(owner: Owner): Promise<void> {
-    if (!isHomeNoted(this.path)) await this.#write(HOME_FILE, homeOf(this.path), owner).catch(() => undefined);
+    if (!isHomeNoted(this.path)) await this.write(HOME_FILE, homeOf(this.path), owner).catch(() => undefined);
   }
 
   /** Keeps an adopted copy out of the backup of its original. */
@@ -78,7 +81,7 @@ export class DataDirectory {
   }
 
   configuration(): Promise<string | undefined> {
-    return this.#read(CONFIGURATION_FILE);
+    return this.read(CONFIGURATION_FILE);
   }
 
   async isConfiguredBy(file: string): Promise<boolean> {
@@ -103,7 +106,9 @@ export class DataDirectory {
 
   /** Only root may use the reserved blocks. */
   async isFull(): Promise<boolean> {
-    const [{ bfree, bavail, bsize, blocks }, { uid }] = await Promise.all([statfs(this.path), stat(this.path)]);
+    const found = await ifPresent(Promise.all([statfs(this.path), stat(this.path)]));
+    if (found === undefined) return false;
+    const [{ bfree, bavail, bsize, blocks }, { uid }] = found;
     return blocks > 0 && (uid === 0 ? bfree : bavail) * bsize < FREE_BYTES_MIN;
   }
 
@@ -114,7 +119,7 @@ export class DataDirectory {
     await (persistence === 'append-only' ? this.#startLogFromSnapshot() : this.#setLogAside());
     // The server is about to create empty files, which must not pass for a copy of the dataset.
     if (!(await this.hasFiles())) await this.#removeLabel();
-    if ((await this.configuration()) !== configuration) await this.#write(CONFIGURATION_FILE, configuration, owner);
+    if ((await this.configuration()) !== configuration) await this.write(CONFIGURATION_FILE, configuration, owner);
   }
 
   /** Returns the paths that `setAllAside` moves. */
@@ -123,8 +128,8 @@ export class DataDirectory {
   }
 
   /** @returns the directory that then holds them */
-  async setAllAside(owner: Owner): Promise<string> {
-    const aside = join(this.path, `${REPLACED}${Date.now()}`);
+  async setAllAside(owner: Owner, prefix: string = REPLACED): Promise<string> {
+    const aside = join(this.path, `${prefix}${Date.now()}`);
     // Other files are a person's own, and are never removed.
     await this.#setAside((await readdir(this.path)).filter((name) => isDataFile(name) && !USUAL.includes(name)));
     makeDirectory(aside, owner);
@@ -203,6 +208,7 @@ export class DataDirectory {
   }
 
   async #removeLabel(): Promise<void> {
+    await rm(join(this.path, POSITION_FILE), { force: true });
     if (await ifPresent(rm(join(this.path, LABEL_FILE)).then(() => true))) await this.#sync();
   }
 
@@ -221,12 +227,12 @@ export class DataDirectory {
     return ((await ifPresent(readdir(this.path))) ?? []).filter(isWanted).map((name) => join(this.path, name));
   }
 
-  #read(name: string): Promise<string | undefined> {
+  read(name: string): Promise<string | undefined> {
     return ifPresent(readFile(join(this.path, name), 'utf8'));
   }
 
   /** The directory belongs to the server's user, so no link in it is followed. */
-  async #write(name: string, text: string, owner: Owner): Promise<void> {
+  async write(name: string, text: string | Buffer, owner: Owner): Promise<void> {
     const draft = join(this.path, `${name}.new`);
     await rm(draft, { force: true });
     const file = await open(draft, 'wx', 0o600);

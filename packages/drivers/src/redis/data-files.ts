@@ -43,9 +43,24 @@ const isSnapshot = (bytes: Buffer): boolean => /^(REDIS|VALKEY)/.test(bytes.toSt
 
 /** Returns the memory that the server used when it wrote this snapshot, or 0 if it does not say. */
 export async function memoryNeededBy(path: string): Promise<number> {
+  return auxiliaryNumber(await readHead(path), 'used-mem') || 0;
+}
+
+export interface SnapshotHeader {
+  readonly savedAt: number | undefined;
+  /** Only a snapshot of a server that replicates has these two. */
+  readonly replicationId: string | undefined;
+  readonly offset: number | undefined;
+}
+
+export async function readHeader(path: string): Promise<SnapshotHeader> {
+  const head = await readHead(path);
+  return { savedAt: timeIn(head), replicationId: auxiliaryField(head, 'repl-id'), offset: auxiliaryNumber(head, 'repl-offset') };
+}
+
+async function readHead(path: string): Promise<Buffer> {
   const file = await fs.promises.open(path);
-  const { buffer } = await file.read(Buffer.alloc(EMPTY_BYTES_MAX), 0, EMPTY_BYTES_MAX, 0).finally(() => file.close());
-  return auxiliaryNumber(buffer, 'used-mem') || 0;
+  return (await file.read(Buffer.alloc(EMPTY_BYTES_MAX), 0, EMPTY_BYTES_MAX, 0).finally(() => file.close())).buffer;
 }
 
 function timeIn(bytes: Buffer): number | undefined {
@@ -54,14 +69,19 @@ function timeIn(bytes: Buffer): number | undefined {
 }
 
 function auxiliaryNumber(bytes: Buffer, name: string): number | undefined {
+  const text = auxiliaryField(bytes, name);
+  return text === undefined ? undefined : Number(text);
+}
+
+function auxiliaryField(bytes: Buffer, name: string): string | undefined {
   if (!isSnapshot(bytes)) return undefined;
   for (let at = HEADER_BYTES; bytes[at] === AUXILIARY_FIELD; ) {
     const value = afterString(bytes, at + 1);
     const end = afterString(bytes, value);
     if (bytes.toString('latin1', at + 2, value) === name && end < bytes.length)
-      return bytes[value] === INTEGER_OF_4_BYTES
-        ? bytes.readInt32LE(value + 1)
-        : Number(bytes.toString('latin1', value + 1, end));
+      return bytes[value]! >= 0xc0 && bytes[value]! <= INTEGER_OF_4_BYTES
+        ? `${bytes.readIntLE(value + 1, end - value - 1)}`
+        : bytes.toString('latin1', value + 1, end);
     at = end;
   }
   return undefined;

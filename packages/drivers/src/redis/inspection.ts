@@ -40,7 +40,7 @@ export function inspectionOf(server: Inspected): Inspection {
   const nameOf = (line: string): string => line.split(' ')[1] ?? '';
   const added = users
     .map(nameOf)
-    .filter((name) => !/^(default|reknit-[0-9a-f-]{36}(\+[0-9a-f-]+){0,2})$/.test(name) && !declaredNames.includes(name));
+    .filter((name) => !/^(default|reknit-[0-9a-f-]{36}(\+[0-9a-f-]+){0,3})$/.test(name) && !declaredNames.includes(name));
   const unsaved = [
     ...(added.length === 0 ? [] : [{ what: describeUsers(added), cure: 'declare users with the setting  user' }]),
     ...(passwords.includes(inForce.requirepass ?? '')

@@ -11,6 +11,8 @@ export const parseInfo = (reply: unknown): Info =>
 export const isPrimary = (info: Info): boolean => info.role === 'master';
 export const isLoading = (info: Info): boolean => info.loading === '1' || info.async_loading === '1';
 export const isStreaming = (info: Info): boolean => info.master_link_status === 'up';
+export const countsWrites = (info: Info): boolean => info.repl_backlog_active === '1';
+export const isRewriting = (info: Info): boolean => info.aof_rewrite_in_progress === '1' || info.aof_rewrite_scheduled === '1';
 export const hasKeys = (info: Info): boolean => Object.keys(info).some((name) => /^db\d+$/.test(name));
 
 /**
@@ -37,8 +39,9 @@ export function positionOf(info: Info): Position | undefined {
 export function isVolatile(info: Info, persistence: Persistence): boolean {
   if (isLoading(info) || !(hasKeys(info) || Number(info.number_of_libraries) > 0)) return false;
   if (persistence !== 'append-only') return persistence === 'none' || info.rdb_changes_since_last_save !== '0';
-  const isRewriting = info.aof_rewrite_in_progress === '1' || info.aof_rewrite_scheduled === '1';
-  return info.aof_enabled !== '1' || isRewriting || [info.aof_last_write_status, info.aof_last_bgrewrite_status].includes('err');
+  return (
+    info.aof_enabled !== '1' || isRewriting(info) || [info.aof_last_write_status, info.aof_last_bgrewrite_status].includes('err')
+  );
 }
 
 export function upstreamOf(info: Info, peers: readonly Peer[]): string | undefined {
@@ -59,7 +62,7 @@ export function roleOf(info: Info, peers: readonly Peer[]): Omit<Observation, 'd
 }
 
 /** Redis gives the first offset that the earlier history does not have. Without a backlog its offset does not count writes. */
-const forkOf = ({
+export const forkOf = ({
   master_replid2: history,
   second_repl_offset: next,
   repl_backlog_active: counts,

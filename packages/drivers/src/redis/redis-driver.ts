@@ -1,11 +1,6 @@
 // Sets the role of one Redis or Valkey instance.
-//
-// A replica reconnects by itself, and replaces its data with those of whatever primary it finds. Two things keep it from finding an
-// empty one: every process starts as a disconnected replica, and replicas log in as a user that is named after their dataset, which
-// a server has only after this driver has created it.
 
-import { createHash, randomUUID } from 'node:crypto';
-import { resolve } from 'node:path';
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
@@ -14,12 +9,14 @@ import type {
   BackupReader,
   BackupSource,
   Call,
+  FileScan,
   Inspection,
   Observation,
   Peer,
   Position,
   ReplicaSet,
   RestoreOutlook,
+  Volume,
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { isListening } from '../is-listening.js';
@@ -33,16 +30,14 @@ import {
   type Endpoint,
   failedWith,
   type Login,
-  replicationUser,
   textOfEndpoint,
   unlessUnreachable,
 } from './connection.js';
-import { DataDirectory } from './data-directory.js';
+import type { DataDirectory } from './data-directory.js';
 import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
+import { InstanceData } from './instance-data.js';
 import { type Changes, LimitedCalls } from './limited-calls.js';
 import {
-  hasJoined,
-  hasKeys,
   type Info,
   isLoading,
   isPrimary,
@@ -55,6 +50,7 @@ import {
 } from './observation.js';
 import { serversIn } from './other-server.js';
 import { planReload, planUpgrade } from './reload.js';
+import { admitReplicas, loginOfReplica } from './replica-logins.js';
 import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
 import { DISCONNECT_CLIENTS, StrayClients } from './stray-clients.js';
 
@@ -77,7 +73,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   readonly #server: Connection;
   readonly #calls: LimitedCalls;
   readonly #strays: StrayClients | undefined;
-  #knownDirectory: DataDirectory | undefined;
+  #knownData: InstanceData | undefined;
   #lastInfo: Info = {};
   #isUpgraded = false;
   /** The settings of a reload that has not succeeded. */
@@ -100,7 +96,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const { info, isLast = false } = (await this.#info().catch(unlessUnreachable)) ?? {};
       if (info === undefined) return { ...(await this.#directory.observe()), role: 'starting' };
       if (!(await this.#isOwn(info))) return { ...(await this.#directory.observe()), role: 'unmanaged' };
-      const [data, fault] = await Promise.all([this.#dataOf(info), this.#faultOf(info)]);
+      const [data, fault] = await Promise.all([this.#data.observe(info), this.#faultOf(info)]);
       const { peers, settings } = this.#instance;
       // A call that has ended sends nothing more, and what it had sent on this connection ran before INFO.
       const staysReadOnly = isLast && !isPrimary(info) && info.slave_read_only === '1';
@@ -108,12 +104,22 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     });
   }
 
+  scan(call: Call): Promise<FileScan> {
+    return this.#calls.within(COPY_MS_MAX, call, () => this.#data.scan());
+  }
+
+  volume(isRunning: boolean): Volume | undefined {
+    return this.#data.positions && this.#data.volume.look(isRunning);
+  }
+
   initialize(call: Call): Promise<void> {
     return this.#calls.within(FILES_MS_MAX, call, async (changes) => {
       const directory = this.#directory;
       const info = (await isListening(this.#instance.self)) ? await this.#ownInfo() : undefined;
-      if ((await (info === undefined ? this.#directory.observe() : this.#dataOf(info))).dataset !== undefined)
+      if ((await (info === undefined ? this.#directory.observe() : this.#data.loaded.of(info))).dataset !== undefined)
         return await changes.write(() => directory.separateCopy(this.#instance.launch().ids));
+      if (info !== undefined && (await this.#data.loaded.of(info)).isDisplaced)
+        throw new Error(`other data have appeared in ${directory.path}`);
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
         throw new Error(`its server has not started yet; if that lasts, see  reknit why ${this.#instance.self.subject}`);
@@ -126,6 +132,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   prepareStart(call: Call): Promise<void> {
     return this.#whileStopped(call, async () => {
       await this.#prepareFiles();
+      this.#data.volume.noteStart();
       if (this.backup !== undefined || hasHomeFile(this.#directory.path))
         await this.#directory.noteHome(this.#instance.launch().ids);
     });
@@ -166,11 +173,15 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const info = await this.#infoOnceReady();
       if (info === undefined) return 'ok';
       if (isPrimary(info)) throw new Error(`${this.#instance.self.subject} is a primary, and cannot follow ${primary.name}`);
+      // Data that were still loading when they were judged may hold anything.
+      const { copy } = call.clearance ?? {};
+      if (copy !== undefined && (copy.role !== 'replica' || copy.incarnation !== info.run_id)) return 'ok';
       await this.#claimFor(dataset, info, changes);
       const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
+      if (!isRepeated) await changes.write(() => this.#data.saveTail(call));
+      await changes.write(async () => await this.#data.positions?.expectSource(info, dataset, call.clearance?.source));
+      const login = loginOfReplica(dataset, this.#password(), call);
       if (isRepeated && isStreaming(info)) return 'ok';
-      // Without a password a replica would not log in at all.
-      const login = { user: replicationUser(dataset), password: this.#password() || 'none' };
       await changes.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
       const disconnect = isRepeated ? [] : (this.#strays?.atNewPrimary() ?? []);
       // Redis ignores this if it names the present upstream, so a copy that is under way goes on.
@@ -200,17 +211,21 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
   setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
     return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
-      const user = replicationUser(await this.#datasetOf(await this.#ownInfo()));
-      const password = this.#password();
-      const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
-      await changes.send(['ACL', 'SETUSER', user, 'on', 'resetpass', secret, '+psync', '+sync', '+replconf', '+ping']);
+      const info = await this.#ownInfo();
+      const [dataset, users] = await Promise.all([
+        this.#datasetOf(info),
+        this.#server.send(['ACL', 'USERS']) as Promise<string[]>,
+      ]);
+      const server = { dataset, users, isNewPrimary: !isPrimary(info), isPersistent: this.#data.positions !== undefined };
+      await changes.send(...admitReplicas({ password: this.#password(), ...server }, call));
     });
   }
 
   promote(call: Call): Promise<void> {
     return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
-      await this.#datasetOf(info);
+      const dataset = await this.#datasetOf(info);
+      if (!isPrimary(info)) await changes.write(async () => await this.#data.positions?.expectPromotion(info, dataset));
       if (!isPrimary(info)) await changes.send(['REPLICAOF', 'NO', 'ONE'], ...DISCONNECT_CLIENTS);
       await changes.send(['CLIENT', 'UNPAUSE']);
     });
@@ -226,13 +241,14 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     });
   }
 
-  /** The data are never `absent` or `broken`, and `follow` never finds them diverged. */
-  resync(): Promise<never> {
-    return Promise.reject(new Error('Redis copies its data while it runs; start the instance, and it follows the primary'));
+  /** Redis copies its data while it runs, so damaged or discarded ones only make way. */
+  async resync(_from: Peer, _dataset: string, _how: string, call: Call): Promise<'done'> {
+    await this.#whileStopped(call, () => this.#data.makeWay(call));
+    return 'done';
   }
 
   discardOldData(): Promise<void> {
-    return Promise.resolve();
+    return this.#data.discardOld();
   }
 
   /** After a short write to a full disk, Redis 7.0 goes on with an append-only file that it cannot read back. */
@@ -277,6 +293,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const info = await this.#ownInfo();
       if (info.slave_read_only === '0') await changes.send(['CONFIG', 'SET', 'replica-read-only', 'yes']);
       await changes.send(...(this.#strays?.atInspection(info) ?? []));
+      await this.#data.expireTail();
       if (!this.#isUpgraded) await this.#upgrade(changes);
       const inForce = await this.#inForce(...INSPECTED_SETTINGS);
       const users = (await this.#server.send(['ACL', 'LIST'])) as readonly string[];
@@ -322,26 +339,20 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   // The data.
 
+  get #data(): InstanceData {
+    return (this.#knownData ??= new InstanceData(this.#instance));
+  }
+
   get #directory(): DataDirectory {
-    const { settings, launch } = this.#instance;
-    this.#knownDirectory ??= new DataDirectory(resolve(settings.data.startsWith('/') ? '/' : launch().cwd, settings.data));
-    return this.#knownDirectory;
+    return this.#data.directory;
   }
 
   #whileStopped(call: Call, change: () => Promise<void>, limitMs: Millis = FILES_MS_MAX): Promise<void> {
     return this.#calls.within(limitMs, call, async (changes) => {
       await this.#refuseOtherServer();
+      await this.#data.positions?.settle();
       await changes.write(change);
     });
-  }
-
-  async #dataOf(info: Info): Promise<Pick<Observation, 'data' | 'dataset' | 'isRestored'>> {
-    const label = await this.#directory.label();
-    if (label?.isForCopy === true && label.labelledIn === info.run_id && !hasJoined(info)) return { data: 'empty' };
-    if (label === undefined) return { data: hasKeys(info) || (await this.#directory.holdsData()) ? 'present' : 'empty' };
-    const isPersistent = persistenceOf(this.#instance.settings) !== 'none';
-    const isRestored = isPersistent && label.labelledIn !== info.run_id && !isLoading(info) && !hasJoined(info);
-    return { data: 'present', dataset: label.dataset, isRestored };
   }
 
   async #faultOf(info: Info): Promise<string | undefined> {
@@ -357,14 +368,15 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   async #datasetOf(info: Info): Promise<string> {
-    const { dataset } = await this.#dataOf(info);
+    const { dataset } = await this.#data.loaded.of(info);
     if (dataset !== undefined) return dataset;
     throw new Error(`${this.#instance.self.subject} has no copy of the dataset, so as the primary it would erase its replicas`);
   }
 
   /** Only empty data and copies of the same dataset may be overwritten. */
   async #claimFor(dataset: string, info: Info, changes: Changes): Promise<void> {
-    const own = await this.#dataOf(info);
+    const own = await this.#data.loaded.of(info);
+    if (own.isDisplaced === true) throw new Error(`its server does not use ${this.#directory.path}, and must be restarted`);
     if (own.dataset === dataset) return;
     if (own.data === 'empty') {
       const label = { dataset, labelledIn: info.run_id, isForCopy: true };

@@ -123,6 +123,8 @@ export function connectionOf(client: AgentClient, name: string) {
     cancelRollout: (by: string) => call('cancel-rollout', { by }),
     restartComponent: (component: string, by: string) => call('restart-component', { component, by }),
     switchover: (component: string, { to, by = OPERATOR }: Options<'switchover'>) => call('switchover', { component, to, by }),
+    copies: (component: string) => call('copies', { component }),
+    chooseCopy: (choice: InputOf<'choose-copy'>) => call('choose-copy', choice),
     useStore: async (store: ExistingEtcd): Promise<void> => void (await call('use-store', { store })),
     checkPages,
     async testPages(by: string, pages?: readonly PageSpec[]): Promise<ResultOf<'test-pages'>> {

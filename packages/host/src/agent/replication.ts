@@ -6,10 +6,19 @@ import { ownerMark, type ProcessDriver } from '@reknit/drivers';
 import type { FencingWatchdog, ReplicationOptions, RoleMemory } from '@reknit/recovery';
 import * as v from 'valibot';
 import { BACKUP_MEMORY } from './gossip/backup-message.js';
+import { VOLUME, WATERMARK } from './gossip/role-message.js';
 import type { AgentPlatform, DatabaseDrivers } from './platform.js';
 import { replaceSmallFile } from './small-file.js';
 
-const MEMORY = v.object({ epoch: v.number(), version: v.number(), dataset: v.optional(v.string()) });
+const MEMORY = v.object({
+  epoch: v.number(),
+  version: v.number(),
+  dataset: v.optional(v.string()),
+  volume: v.optional(VOLUME),
+  keptIn: v.optional(v.number()),
+});
+/** It changes every second, so it has a file of its own, which a power loss may leave empty. */
+const WATERMARK_FILE = v.object({ watermark: v.optional(WATERMARK) });
 
 /** @param directory that of the components */
 export function openReplication(
@@ -21,12 +30,19 @@ export function openReplication(
   const watchdogs = new Map<string, FencingWatchdog>();
   const read = <Value>(name: string, schema: v.GenericSchema<Value>): Value | undefined =>
     attempt(() => v.parse(schema, JSON.parse(readFileSync(join(directory, name), 'utf8'))));
+  /** The last content of each file, or undefined if it could not be written. */
+  const written = new Map<string, string | undefined>();
   const write = (name: string, value: object, what: string): void => {
+    const text = JSON.stringify(value);
+    if (written.get(name) === text) return;
     try {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
-      replaceSmallFile(join(directory, name), JSON.stringify(value), ' ');
+      replaceSmallFile(join(directory, name), text, ' ');
+      written.set(name, text);
     } catch (error) {
-      runtime.log.log('warn', `${what} cannot be saved: ${messageOf(error)}`);
+      const isNews = !written.has(name) || written.get(name) !== undefined;
+      if (isNews) runtime.log.log('warn', `${what} cannot be saved: ${messageOf(error)}`);
+      written.set(name, undefined);
     }
   };
   return {
@@ -50,8 +66,14 @@ export function openReplication(
       attempt(() => watchdog.reserve?.());
       return watchdog;
     },
-    recall: (key): RoleMemory | undefined => read(`${key}.role.json`, MEMORY),
-    remember: (key, memory) => write(`${key}.role.json`, memory, `the epoch of ${key}`),
+    recall: (key): RoleMemory | undefined => {
+      const memory = read(`${key}.role.json`, MEMORY);
+      return memory && { ...memory, ...read(`${key}.watermark.json`, WATERMARK_FILE) };
+    },
+    remember: (key, { watermark, ...memory }) => {
+      write(`${key}.role.json`, memory, `the epoch of ${key}`);
+      write(`${key}.watermark.json`, { watermark }, `the position of ${key}`);
+    },
     recallBackup: (key) => read(`${key}.backup.json`, BACKUP_MEMORY),
     rememberBackup: (key, memory) => write(`${key}.backup.json`, memory, `the state of the backup of ${key}`),
     reload: (subject) => drivers.reload(subject),

@@ -139,6 +139,8 @@ test.each([
   { kind: 'pause', subject: 'db-1', forMs: 5 },
   { kind: 'acknowledge', id: 'db-1-mfx1' },
   { kind: 'switchover', component: 'db' },
+  { kind: 'copies', component: 'db' },
+  { kind: 'choose-copy', component: 'db', subject: 'db-1', action: 'discard', epoch: 1 },
   { kind: 'operation', id: '01@b', after: 0 },
 ])('$kind is forwarded only for the socket, and only with remoteCommands', async (fields) => {
   const sent = { ...fields, by: 'ada' };
@@ -177,7 +179,19 @@ test('pages change something only through an action, viewers nothing, and peers 
       'approve',
       'reject',
     ],
-    ...['acknowledge', 'mode', 'pause', 'resume', 'fleet-change', 'fleet-order', 'rollout', 'switchover', 'database-backup'],
+    ...[
+      'acknowledge',
+      'mode',
+      'pause',
+      'resume',
+      'fleet-change',
+      'fleet-order',
+      'rollout',
+      'switchover',
+      'copies',
+      'choose-copy',
+      'database-backup',
+    ],
     ...['restore-database', 'restore-database-from', 'log-lines', 'act', 'operation', 'plan-stop', 'stop-component', 'roster'],
     ...['stop-all', 'subscribe'],
   ]);

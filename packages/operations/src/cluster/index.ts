@@ -6,6 +6,7 @@ export { warningsOfAgent } from './agent-warnings.js';
 export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
+export { chooseCopy, listCopies, planChoice } from './copies.js';
 export { logInToDashboard } from './dashboard-login.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './database-warnings.js';

@@ -27,6 +27,7 @@ import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
 import { RemoteJobs } from './remote-jobs.js';
+import type { Copies, CopyOrder } from './replication/copy-order.js';
 import type { ReadableReplica } from './replication/readable-replica.js';
 import { type Primary, Replication } from './replication/replication.js';
 import type { Switchover, SwitchoverOrder } from './replication/switchover-order.js';
@@ -288,6 +289,13 @@ export class Engine {
       return this.#orderAtOnce({ kind: 'acknowledge', id, by });
     if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
     return this.#shown(this.#problems.acknowledge(incident, by));
+  }
+
+  /** Lists the copies of a database, after it has carried out the order's choice, if there is one. Rejects with RequestRefused. */
+  async copies(order: CopyOrder): Promise<Copies> {
+    const outcome = (await this.#replication?.copies(order)) ?? { refusal: 'this agent runs no database' };
+    if ('refusal' in outcome) throw new RequestRefused(outcome.refusal);
+    return outcome;
   }
 
   /** Makes another instance the primary of a database. Resolves once that has verified a write, or rejects with RequestRefused. */

@@ -110,6 +110,8 @@ export interface InstanceRole {
   readonly subject: string;
   readonly host?: string;
   readonly role: 'primary' | 'replica' | 'starting' | 'stopped' | 'unknown';
+  /** It waits for a person: its copy may hold writes that the primary lacks, or its volume is not mounted. */
+  readonly isKept?: true;
   /** Only a replica has the other fields. */
   readonly isSynchronous?: boolean;
   readonly isStreaming?: boolean;

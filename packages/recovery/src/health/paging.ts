@@ -104,7 +104,9 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
   });
 }
 
-function graceOf({ kind, name, backup, keepsCrashing }: HealthCondition): Millis {
+function graceOf({ kind, name, backup, keepsCrashing, roles }: HealthCondition): Millis {
+  // Each write that the primary takes meanwhile makes the choice between the copies dearer.
+  if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
   if (keepsCrashing) return 0;
   // A fall-back does not end by itself.
   if (kind === 'revision' && name !== 'fleet') return 0;

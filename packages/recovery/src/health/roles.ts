@@ -61,7 +61,7 @@ const labelIn = ({ report }: Known): string => labelOf({ subject: report.subject
 
 function roleOf(subject: string, known: Known | undefined, primary: Known | undefined): InstanceRole {
   const host = known && hostOf(known.report);
-  const named = { subject, ...(host === undefined ? {} : { host }) };
+  const named = { subject, ...(host === undefined ? {} : { host }), ...(known?.report.kept && { isKept: true as const }) };
   if (known === primary && known?.observation !== undefined) return { ...named, role: 'primary' };
   const { role = 'unknown', unappliedBytes = 0, replayBlockedBy } = known?.observation ?? {};
   if (known === undefined || role !== 'replica')
@@ -82,8 +82,9 @@ function roleOf(subject: string, known: Known | undefined, primary: Known | unde
   };
 }
 
-export function describeRole({ role, isSynchronous, isStreaming, lagBytes, replayBlockedBy }: InstanceRole): string {
+export function describeRole({ role, isKept, isSynchronous, isStreaming, lagBytes, replayBlockedBy }: InstanceRole): string {
   if (role !== 'replica') return role;
+  if (isKept) return 'kept copy, detached';
   const state = isStreaming !== true ? ', not streaming' : lagBytes === undefined ? '' : `, ${formatBytes(lagBytes)} behind`;
   const blocked = replayBlockedBy === undefined ? '' : `, its replay is blocked (${replayBlockedBy})`;
   return `${isSynchronous === true ? 'synchronous ' : ''}replica${state}${blocked}`;
@@ -119,9 +120,10 @@ function withNotes(judgement: Judgement, all: readonly Known[], { report }: Know
 function withPrimary(base: Judgement, all: readonly Known[], primary: Known, roles: readonly InstanceRole[]): Judgement {
   const { term, restraint, component } = primary.report;
   const { isVerified = false, refusesWrites = false } = term ?? {};
-  const ill = [primary, ...all].find(({ report, host }) => isReporting(host) && report.problem !== undefined);
+  const kept = all.filter(({ report, host }) => isReporting(host) && report.kept !== undefined);
+  const ill = [primary, ...kept, ...all].find(({ report, host }) => isReporting(host) && report.problem !== undefined);
   const told = `${base.reason} ${term?.whyNoFailover}`;
-  const idle = roles.filter(({ role, isStreaming }) => role !== 'primary' && isStreaming !== true);
+  const idle = roles.filter(({ role, isStreaming, isKept }) => role !== 'primary' && !isKept && isStreaming !== true);
   const describeIdle = (each: InstanceRole): string =>
     `${labelOf(each)} ${each.role === 'unknown' ? 'cannot be observed' : 'does not stream from it'}`;
   // Clients that are connected, or have the right password, may still write.
@@ -130,7 +132,9 @@ function withPrimary(base: Judgement, all: readonly Known[], primary: Known, rol
   const problems = [
     ...(isVerified ? [] : [refusesWrites ? refusal : 'no write has been verified yet']),
     ...(term?.whyNoFailover === undefined ? [] : [`it could not fail over now, because ${term.whyNoFailover}`]),
-    ...(ill === undefined || told.includes(ill.report.problem ?? '') ? [] : [`${labelIn(ill)}: ${ill.report.problem}`]),
+    ...[...new Set([ill ?? [], kept].flat())].flatMap((each) =>
+      told.includes(each.report.problem ?? '') ? [] : [`${labelIn(each)}: ${each.report.problem}`],
+    ),
     ...(base.state === 'ok' ? idle.map(describeIdle) : [base.reason]),
     ...findingsOf(all),
     ...partialArchive(inspectionsOf(all)),
@@ -139,6 +143,8 @@ function withPrimary(base: Judgement, all: readonly Known[], primary: Known, rol
   const replicas = roles.filter(({ role }) => role !== 'primary').map((role) => `${labelOf(role)}: ${describeRole(role)}`);
   if (problems.length === 0) return { ...base, reason: [lead, ...replicas].join('; ') };
   const reason = [lead, ...problems].join('; ');
+  if (kept.length > 0)
+    return { state: 'degraded', reason, refusesWrites, evidenceAt: base.evidenceAt, next: `reknit copies ${component}` };
   if (base.state !== 'ok') return { ...base, reason, refusesWrites, expected: base.expected === true && !refusesWrites };
   const isRestrained = [restraint, ...all.map(({ report }) => report.restraint)].some(
     (each) => each !== undefined && term?.whyNoFailover?.includes(each.text),

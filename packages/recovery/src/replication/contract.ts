@@ -4,8 +4,19 @@ import type { Millis } from '@reknit/base';
 import type { InstanceBackupReport } from '../database-backup/report.js';
 import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
-import type { Inspection, Observation, Peer, Position, ReplicaSet, ReplicationMode, ReplicationSettings } from './driver.js';
-import type { Election, Restoring, RoleRecord } from './record.js';
+import type {
+  Clearance,
+  FileScan,
+  Inspection,
+  Observation,
+  Peer,
+  Position,
+  ReplicaSet,
+  ReplicationMode,
+  ReplicationSettings,
+  Volume,
+} from './driver.js';
+import type { Election, Restoring, RoleRecord, Watermark } from './record.js';
 
 /** `off` is the kill switch, `held` a pause or the mode observe, and `passive` needs an approval. */
 export interface RoleRestraint {
@@ -23,6 +34,22 @@ export interface SwitchoverRequest {
   readonly epoch: number;
   readonly to?: string | undefined;
   readonly by: string;
+}
+
+/** What an operator wants done with a kept copy. It is void once this epoch is over. */
+export interface CopyChoice {
+  readonly id: string;
+  readonly epoch: number;
+  readonly name: string;
+  readonly action: 'promote' | 'discard';
+  readonly by: string;
+}
+
+/** An instance waits for a person, with a copy that must not be overwritten or without its volume. */
+export interface KeptReport {
+  /** The last position that it shares with the primary. */
+  readonly fork?: Position | undefined;
+  readonly missingMount?: string | undefined;
 }
 
 /** What the agent of a primary adds to its report. */
@@ -63,6 +90,13 @@ export interface RoleReport {
   /** It is absent unless the disk has just been checked. */
   readonly disk?: 'working' | 'stalled' | undefined;
   readonly term?: TermReport | undefined;
+  readonly watermark?: Watermark | undefined;
+  /** It has data, and is about to tell how far they reach. An older agent does not say. */
+  readonly isLoading?: boolean | undefined;
+  /** It does not reach the store, or its last promotion has failed. */
+  readonly cannotTakeOver?: boolean | undefined;
+  readonly kept?: KeptReport | undefined;
+  readonly choice?: CopyChoice | undefined;
   /** What keeps it from its role. */
   readonly problem?: string | undefined;
   /** The long work that it does, such as copying the data. */
@@ -112,20 +146,29 @@ export interface RoleView {
   readonly rejectedEpoch: number | undefined;
 }
 
-/** What an agent keeps on its own disk, so that it notices a record that is lost or older than it should be. */
+/** What an agent keeps on its own disk, so that it notices a record or data that are lost or older than they should be. */
 export interface RoleMemory {
   readonly epoch: number;
   readonly version: number;
   readonly dataset?: string | undefined;
+  readonly watermark?: Watermark | undefined;
+  /** Where its data lay when they last served or streamed. */
+  readonly volume?: Volume | undefined;
+  /** The epoch since which its copy is kept for a person. */
+  readonly keptIn?: number | undefined;
 }
+
+type Overwriting =
+  | { readonly kind: 'initialize' | 'set-aside' }
+  | { readonly kind: 'install-restored'; readonly dataset: string }
+  | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
+  | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
 
 export type DriverCommand =
   | { readonly kind: 'observe'; readonly process: string | undefined }
-  | { readonly kind: 'initialize' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' | 'set-aside' }
-  | { readonly kind: 'install-restored'; readonly dataset: string }
-  | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
+  | { readonly kind: 'scan' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' }
   | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
-  | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
+  | (Overwriting & { readonly clearance: Clearance });
 
 export type Command =
   | DriverCommand
@@ -164,6 +207,7 @@ export interface Stored {
 
 export interface Results {
   readonly observe: Observation;
+  readonly scan: FileScan;
   readonly follow: 'ok' | 'diverged';
   readonly drain: Position | 'by-stopping';
   readonly resync: 'done' | 'needs-clone';
@@ -189,6 +233,7 @@ export type Input =
   | { readonly kind: 'progress'; readonly text: string }
   /** Without a request, the last one is withdrawn. */
   | { readonly kind: 'restore'; readonly request: Restoring | undefined }
+  | { readonly kind: 'choice'; readonly request: CopyChoice | undefined }
   | { readonly kind: 'switchover'; readonly request: SwitchoverRequest | undefined };
 
 export type Effect =

@@ -6,6 +6,7 @@
 //  3. Each call is idempotent, has a time limit of its own, and ends soon after its signal is aborted. The agent may be killed
 //     during any of them, and the next agent repeats it.
 //  4. A failure is an exception whose message names the cause and the cure, and holds no password.
+//  5. A call that may overwrite data comes with a clearance, and changes nothing if other data than the cleared ones are there.
 import type { Millis } from '@reknit/base';
 
 export type ReplicationMode = 'sync' | 'strict' | 'async';
@@ -43,7 +44,48 @@ export interface Position {
   readonly offset: number;
 }
 
-export interface Observation {
+/** What a copy holds. Unlike a position it survives a restart, and its offsets go on from each history into the next. */
+export interface Extent {
+  /** The end of the last complete write that it certainly has. */
+  readonly position: Position;
+  /** It may reach as far as this offset. */
+  readonly atMost?: number | undefined;
+  /** Where it left each earlier history, oldest first. */
+  readonly ancestors: readonly Position[];
+  /** What the driver adds to the server's own offsets. Only the drivers of its replicas read it. */
+  readonly shift?: number | undefined;
+  /** The wall-clock time of its last write, for people. */
+  readonly writtenAt?: number | undefined;
+}
+
+/** The declared data directory, and the mount point that it lies on. */
+export interface Volume {
+  readonly path: string;
+  readonly mount: string;
+}
+
+export interface FileScan {
+  /** For a running instance it describes what the process has loaded. Data that only memory holds have none. */
+  readonly extent?: Extent | undefined;
+  /** A part of the files cannot be read. Their extent, if they have one, ends there. */
+  readonly isDamaged?: boolean | undefined;
+}
+
+declare const CLEARED: unique symbol;
+
+/** The verdict of overwrite.ts that a copy may be replaced. */
+export interface Clearance {
+  readonly [CLEARED]: true;
+  readonly epoch: number;
+  readonly copy: Observation;
+  readonly source: Observation | undefined;
+  /** The copy gives up what it has beyond this position. The driver saves that where it is cheap. */
+  readonly tailFrom?: Position | undefined;
+  /** Neither streaming nor a rewind would remove all that it has to give up. */
+  readonly needsClone?: boolean | undefined;
+}
+
+export interface Observation extends FileScan {
   /**
    * - `absent`: there are none, and no process can start before `initialize` or a clone.
    * - `empty`: there are none, but a process can start and copies them when it follows.
@@ -67,7 +109,9 @@ export interface Observation {
   readonly upstream?: string | undefined;
   readonly isStreaming?: boolean | undefined;
   /** For a primary, the peers that stream from it, with the offset that each has confirmed. */
-  readonly replicas?: readonly { readonly name: string; readonly offset: number }[] | undefined;
+  readonly replicas?:
+    | readonly { readonly name: string; readonly offset: number; readonly mayEndInRecord?: boolean }[]
+    | undefined;
   /** For a primary, the peers for which every commit that begins now really waits. */
   readonly synchronous?: readonly string[] | undefined;
   /** Its incarnation ends with its process, but it has read its data back from its own disk. */
@@ -86,6 +130,11 @@ export interface Observation {
   readonly canResume?: boolean | undefined;
   /** For a running or cleanly stopped primary, a changed setting takes effect only if it starts as the primary again. */
   readonly restartsInPlace?: boolean | undefined;
+  /** Its process does not use what now lies at the path of its data, for example because a volume was mounted there. */
+  readonly isDisplaced?: boolean | undefined;
+  /** The engine adds these two from `volume` and `scan`. */
+  readonly volume?: Volume | undefined;
+  readonly isScanned?: boolean | undefined;
 }
 
 /** What a person should know about a running instance. No role depends on it. */
@@ -104,6 +153,11 @@ export interface Call {
   readonly onProgress: (text: string) => void;
   /** The level that all agents speak. It may be too low until the store has answered. */
   readonly level?: number | undefined;
+  /** That of the record. */
+  readonly epoch?: number | undefined;
+  readonly clearance?: Clearance | undefined;
+  /** Writes a line into the agent's log, for example where a tail was saved. */
+  readonly tell?: (text: string) => void;
 }
 
 export interface ReplicaSet {
@@ -118,6 +172,10 @@ export interface ReplicaSet {
 export interface ReplicationDriver {
   /** It changes no role, but may hasten a stop that is under way. @param isRunning whether the agent has a process of this instance */
   observe(isRunning: boolean, call: Call): Promise<Observation>;
+  /** Reads the files of a stopped instance, which may take long. */
+  scan?(call: Call): Promise<FileScan>;
+  /** It is called with each observation. A database that keeps no data on disk has none. */
+  volume?(isRunning: boolean): Volume | undefined;
   /** Creates the first copy, or adopts the data that are there. Afterwards they are `present` and have a dataset. */
   initialize(call: Call): Promise<void>;
   /**

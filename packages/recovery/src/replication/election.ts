@@ -7,13 +7,16 @@ import type { Millis } from '@reknit/base';
 import { sameAsk } from '../promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
 import type { Observation } from './driver.js';
-import { rankCandidates, type Verdict } from './eligibility.js';
-import { newestGeneration } from './generation.js';
+import { type Ballot, rankCandidates, type Verdict } from './eligibility.js';
+import { describeExtent, isAhead, reaches } from './extent.js';
+import { keptReport } from './kept-copy.js';
 import { positionAgeMsMax } from './lease.js';
+import { withPromotion } from './promotions.js';
 import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers, superseding } from './record.js';
 import { NEVER } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
 import { spentBudget } from './switchover.js';
+import { highestWatermark } from './watermark.js';
 
 /** The others' final positions arrive within this time. */
 const GATHER_MS: Millis = 500;
@@ -24,7 +27,13 @@ const SUCCESSOR_MS: Millis = 10_000;
 /** A primary that did not fail by itself gets at least this time to return. */
 const RETURN_MS: Millis = 10_000;
 /** An instance that is about to return makes an approval needless. */
-const ASK_OPERATOR_AFTER_MS: Millis = 5000;
+export const ASK_OPERATOR_AFTER_MS: Millis = 5000;
+/** A copy that has restarted may have lost writes, so it waits this long for the others to load theirs. */
+const LOADING_MS_MAX: Millis = 30_000;
+/** An agent has heard the others this long after its start, if they run. */
+const FIRST_REPORTS_MS: Millis = 2500;
+/** Reports come every second. */
+const SILENT_MS: Millis = 1500;
 const FAILED_TERM_PAUSE_MS_MAX: Millis = 60_000;
 
 export function promise(step: Step): void {
@@ -42,9 +51,9 @@ export function promise(step: Step): void {
 }
 
 /** Notes how far the recorded primary has come. A restart of it may hide that later. */
-export function hearPrimary(step: Step, { primary: name, incarnation }: RoleRecord): void {
+export function hearPrimary(step: Step, { primary: name, incarnation, epoch, dataset }: RoleRecord): void {
   const { report, ageMs = 0 } = step.heardFrom(name) ?? {};
-  const { position, forkedFrom } = report?.observation ?? {};
+  const { position, forkedFrom, extent, role } = report?.observation ?? {};
   if (
     report === undefined ||
     position === undefined ||
@@ -56,7 +65,9 @@ export function hearPrimary(step: Step, { primary: name, incarnation }: RoleReco
   const at = step.now - ageMs - report.observedAgoMs;
   const isBehind =
     heard?.incarnation === incarnation && heard.position.history === position.history && heard.position.offset > position.offset;
-  if (!isBehind) step.self.heard = { name, incarnation, position, forkedFrom, at };
+  const watermark = role === 'primary' ? undefined : highestWatermark(step, dataset);
+  const hasGoneBack = watermark?.epoch === epoch && extent !== undefined && !reaches(extent, watermark.position);
+  if (!isBehind && !hasGoneBack) step.self.heard = { name, incarnation, position, forkedFrom, at };
 }
 
 function heardBy(step: Step, record: RoleRecord, fencedAt: Millis): Reference | undefined {
@@ -91,26 +102,43 @@ export function expire(step: Step, record: RoleRecord, revision: number): void {
   step.write({ ...record, phase: 'electing', election }, revision, 'expired');
 }
 
-const seenBy = (step: Step, own: Observation): ReadonlyMap<string, Observation | undefined> =>
-  new Map(step.view.settings.peers.map(({ name }) => [name, name === step.name ? own : step.freshObservation(name)]));
+export function ballotOf(step: Step, own: Observation, dataset: string | undefined): Ballot {
+  const { record, view } = step;
+  const { peers, maxLagBytes, adopt, neverPromote } = view.settings;
+  const names = peers.map(({ name }) => name);
+  const watermark = highestWatermark(step, dataset);
+  return {
+    record,
+    dataset,
+    maxLagBytes,
+    adopt,
+    neverPromote,
+    unable: view.reports.flatMap(({ report, ageMs }) => (report.cannotTakeOver === true || ageMs > SILENT_MS ? report.name : [])),
+    watermark: record === undefined || watermark?.epoch === record.epoch ? watermark : undefined,
+    seen: new Map(names.map((name) => [name, name === step.name ? own : step.freshObservation(name)])),
+    kept: names.filter((name) => (name === step.name ? keptReport(step) : step.freshReport(name)?.kept) !== undefined),
+  };
+}
+
+/** Returns an instance whose position is worth waiting for. */
+export function loadingPeer(step: Step): string | undefined {
+  const { self, now } = step;
+  if (now - Math.max(self.known?.since ?? now, self.processChangedAt) >= LOADING_MS_MAX) return undefined;
+  return step.others.find(({ name }) =>
+    step.heardFrom(name) === undefined ? now - self.startedAt < FIRST_REPORTS_MS : step.freshReport(name)?.isLoading === true,
+  )?.name;
+}
 
 /** Returns why this instance is not promoted now. */
 export function elect(step: Step, record: RoleRecord, current: Observation): string | undefined {
-  const { self, view, now } = step;
+  const { self, now } = step;
   const since = self.known?.since ?? now;
   const { election = UNKNOWN_ELECTION } = record;
   const [recorded, heard] = [election.last, heardBy(step, record, since)];
   const isHeardLater =
     recorded === undefined ||
     (heard !== undefined && election.isFinal !== true && heard.position.offset > recorded.position.offset);
-  const ranking = rankCandidates({
-    ...view.settings,
-    adopt: view.settings.adopt,
-    record,
-    dataset: record.dataset,
-    reference: isHeardLater ? heard : recorded,
-    seen: seenBy(step, current),
-  });
+  const ranking = rankCandidates({ reference: isHeardLater ? heard : recorded, ...ballotOf(step, current, record.dataset) });
   const own = ranking.find(({ name }) => name === step.name)!;
   if (own.fitness === 'unfit') return `it ${own.why}`;
   const isInPlace = own.name === record.primary && own.fitness !== 'risky';
@@ -118,6 +146,8 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   if (restraint !== undefined && restraint.kind !== 'passive') return restraint.text;
   const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint?.text;
   const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
+  const awaited = awaitedPeer(step, own, ranking[0]!);
+  if (awaited !== undefined) return `it waits for ${step.label(awaited)} to load its data`;
   const waitMs = delayOf(step, record, ranking, own);
   if (objection === undefined && now - since >= waitMs) return take(step, own, current, failover);
   if (objection === undefined) return 'it waits for a better candidate';
@@ -126,13 +156,23 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   return takeIfApproved(step, own, current, { ...failover, detail: objection });
 }
 
-const UNKNOWN_ELECTION: Election = { cause: 'restart', text: 'the store has lost the record of the primary', afterMs: 0 };
+/** A better candidate gets its whole turn once it has appeared, and once it has nobody to wait for. */
+function awaitedPeer(step: Step, own: Verdict, best: Verdict): string | undefined {
+  const { self, now } = step;
+  const isBest = own.fitness === 'lossless' || (own.fitness === 'declared' && own === best);
+  const isCertain = own.grounds === 'chosen' || own.extent === undefined || (isBest && self.hasJoined);
+  const awaited = isCertain ? undefined : loadingPeer(step);
+  if (awaited !== undefined || self.firstTurn?.name !== best.name) self.firstTurn = { name: best.name, since: now };
+  return awaited;
+}
+
+export const UNKNOWN_ELECTION: Election = { cause: 'restart', text: 'the store has lost the record of the primary', afterMs: 0 };
 
 function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], own: Verdict): Millis {
   const { primary, election = UNKNOWN_ELECTION } = record;
   const { failedTerms, known, ended } = step.self;
   const since = known?.since ?? step.now;
-  const turnMs = ranking.indexOf(own) * TURN_MS;
+  const turnMs = timeOfBetterCopies(step, ranking, own);
   const pauseMs =
     failedTerms === 0
       ? 0
@@ -142,13 +182,26 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
   if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver ? TURN_MS : 0);
   const last = step.freshObservation(primary);
   const hasNoticed = step.freshReport(primary)?.revision === known?.revision;
-  const mayReturn = election.awaitsPrimary === true && !(hasNoticed && (last?.role === 'replica' || last?.fault !== undefined));
+  const isJudged = last?.role === 'replica' || last?.isDamaged === true || last?.fault !== undefined;
+  const mayReturn = election.awaitsPrimary === true && !(hasNoticed && isJudged);
   const returnMs = mayReturn ? Math.max(step.view.settings.restartForMs, election.cause === 'restart' ? RETURN_MS : 0) : 0;
   const isKnown = ({ name }: { readonly name: string }): boolean =>
     name === primary ||
     (step.freshReport(name)?.revision === known?.revision && step.freshObservation(name)?.upstream === undefined);
   const gatherMs = own.fitness === 'lossless' || step.others.every(isKnown) ? 0 : GATHER_MS;
   return Math.max(pauseMs, returnMs + turnMs, gatherMs, yieldMs);
+}
+
+function timeOfBetterCopies(step: Step, ranking: readonly Verdict[], own: Verdict): Millis {
+  const { hasJoined, firstTurn, known } = step.self;
+  const turnsMs = ranking.indexOf(own) * TURN_MS;
+  // What others have beyond a synchronous replica that never stopped was not acknowledged.
+  if (own.fitness === 'lossless' && hasJoined) return turnsMs;
+  if (turnsMs > 0) return turnsMs + Math.max(0, (firstTurn?.since ?? 0) - (known?.since ?? 0));
+  // A copy that is ahead is no candidate until it has detached.
+  const isDetaching = ({ name, extent }: Verdict): boolean =>
+    isAhead(extent, own.extent) && step.freshObservation(name)?.upstream !== undefined && mayBePrimary(step.view.settings, name);
+  return ranking.some(isDetaching) ? TURN_MS : 0;
 }
 
 /** The chosen successor ranks last until it has detached, and must not lose its turn by that. */
@@ -183,72 +236,21 @@ function rejectionOf({ view }: Step, { epoch }: RoleRecord): RoleRestraint | und
   return isRejected ? { kind: 'passive', text: 'a plan for this failover was rejected' } : undefined;
 }
 
-/**
- * There is no record. Nothing proves that an instance which does not report is fenced, or that it has no data.
- * @returns why this instance is not promoted now
- */
-export function foundOrRecover(step: Step, current: Observation): string | undefined {
-  const { self, view, now } = step;
-  const { adopt } = view.settings;
-  const seen = new Map([...seenBy(step, current)].filter(([name]) => !view.undeclared.includes(name)));
-  const isUnfenced = (name: string): boolean =>
-    step.freshReport(name)?.term !== undefined || ['primary', 'unmanaged'].includes(seen.get(name)?.role ?? '');
-  const [silent] = [...seen.keys()].filter((name) => seen.get(name) === undefined);
-  if (silent !== undefined)
-    return `it waits for the report of ${step.label(silent)}${self.memory.epoch === 0 ? '' : '; if that host is lost for good, remove it from  hosts:'}`;
-  const [unfenced] = [...seen.keys()].filter(isUnfenced);
-  if (unfenced !== undefined)
-    return `another server uses the data or the port of ${step.label(unfenced)} and may take writes: stop it`;
-  const holders = [...seen].filter(([, each]) => each?.data === 'present' || each?.data === 'broken').map(([name]) => name);
-  const first: Verdict = { name: step.name, fitness: 'lossless', why: '', loss: '', offset: 0, founds: true };
-  // A restore needs a record, and its staged data stand in for those that `adopt` names.
-  if (holders.length === 0 && self.restore !== undefined) return take(step, first, current, undefined);
-  if (self.memory.epoch === 0 && adopt !== undefined) {
-    if (holders.includes(adopt))
-      return adopt === step.name ? take(step, first, current, undefined) : `${step.label(adopt)} goes first`;
-    return `replication.adopt names ${step.label(adopt)}, which has no data: correct  data: , or remove  adopt: , or bring a backup back with  reknit restore --component ${view.component}`;
-  }
-  if (holders.length === 0) {
-    const [founder = step.name] = [...seen.keys()].filter((name) => mayBePrimary(view.settings, name));
-    return founder === step.name ? take(step, first, current, undefined) : `${step.label(founder)} goes first`;
-  }
-  if (self.memory.epoch === 0)
-    return `${step.label(holders[0]!)} has data that Reknit did not create: declare  replication.adopt: ${holders[0]} , or use an empty directory`;
-  const ranking = rankCandidates({
-    ...view.settings,
-    adopt,
-    record: undefined,
-    dataset: newestGeneration(
-      self.memory.dataset,
-      [...seen.values()].flatMap((each) => each?.dataset ?? []),
-    ),
-    reference: undefined,
-    seen,
-  });
-  const own = ranking.find(({ name }) => name === step.name)!;
-  const since = self.known?.since ?? now;
-  if (own.fitness === 'unfit' || ranking[0] !== own || now - since < ASK_OPERATOR_AFTER_MS) return `it ${own.why}`;
-  const failover = planOf(
-    step,
-    { epoch: self.memory.epoch + 1, election: UNKNOWN_ELECTION, isInPlace: false, onset: since },
-    own,
-    ranking,
-  );
-  return takeIfApproved(step, own, current, { ...failover, detail: `it ${own.why}` });
-}
-
-function planOf(
+export function planOf(
   step: Step,
   opening: Pick<Failover, 'epoch' | 'election' | 'isInPlace' | 'onset'>,
   own: Verdict,
   ranking: readonly Verdict[],
 ): Failover {
-  const evidence = ranking.map(({ name, why }) => `${step.label(name)} ${why}`);
+  const evidence = ranking.map(
+    ({ name, why, extent }) =>
+      `${step.label(name)} ${why}${own.fitness === 'risky' && extent ? ` (at ${describeExtent(extent)})` : ''}`,
+  );
   const grounds = [opening.epoch, step.name, step.current?.incarnation, own.offset, own.loss].join('/');
   return { ...opening, stage: 'promoting', evidence, loss: own.loss, grounds, detail: `it ${own.why}` };
 }
 
-function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): string | undefined {
+export function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): string | undefined {
   step.self.failover = { ...failover, stage: 'awaiting-approval' };
   if (step.view.approvedGrounds === failover.grounds) return take(step, own, current, failover);
   return `its promotion needs an approval, because ${failover.detail}`;
@@ -257,18 +259,30 @@ function takeIfApproved(step: Step, own: Verdict, current: Observation, failover
 /** One transaction raises the epoch, takes the lease and empties the synchronous set. */
 export function take(
   step: Step,
-  { founds, fitness }: Pick<Verdict, 'founds' | 'fitness'>,
+  { founds, fitness, grounds, waivedBytes = 0, shown = [] }: Pick<Verdict, 'grounds'> & Partial<Verdict>,
   current: Observation,
   failover: Failover | undefined,
 ): undefined {
-  const { dataset, incarnation, position, role } = current;
+  const { dataset, incarnation, position, role, extent } = current;
   const { self, view, record } = step;
   const { peers, mode, leaseMs } = view.settings;
   const cause = failover?.election.cause;
   const isCounted = failover?.isInPlace === false && cause !== 'switchover' && cause !== 'stop';
+  const epoch = self.memory.epoch + 1;
+  const { watermark } = ballotOf(step, current, dataset);
+  const promoting = {
+    epoch,
+    grounds,
+    extent,
+    waivedBytes,
+    shown,
+    hasRestarted: !self.hasJoined,
+    continues: role === 'stopped',
+    lastHistory: watermark?.position.history,
+  };
   const next: Omit<RoleRecord, 'version'> = {
     format: ROLE_RECORD_FORMAT,
-    epoch: self.memory.epoch + 1,
+    epoch,
     phase: 'promoting',
     primary: step.name,
     ...(founds === true ? {} : { dataset, incarnation }),
@@ -279,6 +293,7 @@ export function take(
     failovers: [...recentFailovers(record, view.wall), ...(isCounted ? [view.wall] : [])],
     superseded: superseding(record, record?.restoring && record.dataset),
     undo: (record?.restoring ?? record)?.undo,
+    promotions: withPromotion(record === undefined ? [] : record.promotions, promoting),
   };
   if (!step.mayWrite) return;
   self.taking =

@@ -7,6 +7,7 @@ import type { CallOptions, StoreClient, Write } from '../store-client.js';
 import { CallSignal } from './call-signal.js';
 import type {
   Command,
+  CopyChoice,
   DriverCommand,
   Effect,
   Failover,
@@ -17,9 +18,11 @@ import type {
   RoleReport,
   RoleView,
   SwitchoverRequest,
+  TermReport,
 } from './contract.js';
 import type { Call, Observation, ReplicationDriver } from './driver.js';
 import { RoleMachine } from './machine.js';
+import { missingMount } from './own-copy.js';
 import {
   decodeRoleRecord,
   leaseKey,
@@ -35,6 +38,11 @@ import { isForeign } from './replica.js';
 const STORE_CALL: CallOptions = { timeoutMs: 1500 };
 /** A start that waits for the lease asks this often. */
 const START_AGAIN_MS: Millis = 100;
+/** These fields of a report, of its observation and of its term are not news as a whole. */
+const CHANGING: ReadonlySet<string> = new Set<keyof RoleReport | keyof Observation | keyof TermReport>([
+  ...(['observedAgoMs', 'watermark', 'problem', 'observation', 'restraint', 'activity', 'term', 'whyNoFailover'] as const),
+  ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt'] as const),
+]);
 const NO_RESTORE = 'its driver cannot restore a backup';
 const LEVEL = FORMATS['reknit/roles/'][0]!.level;
 
@@ -80,7 +88,7 @@ export class RoleExecutor {
   readonly #signals: Map<Lane | 'start', CallSignal> = new Map();
   #stored: Results['read'] | undefined;
   #starts = 0;
-  #announced = '';
+  #announced: readonly unknown[] = [];
   #timer: Timer | undefined;
   #hasEnded = false;
 
@@ -95,6 +103,10 @@ export class RoleExecutor {
 
   requestSwitchover(request: SwitchoverRequest | undefined): void {
     this.#send({ kind: 'switchover', request });
+  }
+
+  requestChoice(request: CopyChoice | undefined): void {
+    this.#send({ kind: 'choice', request });
   }
 
   requestRestore(request: Restoring | undefined): void {
@@ -132,7 +144,9 @@ export class RoleExecutor {
   /** Returns the observation of data whose start has to wait. */
   #prepareOnce(): Promise<Observation | undefined> {
     return this.#inTurn('start', async (driver, call) => {
-      const observation = await driver.observe(false, call);
+      const observation = await observe(driver, false, call);
+      const mount = missingMount(this.#machine.memory, observation);
+      if (mount !== undefined) throw new Error(`the volume of its data is missing: mount ${mount}`);
       if (isForeign(observation, this.#machine.expectedDataset(this.#ports.view())))
         throw new Error('its directory holds the data of another database: move them away, or correct  data:');
       const role = this.#machine.startingRole(this.#ports.view(), observation);
@@ -176,20 +190,25 @@ export class RoleExecutor {
   }
 
   /** Positions change with every write, so they are news only while somebody may be waiting for them. */
-  #announce({ observedAgoMs: _, observation, restraint, activity, term, ...rest }: RoleReport): void {
-    const { position, replicas, unappliedBytes: _unapplied, ...state } = observation ?? {};
-    const news = JSON.stringify([
-      rest,
-      state,
-      { ...term, verifiedAt: undefined, whyNoFailover: term?.whyNoFailover === undefined },
+  #announce(report: RoleReport): void {
+    const { observation, restraint, activity, term, problem, kept } = report;
+    const { position, extent, replicas } = observation ?? {};
+    const news: unknown[] = [
+      term?.whyNoFailover === undefined,
       restraint?.kind,
       activity === undefined,
       replicas?.length,
-      this.#machine.isUrgent(this.#ports.clock.now()) && position,
-    ]);
-    if (news === this.#announced) return;
+      extent?.position.history,
+      kept === undefined && problem,
+      this.#machine.isUrgent(this.#ports.clock.now()) && [position, extent?.position],
+    ];
+    for (const part of [report, observation, term])
+      for (const field in part) if (!CHANGING.has(field)) news.push(part[field as keyof typeof part]);
+    const before = this.#announced;
+    const isSame = (value: unknown, at: number): boolean =>
+      value === before[at] || (typeof value === 'object' && JSON.stringify(value) === JSON.stringify(before[at]));
     this.#announced = news;
-    this.#ports.onNews();
+    if (news.length !== before.length || !news.every(isSame)) this.#ports.onNews();
   }
 
   #perform(effect: Effect): void {
@@ -240,7 +259,9 @@ export class RoleExecutor {
       case 'confirm-kill':
         return this.#ports.isKilled();
       default:
-        return await this.#inTurn('driver', (each, call) => callDriver(each, command, call));
+        return await this.#inTurn('driver', (each, call) =>
+          callDriver(each, command, 'clearance' in command ? { ...call, clearance: command.clearance } : call),
+        );
     }
   }
 
@@ -250,6 +271,8 @@ export class RoleExecutor {
     return {
       signal,
       level: this.#ports.level.inUse(),
+      epoch: this.#machine.record?.epoch,
+      tell: (text) => (this.#hasEnded ? undefined : this.#ports.tell(text)),
       onProgress: (text) => this.#send({ kind: 'progress', text: withoutSecrets(text) }),
     };
   }
@@ -310,10 +333,18 @@ export class RoleExecutor {
   }
 }
 
+async function observe(driver: ReplicationDriver, isRunning: boolean, call: Call): Promise<Observation> {
+  // A volume that is mounted between the two looks must not pass for a new, empty one.
+  const volume = driver.volume?.(isRunning);
+  return { volume, ...(await driver.observe(isRunning, call)) };
+}
+
 function callDriver(driver: ReplicationDriver, command: DriverCommand, call: Call): Promise<unknown> {
   switch (command.kind) {
     case 'observe':
-      return driver.observe(command.process !== undefined, call);
+      return observe(driver, command.process !== undefined, call);
+    case 'scan':
+      return driver.scan?.(call) ?? Promise.resolve({});
     case 'follow':
       return driver.follow(command.primary, command.dataset, call);
     case 'set-replicas':

@@ -5,9 +5,9 @@
 //  1. Only a term promotes, and only the process that it is bound to, with its fencing watchdog armed (primary.ts).
 //  2. A term ends with its process, or with a confirmed demotion. Its deadline comes before anybody else's turn (term.ts).
 //  3. An election needs a proof that the primary is fenced (election.ts).
-//  4. A promotion that may lose more than the mode allows needs an approval (eligibility.ts).
+//  4. A promotion that may lose more than the mode allows needs an approval, and positions outrank the record (eligibility.ts).
 //  5. The record names a synchronous replica only while every commit waits for it (synchronous.ts).
-//  6. Data are replaced only by those of the recorded primary, and only if they are of its dataset (replica.ts).
+//  6. Data are replaced only by those of the recorded primary, and only if all that they hold is accounted for (overwrite.ts).
 //  7. A failed call kills no server (primary.ts), and no copy is ended for a cause that the others share (hung-disk.ts, last-copy.ts).
 //  8. Data from before a restore are never promoted after it (restore.ts).
 import { assert, type Millis } from '@reknit/base';
@@ -24,13 +24,16 @@ import type {
   Stored,
 } from './contract.js';
 import type { Observation } from './driver.js';
-import { elect, expire, foundOrRecover, hearPrimary, promise, release } from './election.js';
+import { elect, expire, hearPrimary, promise, release } from './election.js';
+import { foundOrRecover } from './founding.js';
 import { checkDisk } from './hung-disk.js';
 import { inspect, inspected } from './inspection.js';
+import { obeyDiscard } from './kept-copy.js';
 import { isLastCopy } from './last-copy.js';
+import { noteOwnCopy, noteRestart, restartDisplaced, scan, scanned, withScan } from './own-copy.js';
 import { lead, observedAsPrimary, promoted } from './primary.js';
 import { isSuperseded, type RoleRecord } from './record.js';
-import { detach, follow, followed, resynced, setAside } from './replica.js';
+import { detach, follow, followed, replaced, resynced, setAside } from './replica.js';
 import { expectedDataset, reportOf, whyHeld } from './report.js';
 import { beginRestore, continueRestore, noteInstallation } from './restore.js';
 import { asCandidate, startingRole } from './resume.js';
@@ -51,6 +54,7 @@ import {
   serves,
   written,
 } from './term.js';
+import { hearWatermark } from './watermark.js';
 import { verified } from './write-check.js';
 
 const OBSERVE_EVERY_MS = { urgent: 40, calm: 500 } as const;
@@ -110,6 +114,10 @@ export class RoleMachine {
     return this.#self.known?.record;
   }
 
+  get memory(): RoleMemory {
+    return this.#self.memory;
+  }
+
   get failover(): Failover | undefined {
     return this.#self.failover;
   }
@@ -128,6 +136,7 @@ export class RoleMachine {
 function noteProcess(step: Step): void {
   const { self, view } = step;
   if (self.process === view.process) return;
+  noteRestart(step);
   Object.assign(self, { process: view.process, unfenced: undefined, lookedAt: NEVER, observeFailure: undefined });
   if (self.observed !== undefined) self.observed.isCurrent = false;
   // A call that was meant for the last process must not reach the next one.
@@ -143,23 +152,18 @@ function noteReports(step: Step): void {
     self.heardRevision = Math.max(self.heardRevision, report.revision);
     rememberHighest(step, report);
   }
+  hearWatermark(step);
   if (record === undefined) return;
   hearPrimary(step, record);
   if (step.freshReport(record.primary)?.term?.awaitsPosition === true) step.hurry();
   const dataset = step.current?.dataset;
-  if (dataset !== undefined && dataset === record.dataset && dataset !== self.memory.dataset)
-    remember(step, { ...self.memory, dataset });
+  if (dataset !== undefined && dataset === record.dataset && dataset !== self.memory.dataset) step.remember({ dataset });
 }
 
 function rememberHighest(step: Step, { epoch, version }: Pick<RoleMemory, 'epoch' | 'version'>): void {
   const { memory } = step.self;
   if (epoch <= memory.epoch && version <= memory.version) return;
-  remember(step, { ...memory, epoch: Math.max(epoch, memory.epoch), version: Math.max(version, memory.version) });
-}
-
-function remember(step: Step, memory: RoleMemory): void {
-  step.self.memory = memory;
-  step.effects.push({ kind: 'remember', memory });
+  step.remember({ epoch: Math.max(epoch, memory.epoch), version: Math.max(version, memory.version) });
 }
 
 function decide(step: Step): void {
@@ -167,6 +171,8 @@ function decide(step: Step): void {
   promise(step);
   if (self.term === undefined) fenceOrAdopt(step);
   beginRestore(step);
+  obeyDiscard(step);
+  restartDisplaced(step);
   if (self.term !== undefined) finishTerm(step, self.term);
   if (self.term !== undefined) keepLease(step, self.term);
   if (self.term !== undefined && self.term.ending === undefined) lead(step, self.term);
@@ -237,6 +243,7 @@ function look(step: Step): void {
   }
   if (now - self.lookedAt >= OBSERVE_EVERY_MS[step.isUrgent ? 'urgent' : 'calm'])
     step.send('driver', { kind: 'observe', process: view.process });
+  scan(step);
   inspect(step);
   checkDisk(step);
   if (self.term !== undefined) confirmKill(step, self.term);
@@ -255,6 +262,7 @@ function note(step: Step, input: Input): void {
   if (input.kind === 'progress') self.progress = input.text;
   noteInstallation(step);
   if (input.kind === 'switchover') self.request = input.request;
+  if (input.kind === 'choice') self.choice = input.request;
   if (input.kind === 'restore') self.restore = input.request;
   if (input.kind !== 'answer') return;
   const sent = self.busy.get(input.lane);
@@ -262,7 +270,7 @@ function note(step: Step, input: Input): void {
   self.busy.delete(input.lane);
   // The executor answers each kind of command with the result that `Results` names for it.
   const answer = { sentAt: sent.sentAt, ...sent.command, outcome: input.outcome } as Answered;
-  if (input.lane === 'driver' && answer.kind !== 'observe') noteCall(step, answer);
+  if (input.lane === 'driver' && answer.kind !== 'observe' && answer.kind !== 'scan') noteCall(step, answer);
   answered(step, answer);
 }
 
@@ -290,6 +298,8 @@ function answered(step: Step, answer: Answered): void {
   switch (answer.kind) {
     case 'observe':
       return answer.process === step.view.process ? observed(step, answer.outcome, answer.sentAt) : undefined;
+    case 'scan':
+      return scanned(step, answer.outcome);
     case 'read':
       return read(step, answer.outcome, answer.highest);
     case 'write':
@@ -334,8 +344,9 @@ function noteKill({ self, view }: Step, { process, outcome }: Extract<Answered, 
 function succeeded(step: Step, answer: Answered): void {
   const { self } = step;
   const { term } = self;
-  if (answer.kind === 'follow' && 'result' in answer.outcome) followed(step, answer.primary, answer.outcome.result);
+  if (answer.kind === 'follow' && 'result' in answer.outcome) followed(step, answer, answer.outcome.result);
   if (answer.kind === 'discard-old-data') self.mayHaveOldData = false;
+  if (answer.kind === 'set-aside') replaced(step);
   if (answer.kind === 'arm') self.isArmed = true;
   if (answer.kind === 'check-disk') self.diskWorkedAt = answer.sentAt;
   if (term === undefined || answer.sentAt < term.since) return;
@@ -354,7 +365,8 @@ function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
     if (self.observed !== undefined) self.observed.isCurrent = false;
     return;
   }
-  const [before, observation] = [self.observed?.observation, outcome.result];
+  const [before, observation] = [self.observed?.observation, withScan(step, outcome.result)];
+  noteOwnCopy(step, observation);
   const outline = (each: Observation | undefined): string =>
     [each?.role, each?.upstream, each?.isStreaming, each?.replicas?.length].join();
   if (outline(before) !== outline(observation)) step.hurry();

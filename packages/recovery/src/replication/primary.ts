@@ -3,12 +3,14 @@ import type { Millis } from '@reknit/base';
 import type { Observation } from './driver.js';
 import { NO_LOSS } from './eligibility.js';
 import { leaveHungDisk } from './hung-disk.js';
+import { clearanceFor, forgetKept, obeyPromotion } from './kept-copy.js';
 import { awaitResumedProcess } from './resume.js';
 import type { Term } from './state.js';
 import type { Step } from './step.js';
 import { handOver } from './switchover.js';
 import { configureReplicas, keepSynchronous, noteProgress } from './synchronous.js';
 import { amendRecord, dropTerm, endTerm } from './term.js';
+import { raiseWatermark } from './watermark.js';
 import { VERIFY_EVERY_MS, verifyWrite } from './write-check.js';
 
 /** After so many failed calls in a row, another instance gets its turn. */
@@ -37,6 +39,8 @@ const isEndingWrites = (step: Step, { handOver }: Term): boolean =>
   handOver !== undefined && (handOver.drained !== undefined || step.busyForMs('driver') < VERIFY_EVERY_MS);
 
 function serve(step: Step, term: Term, current: Observation): void {
+  if (term.handOver === undefined) obeyPromotion(step, term);
+  if (term.ending !== undefined) return;
   if (!handOver(step, term, current)) keepInstances(step, term);
   if (term.handOver === undefined && term.ending === undefined) keepSynchronous(step, term, current);
 }
@@ -72,8 +76,11 @@ function found(step: Step, term: Term, current: Observation): void {
   else if (term.record.dataset !== undefined) {
     term.resumes = current.canResume === true && step.view.isLaunching;
     if (current.role === 'replica') term.process = step.view.process;
-  } else if (!term.isInitialized) step.call({ kind: 'initialize' });
-  else if (current.dataset !== undefined) amendRecord(step, term, { dataset: current.dataset });
+  } else if (!term.isInitialized) {
+    const clearance = clearanceFor(step, term.record, current, 'founding');
+    if (clearance === undefined) giveUp(step, term, 'lacks its volume');
+    else step.call({ kind: 'initialize', clearance });
+  } else if (current.dataset !== undefined) amendRecord(step, term, { dataset: current.dataset });
 }
 
 function promote(step: Step, term: Term): void {
@@ -91,16 +98,18 @@ function promote(step: Step, term: Term): void {
 }
 
 export function observedAsPrimary(step: Step, term: Term, observation: Observation, at: Millis): void {
-  const { position, forkedFrom, incarnation, fault } = observation;
+  const { position, forkedFrom, incarnation, fault, isDisplaced } = observation;
+  raiseWatermark(step, term, observation);
   noteProgress(step, term, observation);
   if ((position?.offset ?? 0) > (term.last?.position.offset ?? 0)) term.advancedAt = at;
   if (position !== undefined && incarnation === term.record.incarnation) term.last = { position, forkedFrom, at };
-  term.faultSince = fault === undefined ? undefined : (term.faultSince ?? at);
+  term.faultSince = fault === undefined && isDisplaced !== true ? undefined : (term.faultSince ?? at);
 }
 
 export function promoted(step: Step, term: Term): void {
   const { self } = step;
   if (!term.isPromoted) step.tell(`${term.isAdopted ? 'remains' : 'is'} the primary, in epoch ${term.record.epoch}`);
+  forgetKept(step);
   term.isPromoted = true;
   term.mayBePromoted = true;
   if (self.failover?.stage === 'promoting') self.failover = { ...self.failover, stage: 'verifying', detail: '' };

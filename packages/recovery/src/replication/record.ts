@@ -1,6 +1,7 @@
 // The record in `_system` that names the primary of a component. Every change of it is a compare-and-set.
 import { type Millis, parseJson } from '@reknit/base';
 import type { Observation, Position, ReplicationMode } from './driver.js';
+import type { Promotion } from './promotions.js';
 
 export const ROLE_RECORD_FORMAT = 1;
 /** A record has this format once it has `restoring` or `superseded`, so that an older agent takes no role by it. */
@@ -25,6 +26,14 @@ export interface Reference {
   readonly forkedFrom?: Position | undefined;
 }
 
+/** The primary of this epoch has acknowledged the writes up to this position (watermark.ts). */
+export interface Watermark {
+  readonly dataset: string;
+  readonly epoch: number;
+  readonly position: Position;
+  readonly writtenAt: number;
+}
+
 /** `restart` means that a new agent has found no process, and `expiry` that the primary's agent was not heard. */
 export type ElectionCause = 'crash' | 'fault' | 'expiry' | 'restart' | 'stop' | 'switchover';
 
@@ -40,6 +49,8 @@ export interface Election {
   readonly isFinal?: boolean | undefined;
   /** The others give the last primary time to return. */
   readonly awaitsPrimary?: boolean | undefined;
+  /** `to` has a kept copy, and an operator has given up what that lacks. */
+  readonly isChosen?: boolean | undefined;
 }
 
 /** What to restore to get back the data that a restore has replaced. */
@@ -86,6 +97,9 @@ export interface RoleRecord {
   readonly superseded?: readonly string[] | undefined;
   /** That of the last restore. No decision rests on it, so an older agent may drop it. */
   readonly undo?: Undo | undefined;
+  /** An older agent drops these two when it is promoted. Tails from before that are then given up, as that version did. */
+  readonly promotions?: readonly Promotion[] | undefined;
+  readonly watermark?: Watermark | undefined;
 }
 
 export const formatOf = ({ restoring, superseded }: Pick<RoleRecord, 'restoring' | 'superseded'>): RoleRecord['format'] =>

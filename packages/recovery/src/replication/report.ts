@@ -4,6 +4,8 @@ import type { RoleReport, TermReport } from './contract.js';
 import type { Observation } from './driver.js';
 import { diskState } from './hung-disk.js';
 import { inspectionOf } from './inspection.js';
+import { describeKept, keptReport } from './kept-copy.js';
+import { DISPLACED, isLoading, missingMount } from './own-copy.js';
 import { isSuperseded } from './record.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { asCandidate } from './resume.js';
@@ -18,13 +20,17 @@ import { isVerified, whyWritesFail } from './write-check.js';
 const STORE_STARTS_WITHIN_MS: Millis = 30_000;
 /** Only the calls that create or copy data take longer than this. */
 const CALL_HANGS_AFTER_MS: Millis = 30_000;
+/** A store that can be reached has answered by then. */
+const STORE_IS_LATE_MS: Millis = 1000;
 const DISK_HANGS = 'its disk does not complete a write: check the storage';
 
-export function expectedDataset({ self, record }: Step): string | undefined {
+/** Without a record, an agent that has lost its memory learns the dataset from the others. */
+export function expectedDataset({ self, record, view }: Step): string | undefined {
+  const served = record === undefined ? view.reports.find(({ report }) => report.watermark)?.report.watermark : undefined;
   const restored = record?.restoring?.dataset;
   return restored !== undefined && self.observed?.observation.dataset === restored
     ? restored
-    : (record?.dataset ?? self.memory.dataset);
+    : (record?.dataset ?? self.memory.dataset ?? served?.dataset);
 }
 
 const isReplacing = ({ self }: Step): boolean =>
@@ -32,6 +38,7 @@ const isReplacing = ({ self }: Step): boolean =>
 
 function whyHeldForRestore(step: Step, observation: Observation): string | undefined {
   const { record } = step;
+  if (keptReport(step) !== undefined && isSuperseded(record, observation)) return 'it has a kept copy from before a restore';
   if (isReplacing(step) || isSuperseded(record, observation)) return 'a restore has replaced its data, which are set aside';
   return record?.restoring !== undefined && observation.dataset !== record.restoring.dataset
     ? 'a backup is being restored'
@@ -48,6 +55,7 @@ export function whyHeld(step: Step): string | undefined {
   if (observation === undefined)
     return self.lookedAt === NEVER && self.observeFailure === undefined ? 'its data have not been inspected yet' : undefined;
   if (observation.role === 'unmanaged') return 'a server that Reknit did not start uses its data or its port: stop that server';
+  if (missingMount(self.memory, observation) !== undefined) return describeKept(step);
   return whyHeldForRestore(step, observation) ?? whyHeldForData(step, observation);
 }
 
@@ -71,7 +79,11 @@ export function reportOf(step: Step): RoleReport {
     ['resync', 'initialize'].includes(self.busy.get('driver')?.command.kind ?? '') ||
     (isReplacing(step) && self.progress !== undefined);
   return {
-    ...{ component: view.component, name, subject, address, port },
+    component: view.component,
+    name,
+    subject,
+    address,
+    port,
     declared: view.settings.peers.map((peer) => peer.subject),
     epoch: self.memory.epoch,
     version: self.memory.version,
@@ -81,6 +93,12 @@ export function reportOf(step: Step): RoleReport {
     inspection: inspectionOf(step),
     disk: diskState(step),
     term: term && termReport(step, term),
+    watermark: self.watermark,
+    isLoading: isLoading(step),
+    cannotTakeOver:
+      self.storeFailure !== undefined || self.failedTerms > 0 || step.busyForMs('store') > STORE_IS_LATE_MS || undefined,
+    kept: keptReport(step),
+    choice: self.choice,
     problem: problemOf(step) ?? (isWorking ? undefined : hangingCall(step)),
     activity: isWorking ? [self.hold, self.progress].filter(Boolean).join(': ') : undefined,
     whyNotPromoted: self.known === undefined ? 'it waits for the store' : self.whyNotPromoted,
@@ -112,6 +130,7 @@ function failedCall({ self: { failure, term, observed }, view }: Step): string |
 }
 
 function problemOfData(step: Step, observation: Observation): string | undefined {
+  if (observation.isDisplaced === true) return `${DISPLACED}, so its next start would find other data: put that directory back`;
   if (!isSuperseded(step.record, observation))
     return step.record?.dataset !== undefined && isForeign(observation, expectedDataset(step)) ? step.self.hold : undefined;
   const restrained = whyNoResync(step, observation.data);
@@ -131,6 +150,7 @@ function problemOf(step: Step): string | undefined {
   const ofStore = isStoreLate && storeFailure !== undefined ? `its role is unknown: ${storeFailure}` : undefined;
   const ofLook = view.process === undefined || self.lookedAt !== NEVER ? observeFailure : undefined;
   return (
+    describeKept(step) ??
     ofLook ??
     failedCall(step) ??
     ofData ??

@@ -7,8 +7,8 @@
 import { isoTime, type Millis } from '@reknit/base';
 import type { Observation } from './driver.js';
 import { take } from './election.js';
-import { isSuperseded, type Restoring, type RoleRecord, superseding } from './record.js';
-import { isForeign } from './replica.js';
+import { clearanceFor, describeKept } from './kept-copy.js';
+import { type Restoring, type RoleRecord, superseding } from './record.js';
 import type { Step } from './step.js';
 import { amendRecord, endTerm } from './term.js';
 
@@ -46,10 +46,11 @@ export function continueRestore(step: Step, record: RoleRecord, restoring: Resto
   }
   if (restoring.on !== step.name) return `${step.label(restoring.on)} restores a backup`;
   if (current.dataset === restoring.dataset) return promoteRestored(step, record, restoring, current);
-  if (isForeign(current, record.dataset) && !isSuperseded(record, current)) return 'it has the data of another database';
+  const clearance = clearanceFor(step, record, current, 'restore');
+  if (clearance === undefined) return describeKept(step) ?? 'it has the data of another database';
   step.endProcess('in order', describe(restoring));
   if (current.role === 'stopped' && !view.isLaunching && !view.isParked)
-    step.call({ kind: 'install-restored', dataset: restoring.dataset });
+    step.call({ kind: 'install-restored', dataset: restoring.dataset, clearance });
   return 'it installs the restored data';
 }
 
@@ -68,6 +69,7 @@ function whyAbandoned(step: Step, record: RoleRecord, { on }: Restoring, current
   const lastedMs = step.now - (known?.since ?? step.now);
   const copies = [current, ...step.others.map(({ name }) => step.freshObservation(name))];
   if (!copies.some((each) => each?.data === 'present' && each.dataset === record.dataset)) return undefined;
+  if (on === step.name && describeKept(step) !== undefined) return describeKept(step);
   if (on === step.name && failure !== undefined && failure.count >= INSTALL_ATTEMPTS_MAX) return failure.text;
   if (on !== step.name && Math.min(lastedMs, step.heardFrom(on)?.ageMs ?? lastedMs) > SILENT_MS_MAX)
     return `${step.label(on)} does not report`;
@@ -80,7 +82,7 @@ function promoteRestored(step: Step, record: RoleRecord, restoring: Restoring, c
   if (current.role !== 'replica' || current.upstream !== undefined) return 'it starts on the restored data';
   if (step.view.whyUnfenceable !== undefined) return step.view.whyUnfenceable;
   const epoch = record.epoch + 1;
-  return take(step, { fitness: 'lossless' }, current, {
+  return take(step, { fitness: 'lossless', grounds: 'founded' }, current, {
     ...{ stage: 'promoting', epoch, isInPlace: false, onset: step.self.known?.since ?? step.now },
     election: { cause: 'stop', text: describe(restoring), by: restoring.by, afterMs: 0 },
     evidence: [`${step.label(step.name)} has the restored data`],

@@ -2,9 +2,9 @@
 import type { Millis } from '@reknit/base';
 import type { Ask } from '../promises.js';
 import type { LeaseId } from '../store-client.js';
-import type { Command, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
-import type { Inspection, Observation, Position } from './driver.js';
-import type { Copy, Election, Reference, Restoring, RoleRecord } from './record.js';
+import type { Command, CopyChoice, Failover, Lane, RoleMemory, Stored, SwitchoverRequest } from './contract.js';
+import type { Clearance, FileScan, Inspection, Observation, Position } from './driver.js';
+import type { Copy, Election, Reference, Restoring, RoleRecord, Watermark } from './record.js';
 
 export const NEVER: Millis = Number.NEGATIVE_INFINITY;
 
@@ -70,6 +70,9 @@ export interface Term {
 export interface RoleState {
   readonly startedAt: Millis;
   memory: RoleMemory;
+  /** It changes too often to be saved in `memory` each time. */
+  watermark: Watermark | undefined;
+  watermarkSavedAt: Millis;
   /** The commands that are under way, and the time at which each lane last began one. */
   readonly busy: Map<Lane, { readonly command: Command; readonly sentAt: Millis }>;
   readonly begunAt: Map<Lane, Millis>;
@@ -84,6 +87,13 @@ export interface RoleState {
   heardRevision: number;
 
   process: string | undefined;
+  processChangedAt: Millis;
+  /** Its present process has answered with its data, and has served or streamed. */
+  hasLoaded: boolean;
+  hasJoined: boolean;
+  /** The number of processes in a row that exited before they had loaded the data. */
+  failedLoads: number;
+  scan: (FileScan & { readonly at: Millis }) | undefined;
   /** The last observation that succeeded. It is current until a call or another process may have changed something. */
   observed:
     | { readonly observation: Observation; readonly at: Millis; readonly process: string | undefined; isCurrent: boolean }
@@ -119,6 +129,8 @@ export interface RoleState {
   /** The number of terms in a row that never served. */
   failedTerms: number;
   lastCrashAt: Millis;
+  /** The best candidate, and since when it could have taken the role. */
+  firstTurn: { readonly name: string; readonly since: Millis } | undefined;
   failover: Failover | undefined;
   whyNotPromoted: string | undefined;
 
@@ -126,8 +138,14 @@ export interface RoleState {
   promisedAt: Millis;
   /** The position of the recorded primary, as it was last heard. */
   heard: (Reference & Copy & { readonly at: Millis }) | undefined;
-  following: { readonly key: string; readonly at: Millis } | undefined;
+  following: { readonly key: string; readonly epoch: number | undefined; readonly at: Millis } | undefined;
   resync: 'rewind' | 'clone' | undefined;
+  /** A stopped copy tells no position, so its resync rests on the clearance that it got while it ran. */
+  clearance: Clearance | undefined;
+  /** Its data come from a resync, and have not been loaded since. */
+  isNewCopy: boolean;
+  kept: { readonly epoch: number; readonly since: Millis; readonly fork: Position | undefined } | undefined;
+  isDiscarded: boolean;
   isAborting: boolean;
   /** It has not streamed since. */
   wasRewound: boolean;
@@ -136,6 +154,7 @@ export interface RoleState {
   /** The restore that it has been asked for, until that is recorded. */
   restore: Restoring | undefined;
   request: SwitchoverRequest | undefined;
+  choice: CopyChoice | undefined;
   readonly answered: Set<string>;
   refusal: { readonly id: string; readonly text: string } | undefined;
 }
@@ -143,6 +162,8 @@ export interface RoleState {
 export const initialState = (now: Millis, process: string | undefined, memory: RoleMemory): RoleState => ({
   startedAt: now,
   memory,
+  watermark: memory.watermark,
+  watermarkSavedAt: NEVER,
   busy: new Map(),
   begunAt: new Map(),
   urgentUntil: NEVER,
@@ -151,6 +172,11 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   isReadDue: true,
   heardRevision: 0,
   process,
+  processChangedAt: now,
+  hasLoaded: false,
+  hasJoined: false,
+  failedLoads: 0,
+  scan: undefined,
   observed: undefined,
   lookedAt: NEVER,
   observeFailure: undefined,
@@ -170,6 +196,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   ended: undefined,
   failedTerms: 0,
   lastCrashAt: NEVER,
+  firstTurn: undefined,
   failover: undefined,
   whyNotPromoted: undefined,
   promised: undefined,
@@ -178,11 +205,16 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   heard: undefined,
   following: undefined,
   resync: undefined,
+  clearance: undefined,
+  isNewCopy: false,
+  kept: undefined,
+  isDiscarded: false,
   isAborting: false,
   wasRewound: false,
   mayHaveOldData: true,
   restore: undefined,
   request: undefined,
+  choice: undefined,
   answered: new Set(),
   refusal: undefined,
 });

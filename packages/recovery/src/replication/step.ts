@@ -1,7 +1,7 @@
 // One step of the role machine: its state, its view, and the effects so far.
 import type { Millis } from '@reknit/base';
 import { FRESH_MS } from '../health/evidence.js';
-import type { Command, DriverCommand, Effect, HeardReport, Lane, RoleReport, RoleView } from './contract.js';
+import type { Command, DriverCommand, Effect, HeardReport, Lane, RoleMemory, RoleReport, RoleView } from './contract.js';
 import type { Observation, Peer, ReplicationSettings } from './driver.js';
 import { formatOf, type RoleRecord } from './record.js';
 import { NEVER, type RoleState } from './state.js';
@@ -115,7 +115,14 @@ export class Step {
 
   write(record: Omit<RoleRecord, 'version'>, revision: number, lease: Extract<Command, { kind: 'write' }>['lease']): void {
     if (!this.mayWrite) return;
-    const next = { ...record, format: formatOf(record), version: this.self.memory.version + 1 };
+    const own = this.self.watermark;
+    const isHigher = own?.epoch === record.epoch && own.position.offset >= (record.watermark?.position.offset ?? 0);
+    const next = {
+      ...record,
+      ...(isHigher && { watermark: own }),
+      format: formatOf(record),
+      version: this.self.memory.version + 1,
+    };
     this.send('store', { kind: 'write', record: next, revision, lease });
   }
 
@@ -125,6 +132,11 @@ export class Step {
     if (process === undefined || this.self.evicted === `${process} ${how}`) return;
     this.self.evicted = `${process} ${how}`;
     this.effects.push({ kind: 'end-process', how, reason });
+  }
+
+  remember(change: Partial<RoleMemory>): void {
+    this.self.memory = { ...this.self.memory, ...change };
+    this.effects.push({ kind: 'remember', memory: this.self.memory });
   }
 
   hurry(): void {

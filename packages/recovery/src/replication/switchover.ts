@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import type { Outcome, Results, SwitchoverRequest } from './contract.js';
 import type { Observation } from './driver.js';
 import { inspectionOf } from './inspection.js';
+import { DISPLACED } from './own-copy.js';
 import { lagBehind, recentFailovers } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
 import { formatBytes, mayBePrimary, type Step } from './step.js';
@@ -45,7 +46,7 @@ function consider(step: Step, term: Term, current: Observation): void {
   if (request !== undefined) return awaitsInspection(step, term) ? undefined : answer(step, term, current, request);
   if (now - (term.faultSince ?? now) < FAULT_LASTS_MS || whyNoAutomaticFailover(step, term) !== undefined) return;
   const successor = successorOf(step, term, current, undefined);
-  const text = `${step.label(view.self.name)} cannot take writes: ${current.fault}`;
+  const text = `${step.label(view.self.name)} cannot take writes: ${current.fault ?? DISPLACED}`;
   if ('to' in successor && step.freshReport(successor.to)?.restraint === undefined)
     begin(step, term, { cause: 'fault', text, to: successor.to }, undefined);
 }

@@ -60,7 +60,11 @@ function followers(step: Step, term: Term, current: Observation): readonly Follo
   const found = (current.replicas ?? []).flatMap(({ name, offset }) => {
     const seen = step.freshObservation(name);
     const isFit =
-      seen?.role === 'replica' && seen.upstream === step.name && seen.fault === undefined && seen.dataset === term.record.dataset;
+      seen?.role === 'replica' &&
+      seen.upstream === step.name &&
+      seen.fault === undefined &&
+      seen.isDisplaced !== true &&
+      seen.dataset === term.record.dataset;
     const isDeclared = step.others.some((peer) => peer.name === name);
     const lag = Math.max(0, (current.position?.offset ?? 0) - offset);
     if (!isFit || !isDeclared || !keepsUp(step, term, current, name)) return [];

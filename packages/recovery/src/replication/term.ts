@@ -153,7 +153,10 @@ export function confirmKill(step: Step, { process, ending }: Term): void {
 function dropStoppedTerm(step: Step, term: Term, { resignation, since }: NonNullable<Term['ending']>): void {
   const { self, now, current } = step;
   if (self.lookedAt === NEVER && now - Math.max(since, self.begunAt.get('driver') ?? NEVER) <= FINAL_LOOK_MS) return;
-  const position = current?.role === 'stopped' ? current.position : undefined;
+  // Another directory may have taken the place of the one that it wrote to.
+  const isOwn = current?.role === 'stopped' && current.incarnation === term.record.incarnation;
+  const position =
+    isOwn && (current.extent?.position.offset ?? 0) >= (term.last?.position.offset ?? 0) ? current.position : undefined;
   const mustStayPrimary = current?.restartsInPlace === true || current?.canResume === true;
   const returns = resignation.cause === 'stop' && mustStayPrimary && !step.view.isParked;
   const awaited = returns && ({ cause: 'restart', awaitsPrimary: true } as const);
@@ -242,7 +245,7 @@ export function written(term: Term, { record, lease, sentAt }: Sent<'write'>, ou
 /** A record that is lost, restored or changed by a write of unknown outcome is written again. */
 export function compareWithStore(step: Step, term: Term, { record, revision, isLeased }: Stored): void {
   if (record !== undefined && isLater(record, term.record)) return deposed(step, term);
-  if (revision !== term.revision || !isLeased) term.lease = undefined;
+  if (record === undefined || revision !== term.revision || !isLeased) term.lease = undefined;
   term.revision = revision;
   // This is the one change that another instance makes during a term.
   if (record?.restoring !== undefined)

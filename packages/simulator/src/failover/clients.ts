@@ -1,12 +1,13 @@
 // Writes to every instance all the time, replicates, and checks what was acknowledged.
 import type { Millis } from '@reknit/base';
 import { generationOf, type ReplicationSettings } from '@reknit/recovery';
-import { type Database, WRITE_BYTES } from './database.js';
+import type { Database } from './database.js';
+import { WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';
 
 const WRITE_EVERY_MS: Millis = 100;
 
-interface Acknowledged {
+export interface Acknowledged {
   readonly id: number;
   readonly at: Millis;
   /** Its index in the log. */
@@ -15,7 +16,15 @@ interface Acknowledged {
 
 export type AllowedLoss = 'nothing' | 'as declared' | 'anything';
 
+/** Where disks fail, a promotion may lack writes through no fault of Reknit's, so another rule judges it. */
+export interface LossJudge {
+  /** Returns the writes that were lost earlier, and are served again. */
+  promoted(database: Database, lost: readonly Acknowledged[], allowed: AllowedLoss): readonly Acknowledged[];
+  overwriting(database: Database): void;
+}
+
 export class Clients {
+  judge: LossJudge | undefined;
   acknowledged: Acknowledged[] = [];
   /** The longest time without an acknowledgement. A test resets it. */
   longestGapMs: Millis = 0;
@@ -54,10 +63,11 @@ export class Clients {
     if (isRestore) this.#undone = lost;
     if (this.#undone.some(({ id, place }) => database.log[place] === id))
       this.#world.violate(`the promotion of ${database.name} brings back writes that a restore has undone`);
-    if (isTooMuch && !isRestore && allowed !== 'anything')
+    if (isTooMuch && !isRestore && allowed !== 'anything' && this.judge === undefined)
       this.#world.violate(`the promotion of ${database.name} loses acknowledged writes`);
     this.#world.note(`${database.name} is promoted, and lacks ${lost.length} acknowledged writes`);
     if (lost.length > 0) this.acknowledged = this.acknowledged.filter(({ id, place }) => database.log[place] === id);
+    this.acknowledged.push(...(this.judge?.promoted(database, lost, allowed) ?? []));
     this.#newest = database;
     const other = this.#databases.find((each) => each !== database && each.isPrimary && !this.excused.has(each.name));
     if (other !== undefined) this.#world.violate(`${database.name} is promoted while ${other.name} is a primary`);
@@ -70,9 +80,14 @@ export class Clients {
       replica.isStreaming = primary !== undefined && this.#isConnected(replica, primary);
       for (const other of this.#databases) if (other !== primary || !replica.isStreaming) other.confirmed.delete(replica.name);
       if (primary === undefined || !replica.isStreaming) continue;
-      if (!this.lagging.has(replica.name) && !replica.isDiskFull && !replica.isDiskHung) replica.receiveFrom(primary);
+      if (!this.lagging.has(replica.name) && !replica.isDiskFull && !replica.isDiskHung) this.#feed(replica, primary);
       primary.confirmed.set(replica.name, replica.isPrefixOf(primary) ? replica.log.length : 0);
     }
+  }
+
+  #feed(replica: Database, primary: Database): void {
+    if (!replica.isPrefixOf(primary)) this.judge?.overwriting(replica);
+    replica.receiveFrom(primary);
   }
 
   #isConnected(replica: Database, primary: Database): boolean {
@@ -82,6 +97,7 @@ export class Clients {
       replica.isRunning &&
       primary.isRunning &&
       primary.isPrimary &&
+      (replica.kind !== 'restoring' || replica.loginEpoch === primary.loginEpoch) &&
       (replica.kind === 'durable'
         ? replica.isPrefixOf(primary)
         : generationOf(replica.dataset ?? '') === generationOf(primary.dataset ?? ''))

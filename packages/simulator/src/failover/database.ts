@@ -1,6 +1,7 @@
 // A model of one database instance. `durable` behaves like PostgreSQL. `volatile` and `restoring` behave like Redis without and
-// with persistence: they lose their position with their process, and following overwrites their data.
-import type { Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+// with persistence: they lose their own position with their process, and following overwrites their data.
+import type { Extent, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import { extentOf, type Files, type History, lineageUpTo, WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';
 
 export type DatabaseKind = 'durable' | 'volatile' | 'restoring';
@@ -16,8 +17,6 @@ export type AdminCommand = (typeof ADMIN_COMMANDS)[number];
  */
 export const COMMAND_FAULTS = ['is refused', 'loses its answer', 'times out', 'hangs'] as const;
 export type CommandFault = (typeof COMMAND_FAULTS)[number];
-
-export const WRITE_BYTES = 100;
 
 export class Database {
   readonly name: string;
@@ -56,6 +55,16 @@ export class Database {
   /** The logs that restores have staged, by their datasets. */
   readonly staged: Map<string, readonly number[]> = new Map();
   hasDataAside = false;
+  isDamaged = false;
+  isMounted = true;
+  /** The number of its volumes that are still to appear. */
+  lateVolumes = 0;
+  /** A persistent Redis feeds only the replicas that were told to follow it in its epoch. */
+  loginEpoch: number | undefined;
+  readyAt = 0;
+  #lineage: readonly History[] = [];
+  /** The files that were put at its path while its process ran. */
+  #nextFiles: Files | undefined;
   readonly #world: FailoverWorld;
   #incarnation: string | undefined;
   #history: string | undefined;
@@ -66,7 +75,6 @@ export class Database {
   #isRestored = false;
   /** A restore installs a snapshot on the disk, also without persistence. The model keeps it until the promotion. */
   #hasSnapshot = false;
-  #readyAt = 0;
 
   constructor(world: FailoverWorld, name: string, kind: DatabaseKind) {
     this.#world = world;
@@ -76,7 +84,7 @@ export class Database {
   }
 
   get isRunning(): boolean {
-    return this.process !== undefined && !this.isFrozen && this.#world.now >= this.#readyAt;
+    return this.process !== undefined && !this.isFrozen && !this.isDamaged && this.#world.now >= this.readyAt;
   }
 
   get takesWrites(): boolean {
@@ -91,13 +99,41 @@ export class Database {
     return this.#history === undefined ? undefined : { history: this.#history, offset: this.log.length * WRITE_BYTES };
   }
 
+  get extent(): Extent | undefined {
+    return this.kind === 'volatile' || this.data !== 'present' ? undefined : extentOf(this.#lineage, this.log.length);
+  }
+
+  get isDisplaced(): boolean {
+    return this.#nextFiles !== undefined;
+  }
+
+  get files(): Files {
+    const { data, dataset, hasUnloggedRows, isDamaged } = this;
+    const hidden = { lineage: this.#lineage, incarnation: this.#incarnation, isCleanlyStopped: this.#isCleanlyStopped };
+    return { data, dataset, hasUnloggedRows, isDamaged, log: [...this.log], ...hidden };
+  }
+
+  /** A running process goes on with the files that it has opened. */
+  exchangeFiles(files: Files): void {
+    this.#nextFiles = this.process === undefined ? undefined : files;
+    if (this.isDisplaced) return;
+    const { lineage, incarnation, isCleanlyStopped, log, ...open } = files;
+    Object.assign(this, open, { log: [...log] });
+    this.#lineage = lineage;
+    this.#isCleanlyStopped = isCleanlyStopped;
+    this.#isRestored = this.kind !== 'durable' && this.data === 'present';
+    if (this.kind === 'durable') [this.#incarnation, this.#history] = [incarnation, lineage.at(-1)?.name];
+  }
+
   start(startupMs: number): void {
     this.process = this.#newId();
-    this.#readyAt = this.#world.now + startupMs + this.#world.random.tail(400);
+    this.readyAt = this.#world.now + startupMs + this.#world.random.tail(400);
     this.#isClosed = this.startsAs === 'primary';
     this.hasUnloggedRows &&= this.#isClosed && this.#isCleanlyStopped;
     this.#isCleanlyStopped = false;
     if (this.kind !== 'durable') this.#incarnation = this.process;
+    const { process } = this;
+    if (this.isDamaged) this.#world.after(500, () => this.process === process && this.end('killed'));
   }
 
   killInKernel(): void {
@@ -118,6 +154,7 @@ export class Database {
       isStreaming: false,
     });
     this.confirmed.clear();
+    if (this.#nextFiles !== undefined) this.exchangeFiles(this.#nextFiles);
     if (this.kind === 'durable') return;
     this.#history = undefined;
     this.#incarnation = undefined;
@@ -126,7 +163,8 @@ export class Database {
   }
 
   wipe(): void {
-    Object.assign(this, { log: [], data: this.kind === 'durable' ? 'absent' : 'empty', dataset: undefined });
+    Object.assign(this, { log: [], data: this.kind === 'durable' ? 'absent' : 'empty', dataset: undefined, isDamaged: false });
+    this.#lineage = [];
     this.#history = undefined;
     this.#incarnation = undefined;
     this.#isRestored = false;
@@ -140,6 +178,7 @@ export class Database {
     if (this.kind !== 'durable') return;
     this.#incarnation = this.#newId();
     this.#history = this.#newId();
+    this.#lineage = [{ name: this.#history, from: 0 }];
   }
 
   setAside(): void {
@@ -167,31 +206,42 @@ export class Database {
       incarnation: this.#incarnation,
       fault: this.isDiskFull ? 'its disk is full' : undefined,
       isVolatile: this.kind === 'volatile',
+      isDisplaced: this.isDisplaced,
+      extent: this.isRunning || this.#isCleanlyStopped ? this.extent : undefined,
     };
+    if (this.isDisplaced && this.kind === 'durable') return { data, role: 'starting', isDisplaced: true };
     if (this.process === undefined)
       return {
-        ...stored,
         role: 'stopped',
+        ...stored,
         position: this.#isCleanlyStopped ? this.position : undefined,
         canResume: this.#isCleanlyStopped && this.hasUnloggedRows,
       };
-    if (!this.isRunning) return { ...stored, role: 'starting', upstream };
+    if (!this.isRunning) return { role: 'starting', upstream, ...stored };
     if (!isPrimary && !this.#isClosed)
       return {
-        ...{ ...stored, role: 'replica', position: this.position, upstream, isStreaming, isRestored: this.#isRestored },
+        role: 'replica',
+        position: this.position,
+        upstream,
+        isStreaming,
+        isRestored: this.#isRestored,
+        ...stored,
         staysReadOnly: this.pendingPromotions.size === 0,
         unappliedBytes: Math.max(0, this.log.length - (this.replayStoppedAt ?? this.log.length)) * WRITE_BYTES,
         replayBlockedBy: this.replayStoppedAt === undefined ? undefined : 'a long query',
       };
     const replicas = [...this.confirmed].map(([name, length]) => ({ name, offset: length * WRITE_BYTES }));
     const synchronous = this.replicas.synchronous.map(({ name }) => name);
-    return { ...stored, role: 'primary', position: this.position, forkedFrom: this.#forkedFrom, replicas, synchronous };
+    return { role: 'primary', ...stored, position: this.position, forkedFrom: this.#forkedFrom, replicas, synchronous };
   }
 
   promote(): void {
     this.isPaused = false;
     if (this.isPrimary) return;
-    if (!this.#isClosed) [this.#forkedFrom, this.#history] = [this.position, this.#newId()];
+    if (!this.#isClosed) {
+      [this.#forkedFrom, this.#history] = [this.position, this.#newId()];
+      this.#lineage = [...this.#lineage, { name: this.#history, from: this.log.length }];
+    }
     this.#isClosed = false;
     this.#hasSnapshot = false;
     Object.assign(this, { isPrimary: true, upstream: undefined, isStreaming: false, data: 'present' });
@@ -218,13 +268,15 @@ export class Database {
     else this.log = [...primary.log];
     this.data = 'present';
     this.#history = primary.#history;
+    this.#lineage = primary.#lineage;
     this.#isRestored = false;
   }
 
   /** A copy is a little older than its source. */
   copyFrom(primary: Database): void {
-    Object.assign(this, { log: primary.log.slice(0, -5), data: 'present', dataset: primary.dataset });
-    this.#history = primary.#history;
+    Object.assign(this, { log: primary.log.slice(0, -5), data: 'present', dataset: primary.dataset, isDamaged: false });
+    this.#lineage = lineageUpTo(primary.#lineage, this.log.length);
+    this.#history = this.#lineage.at(-1)?.name;
     this.#incarnation = this.#newId();
     this.#isCleanlyStopped = false;
   }

@@ -1,6 +1,17 @@
 // The replication driver of a simulated database, for one process of its agent. A call takes effect even if the agent is killed meanwhile.
 import type { Millis } from '@reknit/base';
-import type { Call, Inspection, Observation, Peer, Position, ReplicaSet, ReplicationDriver } from '@reknit/recovery';
+import {
+  type Call,
+  type FileScan,
+  type Inspection,
+  isClearedBy,
+  type Observation,
+  type Peer,
+  type Position,
+  type ReplicaSet,
+  type ReplicationDriver,
+  type Volume,
+} from '@reknit/recovery';
 import { type AllowedLoss, type Clients, isCommitted } from './clients.js';
 import type { AdminCommand, Database } from './database.js';
 import type { Caller } from './store.js';
@@ -41,6 +52,14 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#call(() => this.#database.observe());
   }
 
+  scan(): Promise<FileScan> {
+    return this.#call(() => (this.#database.isDamaged ? { isDamaged: true } : { extent: this.#database.extent }));
+  }
+
+  volume(): Volume {
+    return { path: '/volume/db', mount: this.#database.isMounted ? '/volume' : '/' };
+  }
+
   inspect(): Promise<Inspection> {
     return this.#call(() => ({
       problems: [],
@@ -60,12 +79,14 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#call(() => undefined);
   }
 
-  follow(primary: Peer, dataset: string): Promise<'ok' | 'diverged'> {
+  follow(primary: Peer, dataset: string, { clearance }: Call): Promise<'ok' | 'diverged'> {
     const database = this.#database;
     return this.#command('follow', () => {
       if (database.isPrimary) throw new Error('it is a primary');
       if (database.data === 'present' && database.dataset !== dataset)
         this.#world.violate(`the foreign data of ${database.name} are told to follow`);
+      if (database.kind === 'restoring' && clearance?.copy.role !== 'replica') return 'ok';
+      database.loginEpoch = clearance?.epoch;
       return database.follow(primary, dataset, this.#databaseOf(primary));
     });
   }
@@ -74,8 +95,8 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#command('detach', () => this.#database.detach());
   }
 
-  setReplicas(replicas: ReplicaSet): Promise<void> {
-    return this.#command('set-replicas', () => void (this.#database.replicas = replicas));
+  setReplicas(replicas: ReplicaSet, { epoch }: Call): Promise<void> {
+    return this.#command('set-replicas', () => void Object.assign(this.#database, { replicas, loginEpoch: epoch }));
   }
 
   promote(): Promise<void> {
@@ -101,19 +122,26 @@ export class SimulatedDriver implements ReplicationDriver {
     });
   }
 
-  resync(from: Peer, dataset: string, how: 'rewind' | 'clone'): Promise<'done' | 'needs-clone'> {
+  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', { clearance }: Call): Promise<'done' | 'needs-clone'> {
     const [world, database, source] = [this.#world, this.#database, this.#databaseOf(from)];
     const { process } = source;
     if (how === 'rewind' && database.data === 'broken') return Promise.resolve('needs-clone');
-    if (how === 'rewind') database.data = 'broken';
+    const isCleared = (): boolean => clearance !== undefined && isClearedBy(clearance, database.observe());
+    if (how === 'rewind' && isCleared()) {
+      this.#site.clients.judge?.overwriting(database);
+      database.data = 'broken';
+    }
     const copy = (): 'done' => {
       const isReached = world.reaches(database.name, source.name) && world.reaches(source.name, database.name);
       const isSource = source.process === process && source.isPrimary && source.dataset === dataset;
       if (!this.#hasAgent || !isReached || !isSource || database.isDiskFull) throw new Error('the copy has failed');
+      if (!isCleared()) throw new Error('other data have appeared');
+      this.#site.clients.judge?.overwriting(database);
       if (database.process !== undefined) world.violate(`the data of ${database.name} are replaced under a running process`);
       if (database.data === 'present' && database.dataset !== dataset)
         world.violate(`the foreign data of ${database.name} are overwritten`);
-      database.copyFrom(source);
+      if (database.kind === 'durable') database.copyFrom(source);
+      else database.wipe();
       return 'done';
     };
     return this.#change(copy, 200 + world.random.tail(1000));

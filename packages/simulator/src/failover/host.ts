@@ -19,6 +19,7 @@ import type { Caller, SimulatedStore } from './store.js';
 import type { FailoverWorld } from './world.js';
 
 export const COMPONENT = 'db';
+const LEVEL: number = newestLevel();
 const REPORT_EVERY_MS: Millis = 1000;
 const SUPERVISE_EVERY_MS: Millis = 100;
 /** The margins of the lease allow for this time between a deadline and the end of the process, and for this drift between two clocks. */
@@ -42,6 +43,7 @@ export interface Site {
 interface Agent extends Caller {
   readonly role: RoleExecutor;
   readonly heard: Map<string, { readonly report: RoleReport; readonly at: Millis }>;
+  readonly startedAt: Millis;
   isStarting: boolean;
   approvedGrounds: string | undefined;
 }
@@ -56,13 +58,15 @@ export class Host {
   isUnkillable = false;
   isParked = false;
   hasWatchdog = true;
+  /** What its agent keeps on disk, and whether that has ever gone back. */
+  memory: RoleMemory = { epoch: 0, version: 0 };
+  hasOlderMemory = false;
   /** The least time that its database needs to start. */
   startupMs: Millis = 50;
   readonly #site: Site;
   readonly #self: Peer;
   /** The speed of its clock. */
   readonly #rate: number;
-  #memory: RoleMemory = { epoch: 0, version: 0 };
   #killAt: Millis | undefined;
   #stopping: string | undefined;
   #frozen: { readonly what: 'agent' | 'host'; readonly actions: (() => void)[] } | undefined;
@@ -94,14 +98,19 @@ export class Host {
       caller.onEffect();
     };
     const role = new RoleExecutor({
-      ...{ clock, store: store.clientOf(caller), memory: this.#memory, driver: () => driver },
-      level: { inUse: newestLevel, look: () => Promise.resolve() },
+      ...{ clock, store: store.clientOf(caller), memory: this.memory, driver: () => driver },
+      level: { inUse: () => LEVEL, look: () => Promise.resolve() },
       watchdog: {
         hold: (_, until) => this.#armWatchdog(until),
         release: () => asEffect(() => void (this.#killAt = undefined)),
       },
       view: () => this.#view(clock, heard),
-      remember: (memory) => asEffect(() => void (this.#memory = memory)),
+      remember: (memory) => {
+        // The watermark is saved every second, and is no step of any work.
+        const isRoutine = memory.watermark !== this.memory.watermark;
+        this.memory = memory;
+        if (!isRoutine) caller.onEffect();
+      },
       checkDisk: () => driver.checkDisk(),
       isKilled: () => this.database.isKilled,
       trace: (input, effects) => this.#site.onStep(this, input, effects),
@@ -111,7 +120,7 @@ export class Host {
       onNews: () => clock.soon(() => this.#sendReport()),
       afterStep: (_, failover) => void (this.failover = failover),
     });
-    const agent: Agent = { ...caller, role, heard, isStarting: false, approvedGrounds: undefined };
+    const agent: Agent = { ...caller, role, heard, startedAt: world.now, isStarting: false, approvedGrounds: undefined };
     this.agent = agent;
     this.#every(clock, REPORT_EVERY_MS, () => this.#sendReport());
     this.#every(clock, SUPERVISE_EVERY_MS, () => this.#supervise(agent));
@@ -156,6 +165,10 @@ export class Host {
     if (this.failover?.stage === 'awaiting-approval') this.#rejectedEpoch = this.failover.epoch;
   }
 
+  get report(): RoleReport | undefined {
+    return this.agent?.role.report();
+  }
+
   get isWatchdogArmed(): boolean {
     return this.#killAt !== undefined;
   }
@@ -183,7 +196,13 @@ export class Host {
     const { world, settings } = this.#site;
     const { process } = this.database;
     return {
-      ...{ now: clock.now(), wall: world.now, component: COMPONENT, self: this.#self, settings, process, undeclared: [] },
+      now: clock.now(),
+      wall: world.now,
+      component: COMPONENT,
+      self: this.#self,
+      settings,
+      process,
+      undeclared: [],
       isParked: this.isParked,
       isLaunching: this.agent?.isStarting === true && process === undefined,
       isStopping: process !== undefined && this.#stopping === process,
@@ -267,6 +286,7 @@ export class Host {
   get allowedLoss(): AllowedLoss {
     const { epoch, election } = this.failover ?? {};
     if (epoch !== undefined && epoch === this.#approvedEpoch) return 'anything';
+    if (election?.isChosen === true && election.to === this.name) return 'anything';
     return election?.cause === 'switchover' ? 'nothing' : 'as declared';
   }
 }

@@ -153,6 +153,7 @@ export async function runFailover(seed: number, faultsForMs: Millis = 90_000): P
   const isAbandoned = world.log.some((line) => line.includes('the restore is abandoned'));
   if (site.approvals > 0 && setup.kind === 'durable' && !isAbandoned)
     world.violate('an approval was needed, although no data were lost');
+  if (world.log.some((line) => line.includes('reknit copies'))) world.violate('a copy was kept, although no disk lost data');
   return {
     violations: world.violations,
     log: world.log,

@@ -86,6 +86,11 @@ export class FailoverSite implements Site {
     agent?.deliver(() => agent.role.requestSwitchover(request));
   }
 
+  choose({ agent, name, memory }: Host, action: 'promote' | 'discard'): void {
+    const choice = { id: `${++this.#requests}`, epoch: memory.epoch, name, action, by: 'an operator' };
+    agent?.deliver(() => agent.role.requestChoice(choice));
+  }
+
   /** Asks the host to restore the first half of the primary's writes. Returns the dataset that they get. */
   restore({ agent, name, database }: Host): string {
     const { log } = this.primary.database;

@@ -1,5 +1,6 @@
 // Scripted failures of a replicated database. Each throws if a promise is broken, so the mutation tests use them too.
 import type { FailoverSite } from '../../src/index.js';
+import { BAD_DISK_SCENARIOS } from './bad-disks.js';
 import { RESTORE_SCENARIOS } from './restores.js';
 import {
   ASYNC,
@@ -41,6 +42,7 @@ export const SCENARIOS = {
   ...USED_DATABASE_SCENARIOS,
   ...SHORT_LEASE_SCENARIOS,
   ...RESTORE_SCENARIOS,
+  ...BAD_DISK_SCENARIOS,
   'a killed primary is replaced by the synchronous replica within a second': scenario(SYNC, async (site) => {
     const successor = synchronous(site);
     site.primary.database.end('killed');

@@ -2,7 +2,7 @@
 
 import type { ProcessComponent } from '@reknit/drivers';
 import type { Standing } from '@reknit/failure-detector';
-import type { EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
+import type { Copies, CopyState, EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
 import type { BackupReport } from '../backup/duty.js';
@@ -60,6 +60,7 @@ const ROLE = v.object({
   subject: text(),
   host: v.optional(text()),
   role: oneOf(['primary', 'replica', 'starting', 'stopped', 'unknown']),
+  isKept: mark('it waits for a person: see `reknit copies`'),
   isSynchronous: v.optional(flag()),
   isStreaming: v.optional(flag()),
   lagBytes: v.optional(number('what it has not applied yet')),
@@ -185,6 +186,34 @@ export const SWITCHOVER = objectOf<Switchover>()({
   tookMs: number(),
   unreplicated: v.optional(texts('what the last primary had, and did not replicate')),
 });
+
+const COPY = objectOf<CopyState>()({
+  subject: text(),
+  host: v.optional(text()),
+  address: text('where it can be read'),
+  port: integer(),
+  state: oneOf([
+    'primary',
+    'streaming',
+    'detached',
+    'kept',
+    'missing-volume',
+    'starting',
+    'stopped',
+    'empty',
+    'damaged',
+    'unknown',
+  ]),
+  history: v.optional(text('a timeline, or a replication id')),
+  offset: v.optional(number('bytes')),
+  writtenAt: v.optional(number('the time of its last write, in milliseconds since the epoch')),
+  missingMount: v.optional(text()),
+  lossIfDiscarded: v.optional(text()),
+  lossIfPromoted: v.optional(text()),
+  whyNotPromotable: v.optional(text()),
+});
+
+export const COPIES = objectOf<Copies>()({ epoch: integer(), copies: list(COPY) });
 
 const CHANNEL = v.object({
   kind: oneOf(['webhook', 'command', 'heartbeat']),

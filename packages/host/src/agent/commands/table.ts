@@ -23,6 +23,7 @@ import { findIncident, partOf, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
 import {
   APPLY_ANSWER,
+  COPIES,
   DASHBOARD_LOGIN,
   type Declared,
   MODE,
@@ -250,6 +251,21 @@ export const COMMANDS = {
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',
     handle: (order, { engine }) => engine.switchover(order),
+  }),
+  copies: query({
+    input: v.object({ component: TEXT }),
+    result: COPIES,
+    callers: ['socket', 'action', 'peer'],
+    runsOn: 'component-host',
+    handle: (order, { engine }) => engine.copies(order),
+  }),
+  /** `epoch` is that of the list in which the operator has seen the loss. */
+  'choose-copy': command({
+    input: v.object({ component: TEXT, subject: TEXT, action: v.picklist(['promote', 'discard']), epoch: number(), by: TEXT }),
+    result: COPIES,
+    callers: ['socket', 'peer'],
+    runsOn: 'component-host',
+    handle: ({ component, ...choice }, { engine }) => engine.copies({ component, choice }),
   }),
   ...DATABASE_BACKUP_COMMANDS,
   /** Changes the endpoints or the credentials of the existing etcd. */

@@ -1,5 +1,5 @@
 // The part of a health report that describes an instance of a database.
-import type { Inspection, Observation, RoleReport } from '@reknit/recovery';
+import type { Inspection, Observation, RoleReport, Volume } from '@reknit/recovery';
 import * as v from 'valibot';
 import { BACKUP_REPORT } from './backup-message.js';
 import { type Fields, list, text, time } from './checks.js';
@@ -10,7 +10,16 @@ const PEERS_MAX = 100;
 const prose = v.optional(v.string());
 const flag = v.optional(v.boolean());
 const names = list(text, PEERS_MAX);
-const position = v.optional(v.object({ history: v.string(), offset: v.number() }));
+const POSITION = v.object({ history: v.string(), offset: v.number() });
+const position = v.optional(POSITION);
+const amount = v.optional(v.number());
+export const WATERMARK: v.GenericSchema<NonNullable<RoleReport['watermark']>> = v.object({
+  dataset: v.string(),
+  epoch: v.number(),
+  position: POSITION,
+  writtenAt: v.number(),
+});
+export const VOLUME: v.GenericSchema<Volume> = v.object({ path: v.string(), mount: v.string() });
 export const ASK: v.GenericSchema = v.object({ term: text, at: time, forMs: time });
 const ask = v.optional(ASK);
 
@@ -20,7 +29,10 @@ const OBSERVATION: Fields<Observation> = {
   ...{ dataset: prose, incarnation: prose, upstream: prose, fault: prose },
   ...{ position, forkedFrom: position, isStreaming: flag, isRestored: flag },
   ...{ unappliedBytes: v.optional(v.number()), replayBlockedBy: prose, staysReadOnly: flag, isVolatile: flag, canResume: flag },
-  restartsInPlace: flag,
+  ...{ restartsInPlace: flag, isDisplaced: flag, isDamaged: flag, isScanned: flag, volume: v.optional(VOLUME) },
+  extent: v.optional(
+    v.object({ position: POSITION, atMost: amount, shift: amount, ancestors: v.array(POSITION), writtenAt: amount }),
+  ),
   replicas: v.optional(list(v.object({ name: v.string(), offset: v.number() }), PEERS_MAX)),
   synchronous: v.optional(list(v.string(), PEERS_MAX)),
 };
@@ -43,6 +55,15 @@ export const ROLE_REPORT: Fields<RoleReport> = {
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
   ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
+  ...{
+    watermark: v.optional(WATERMARK),
+    isLoading: flag,
+    cannotTakeOver: flag,
+    kept: v.optional(v.object({ fork: position, missingMount: prose })),
+  },
+  choice: v.optional(
+    v.object({ id: text, epoch: v.number(), name: text, action: v.picklist(['promote', 'discard']), by: v.string() }),
+  ),
   backup: v.optional(v.object(BACKUP_REPORT)),
   rejectedEpoch: v.optional(v.number()),
   observation: v.optional(v.object(OBSERVATION)),

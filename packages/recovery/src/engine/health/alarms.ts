@@ -125,6 +125,7 @@ export class Alarms {
     this.#dropOutdated(evidence);
     this.#releaseHeld(review, manner);
     this.#sendLateCauses(conditions);
+    this.#sendKeptCopies(conditions);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
     this.#proposals = review.proposals;
     this.#endCleared([...own, ...foreign.inherited], review, others.every(isReporting));
@@ -219,6 +220,21 @@ export class Alarms {
       const scope = { ...pageScope({ conditions: page.conditions ?? [], isOutage: page.outage === true }), rootCause };
       reporter.page(incident, describeProblem(lead, [], conditions), `${rootCause.confidence}-cause`, page.next, scope);
       if (isAboutCondition(incident) && isBetterCause(rootCause, incident)) incidents.noteRootCause(incident, rootCause);
+    }
+  }
+
+  /** An open page covers all that is wrong with a database, but a copy that is kept later needs a decision of its own. */
+  #sendKeptCopies(conditions: readonly HealthCondition[]): void {
+    const { host, reporter } = this.#options;
+    for (const page of [...host.journal.memory.unresolvedPages.values()]) {
+      const lead = conditions.find(({ id }) => id === page.conditions?.[0]);
+      const kept = lead?.roles?.filter(({ isKept }) => isKept).map(({ subject }) => subject) ?? [];
+      const incident = host.journal.memory.incidents.get(page.incident);
+      if (lead?.state !== 'degraded' || kept.length === 0 || incident === undefined || page.outage || page.next === lead.next)
+        continue;
+      const scope = pageScope({ conditions: page.conditions ?? [], isOutage: false });
+      const { acknowledged: _, ...unseen } = incident;
+      reporter.page(unseen, describeProblem(lead, [], conditions), `kept-${kept.join()}`, lead.next ?? undefined, scope);
     }
   }
 

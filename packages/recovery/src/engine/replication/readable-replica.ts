@@ -18,7 +18,7 @@ const freshObservation = ({ report, ageMs }: HeardReport): Observation | undefin
 /** A replica stays readable while there is no primary, so that a failover does not interrupt reads. */
 export function readableReplica(own: RoleReport, others: readonly HeardReport[]): ReadableReplica | undefined {
   const seen = freshObservation({ report: own, ageMs: 0 });
-  if (seen?.role !== 'replica' || seen.data !== 'present' || seen.position === undefined || own.term !== undefined)
+  if (seen?.role !== 'replica' || seen.data !== 'present' || seen.position === undefined || (own.term ?? own.kept) !== undefined)
     return undefined;
   return { address: own.address, port: own.port, lagBytes: lagOf(own, seen, others), isStreaming: seen.isStreaming === true };
 }

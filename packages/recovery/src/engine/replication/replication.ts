@@ -12,11 +12,12 @@ import type { FleetLink } from '../health/options.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
 import type { SubjectStatus } from '../status.js';
+import { type Copies, type CopyOrder, orderCopies } from './copy-order.js';
 import type { FailoverIncident } from './failover-incident.js';
 import type { ReplicationOptions } from './options.js';
 import { type ReadableReplica, readableReplica } from './readable-replica.js';
 import { RoleInstance } from './role-instance.js';
-import { type SwitchoverOrder, type SwitchoverOutcome, switchOver } from './switchover-order.js';
+import { type OrderContext, type SwitchoverOrder, type SwitchoverOutcome, switchOver } from './switchover-order.js';
 import { writesOf } from './writes.js';
 
 export interface ReplicationContext extends ReplicationOptions {
@@ -216,15 +217,23 @@ export class Replication implements RoleControl {
     return (chosen ?? able[0] ?? all[0])?.backup;
   }
 
-  switchover(order: SwitchoverOrder): Promise<SwitchoverOutcome> {
+  async switchover(order: SwitchoverOrder): Promise<SwitchoverOutcome> {
+    const context = this.#orderContext(order.component);
+    return 'refusal' in context ? context : await switchOver(order, context);
+  }
+
+  async copies(order: CopyOrder): Promise<Copies | { readonly refusal: string }> {
+    const context = this.#orderContext(order.component);
+    return 'refusal' in context ? context : await orderCopies(order, context);
+  }
+
+  #orderContext(component: string): OrderContext | { readonly refusal: string } {
     const { runtime } = this.#context.host;
-    const [instance] = this.#of(order.component);
+    const [instance] = this.#of(component);
     if (instance === undefined)
-      return Promise.resolve({
-        refusal: `this host runs no instance of a database "${order.component}": type the command on one of its hosts`,
-      });
+      return { refusal: `this host runs no instance of a database "${component}": type the command on one of its hosts` };
     const reports = (): readonly HeardReport[] => [{ report: instance.report(), ageMs: 0 }, ...this.#othersOf(instance).reports];
-    return switchOver(order, { clock: runtime.clock, instance, reports, id: toHex(runtime.random.bytes(8)) });
+    return { clock: runtime.clock, instance, reports, id: toHex(runtime.random.bytes(8)) };
   }
 
   /** Moves each primary of this host to another host, as far as that is possible now. Never rejects. */

@@ -35,7 +35,7 @@ export interface Switchover {
 
 export type SwitchoverOutcome = Switchover | { readonly refusal: string };
 
-interface Context {
+export interface OrderContext {
   readonly clock: Clock;
   readonly id: string;
   readonly instance: RoleInstance;
@@ -55,7 +55,10 @@ const whyUnverified = (next: RoleReport | undefined, waitedMs: Millis): string =
     : `${next.subject} is the primary now, but ${next.problem}`;
 
 /** It succeeds only once the new primary has verified a write, unless the order accepts less. */
-export async function switchOver(order: SwitchoverOrder, { clock, id, instance, reports }: Context): Promise<SwitchoverOutcome> {
+export async function switchOver(
+  order: SwitchoverOrder,
+  { clock, id, instance, reports }: OrderContext,
+): Promise<SwitchoverOutcome> {
   const { component, by } = order;
   const { peers } = instance.settings;
   const fresh = (): readonly RoleReport[] => reports().flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));

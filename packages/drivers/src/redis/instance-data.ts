@@ -1,0 +1,77 @@
+// The data of one instance: its directory, what its server has loaded from there, and how far that reaches.
+import { join, resolve } from 'node:path';
+import { type Call, type FileScan, isClearedBy, type Observation } from '@reknit/recovery';
+import { removeTree } from '../files/disk.js';
+import { DataVolume } from '../kinds/data-volume.js';
+import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
+import { expireTail } from '../kinds/saved-tail.js';
+import { entriesWith } from '../kinds/scratch-disk.js';
+import { replicaCommand } from './command.js';
+import { DataDirectory, OLD } from './data-directory.js';
+import { type Loaded, LoadedData } from './loaded-data.js';
+import type { Info } from './observation.js';
+import { PositionKeeper } from './position-keeper.js';
+import { type Persistence, persistenceOf, type RedisSettings } from './settings.js';
+import { listStored, readablePartOf, saveTail, TAIL_FILE } from './stored-files.js';
+
+export class InstanceData {
+  readonly directory: DataDirectory;
+  readonly volume: DataVolume;
+  readonly loaded: LoadedData;
+  /** A server without persistence has none, and nothing is written for it. */
+  readonly positions: PositionKeeper | undefined;
+  readonly #instance: ReplicatedInstance<RedisSettings>;
+  readonly #persistence: Persistence;
+
+  constructor(instance: ReplicatedInstance<RedisSettings>) {
+    const { settings, launch } = instance;
+    const persistence = persistenceOf(settings);
+    this.#instance = instance;
+    this.#persistence = persistence;
+    this.directory = new DataDirectory(resolve(settings.data.startsWith('/') ? '/' : launch().cwd, settings.data));
+    this.volume = new DataVolume(this.directory.path);
+    this.loaded = new LoadedData(this.directory, this.volume, persistence);
+    this.positions = persistence === 'none' ? undefined : new PositionKeeper(this.directory, persistence, () => launch().ids);
+  }
+
+  async observe(info: Info): Promise<Loaded & Pick<Observation, 'extent'>> {
+    const loaded = await this.loaded.of(info);
+    const { dataset, isDisplaced } = loaded;
+    return dataset === undefined
+      ? loaded
+      : { extent: await this.positions?.ofRunning(info, dataset, isDisplaced ? 'memory' : 'files'), ...loaded };
+  }
+
+  async scan(): Promise<FileScan> {
+    const launch = this.#instance.launch();
+    const [server = ''] = replicaCommand(this.#instance.settings, launch.cwd);
+    const files = await listStored(this.directory, this.#persistence);
+    const readable = files && (await readablePartOf(files, server, launch));
+    const extent = await this.positions?.ofFiles((await this.directory.label())?.dataset, readable);
+    return { extent, isDamaged: readable !== files };
+  }
+
+  /** The server then starts empty, and copies the data when it follows. */
+  async makeWay({ clearance }: Call): Promise<void> {
+    if (clearance !== undefined && !isClearedBy(clearance, await this.directory.observe()))
+      throw new Error(`other data have appeared in ${this.directory.path}, and are compared with the primary's first`);
+    await this.directory.setAllAside(this.#instance.launch().ids, OLD);
+  }
+
+  async discardOld(): Promise<void> {
+    for (const path of entriesWith(OLD, [this.directory.path])) await removeTree(path);
+  }
+
+  /** The loss of the tail is allowed, so a failure to save it holds nothing back. */
+  async saveTail(call: Call): Promise<void> {
+    const { copy, tailFrom } = call.clearance ?? {};
+    if (copy?.extent === undefined || tailFrom === undefined || this.#persistence !== 'append-only') return;
+    await saveTail(this.directory, copy.extent.position.offset - tailFrom.offset, this.#instance.launch().ids, call).catch(
+      () => undefined,
+    );
+  }
+
+  expireTail(): Promise<void> {
+    return expireTail(join(this.directory.path, TAIL_FILE)).catch(() => undefined);
+  }
+}

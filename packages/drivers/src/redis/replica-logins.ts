@@ -1,0 +1,45 @@
+// A replica reconnects by itself, and replaces its data with those of whatever primary it finds. So it logs in as a user that is named
+// after its dataset and after the epoch for which it was cleared. Only the primary of that epoch has this user.
+import { createHash } from 'node:crypto';
+import { speaks } from '@reknit/base';
+import type { Call } from '@reknit/recovery';
+import { type Command, type Login, replicationUser } from './connection.js';
+
+/** A primary without an extent keeps no data on disk, or has an older agent. Without a password a replica would not log in at all. */
+export const loginOfReplica = (dataset: string, password: string, { clearance }: Call): Login => ({
+  user: replicationUser(dataset, clearance?.source?.extent && clearance.epoch),
+  password: password || 'none',
+});
+
+interface Admission {
+  readonly dataset: string;
+  readonly password: string;
+  readonly isPersistent: boolean;
+  /** The users that the server has, and whether it is about to be promoted. */
+  readonly users: readonly string[];
+  readonly isNewPrimary: boolean;
+}
+
+/** A primary that serves keeps the users of its earlier agents, because its replicas are logged in as those. */
+export function admitReplicas(
+  { dataset, password, isPersistent, users, isNewPrimary }: Admission,
+  { epoch, level = 0 }: Call,
+): readonly Command[] {
+  const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
+  const admitsAnyEpoch = !isPersistent || !speaks(level, 'copy-positions');
+  const wanted = [replicationUser(dataset, epoch), ...(admitsAnyEpoch ? [replicationUser(dataset)] : [])];
+  const earlier = users.filter((name) => name.startsWith(replicationUser(dataset)) && !wanted.includes(name));
+  const admit = (user: string): Command => [
+    'ACL',
+    'SETUSER',
+    user,
+    'on',
+    'resetpass',
+    secret,
+    '+psync',
+    '+sync',
+    '+replconf',
+    '+ping',
+  ];
+  return [...wanted.map(admit), ...earlier.map((user): Command => (isNewPrimary ? ['ACL', 'DELUSER', user] : admit(user)))];
+}

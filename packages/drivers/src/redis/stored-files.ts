@@ -1,0 +1,107 @@
+// Describes the files that a server would load, proves them damaged, and saves the end of an append-only file.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { basename, join } from 'node:path';
+import type { Call } from '@reknit/recovery';
+import { MB } from '../files/disk.js';
+import { guardedFs as fs } from '../files/guarded-fs.js';
+import { describeSavedTail, hasRoomForTail } from '../kinds/saved-tail.js';
+import type { Launch } from '../process/launch.js';
+import { type DataDirectory, LOG_DIRECTORY, MANIFEST, SNAPSHOT } from './data-directory.js';
+import { readHeader, type SnapshotHeader } from './data-files.js';
+import type { Persistence } from './settings.js';
+
+export const TAIL_FILE = 'reknit-tail.resp';
+/** The tail passes through the agent's memory. */
+const TAIL_BYTES_MAX: number = 16 * MB;
+
+export interface Part {
+  readonly path: string;
+  readonly bytes: number;
+  readonly writtenAt: number;
+}
+
+export interface StoredFiles {
+  /** The snapshot, or the first part of the append-only file. */
+  readonly base: Part;
+  readonly header: SnapshotHeader;
+  /** The parts that hold commands, oldest first. */
+  readonly increments: readonly Part[];
+}
+
+export const bytesOf = (parts: readonly Part[]): number => parts.reduce((sum, { bytes }) => sum + bytes, 0);
+
+async function partAt(path: string): Promise<Part> {
+  const { size, mtimeMs } = await fs.promises.stat(path);
+  return { path, bytes: size, writtenAt: Math.round(mtimeMs) };
+}
+
+/** Returns undefined if there are none, or a rewrite has just exchanged them. */
+export async function listStored(directory: DataDirectory, persistence: Persistence): Promise<StoredFiles | undefined> {
+  const manifest = persistence === 'append-only' ? await directory.read(join(LOG_DIRECTORY, MANIFEST)) : undefined;
+  const names = [...(manifest ?? '').matchAll(/^file (\S+) seq \d+ type [bi]\b/gm)].map(([, name]) =>
+    join(LOG_DIRECTORY, basename(name!)),
+  );
+  try {
+    const [base, ...increments] = await Promise.all(
+      (manifest === undefined ? [SNAPSHOT] : names).map((name) => partAt(join(directory.path, name))),
+    );
+    return base && { base, increments, header: await readHeader(base.path) };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Returns how many bytes of a damaged part can be read. The server's program checks a file when it runs under the checker's name.
+ * Each part is checked by itself, because Valkey 9 rejects its own manifest. A file of a newer version is not damaged.
+ */
+async function damageIn({ path }: Part, server: string, { env, ids }: Launch['options']): Promise<number | undefined> {
+  const isSnapshot = path.endsWith('.rdb') || (await readHeader(path)).savedAt !== undefined;
+  const options = {
+    argv0: isSnapshot ? 'redis-check-rdb' : 'redis-check-aof',
+    env: { PATH: env.PATH ?? process.env.PATH },
+    cwd: '/',
+    ...ids,
+  };
+  const checker = spawn(server, [path], { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
+  let output = '';
+  checker.stdout.setEncoding('latin1').on('data', (text: string) => (output = (output + text).slice(-8192)));
+  const [code] = await once(checker, 'close');
+  const isDamaged = code === 1 && /is not valid|RDB ERROR DETECTED/.test(output) && !/format version/.test(output);
+  const isForeign = isDamaged && /Wrong signature/.test(output) && (await readHeader(path)).savedAt !== undefined;
+  return isDamaged && !isForeign ? Number(/ok_up_to=(\d+)/.exec(output)?.[1] ?? 0) : undefined;
+}
+
+/** Returns the same files if they are whole, what comes before the damage, or undefined if that is nothing. */
+export async function readablePartOf(
+  files: StoredFiles,
+  server: string,
+  launch: Launch['options'],
+): Promise<StoredFiles | undefined> {
+  if ((await damageIn(files.base, server, launch)) !== undefined) return undefined;
+  for (const [at, part] of files.increments.entries()) {
+    const bytes = await damageIn(part, server, launch);
+    if (bytes !== undefined) return { ...files, increments: [...files.increments.slice(0, at), { ...part, bytes }] };
+  }
+  return files;
+}
+
+/** Saves the last commands of the append-only file. They are about as long there as in the stream. */
+export async function saveTail(
+  directory: DataDirectory,
+  bytes: number,
+  owner: Launch['options']['ids'],
+  call: Call,
+): Promise<void> {
+  const last = (await listStored(directory, 'append-only'))?.increments.at(-1);
+  const length = Math.min(bytes, last?.bytes ?? 0);
+  if (last === undefined || length <= 0 || length > TAIL_BYTES_MAX || !hasRoomForTail(directory.path, length)) return;
+  const file = await fs.promises.open(last.path);
+  const { buffer } = await file.read(Buffer.alloc(length), 0, length, last.bytes - length).finally(() => file.close());
+  const first = /(?<=^|\n)\*\d+\r\n\$/.exec(buffer.toString('latin1'))?.index;
+  if (first === undefined) return;
+  await directory.write(TAIL_FILE, buffer.subarray(first), owner);
+  call.tell?.(describeSavedTail(join(directory.path, TAIL_FILE)));
+}

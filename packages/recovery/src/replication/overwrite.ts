@@ -1,0 +1,108 @@
+// The one rule that guards every step which overwrites or removes a database's data. The commands for those steps need a
+// `Clearance`, and only this file makes one. It does not assume that the right copy was promoted.
+//
+//  1. A copy that holds nothing, or only what the source has, is cleared.
+//  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed.
+//  3. Any other copy is kept for a person.
+import type { Clearance, Extent, Observation, Position } from './driver.js';
+import { forkBetween, isWithin, reaches } from './extent.js';
+import { isAccountedFor, type Promotion, predatesList } from './promotions.js';
+import { isSuperseded, type RoleRecord, type Watermark } from './record.js';
+
+export interface OverwriteCase {
+  readonly copy: Observation;
+  /** What takes its place: the data of this primary, restored data, or a first copy, which keeps data that are there. */
+  readonly source: Observation | 'restore' | 'founding';
+  readonly record: RoleRecord;
+  /** That of the last primary that the copy has followed, or its own. */
+  readonly watermark: Watermark | undefined;
+  /** The epoch in which a person was told of it. No later promotion waives its tail. */
+  readonly keptIn: number | undefined;
+  /** An operator has given it up. */
+  readonly isDiscarded: boolean;
+  readonly isVolumeMissing: boolean;
+}
+
+export interface Kept {
+  readonly kept: 'has-more' | 'unknown-position' | 'missing-volume' | 'foreign';
+  /** The last position that it shares with the source. */
+  readonly fork?: Position | undefined;
+}
+
+export function judgeOverwrite(overwrite: OverwriteCase): Clearance | Kept {
+  const { copy, source, record, keptIn, isDiscarded } = overwrite;
+  if (overwrite.isVolumeMissing) return { kept: 'missing-volume' };
+  if (copy.data !== 'present' || source === 'founding') return clear(overwrite);
+  if (copy.dataset === undefined || (copy.dataset !== record.dataset && !isSuperseded(record, copy))) return { kept: 'foreign' };
+  if (isDiscarded) return clear(overwrite, { needsClone: true });
+  // A restore states the loss of the primary's writes, and not of what only a kept copy has.
+  if (source === 'restore' || source.extent === undefined) return keptIn === undefined ? clear(overwrite) : { kept: 'has-more' };
+  const ofReadable = copy.extent && judgeTail(overwrite, copy.extent, source);
+  return ofReadable && ('kept' in ofReadable || copy.isDamaged !== true) ? ofReadable : judgeUnknown(overwrite, source.extent);
+}
+
+const clear = ({ copy, source, record }: OverwriteCase, more: Pick<Clearance, 'tailFrom' | 'needsClone'> = {}): Clearance =>
+  ({ epoch: record.epoch, copy, source: typeof source === 'string' ? undefined : source, ...more }) as Clearance;
+
+/** A clearance holds for one copy and one primary. A rewind that was interrupted leaves nothing to protect. */
+export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' | 'dataset' | 'incarnation'>): boolean =>
+  now.data !== 'present' ||
+  (copy.data === 'present' && copy.dataset === now.dataset && (now.incarnation ?? copy.incarnation) === copy.incarnation);
+
+function promotionsFor({ record, watermark, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
+  const { promotions = [{ epoch: record.epoch, grounds: 'unrecorded' }] } = record;
+  return promotions.filter(({ epoch, needsWitness }) => epoch <= keptIn && !(needsWitness && watermark === undefined));
+}
+
+function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): Clearance | Kept {
+  const { copy, watermark } = overwrite;
+  const theirs = source.extent!;
+  const promotions = promotionsFor(overwrite);
+  const split = splitOf(overwrite);
+  if (split !== undefined && split.history === own.position.history && split.offset < own.position.offset)
+    return { kept: 'has-more', fork: split };
+  // The primary that a chosen copy has replaced may have written other records at the same offsets.
+  const chosen = promotions.find(({ grounds, epoch }) => grounds === 'chosen' && epoch > (watermark?.epoch ?? epoch));
+  const needsClone = chosen?.fork?.history === own.position.history;
+  if (reaches(theirs, own.position) || isFedBy(copy, source)) return clear(overwrite, { needsClone });
+  const fork = forkBetween(own, theirs);
+  const isWaived = isAccountedFor(own, theirs, promotions) || predatesList(own, theirs, promotions);
+  return isWaived && hasAcknowledged(overwrite, theirs)
+    ? clear(overwrite, { tailFrom: fork, needsClone })
+    : { kept: 'has-more', fork };
+}
+
+/** The primary's report is older than what its replica has received. */
+const isFedBy = ({ position, isStreaming }: Observation, source: Observation): boolean =>
+  isStreaming === true && position?.history === source.position?.history;
+
+/** A primary that had lost writes and went on in the same history hides the fork. Only the watermark shows it. */
+function splitOf({ record, watermark }: OverwriteCase): Position | undefined {
+  if (watermark === undefined) return undefined;
+  const { grounds, continues, fork } = record.promotions?.find(({ epoch }) => epoch === watermark.epoch + 1) ?? {};
+  const isSplit = continues === true && grounds !== 'approved' && fork !== undefined && !isWithin(watermark.position, [fork]);
+  // An operator may have gone back to this side since.
+  const isUndone = record.promotions?.some(
+    (each) => each.grounds === 'chosen' && each.epoch > watermark.epoch && each.fork?.history === fork?.history,
+  );
+  return isSplit && !isUndone ? fork : undefined;
+}
+
+/** The source has every write that this agent knows as acknowledged, or its loss was allowed. */
+function hasAcknowledged(overwrite: OverwriteCase, source: Extent): boolean {
+  const { watermark, copy } = overwrite;
+  const promotions = promotionsFor(overwrite);
+  if (watermark === undefined || promotions.some(({ grounds, epoch }) => grounds === 'unrecorded' && epoch > watermark.epoch))
+    return true;
+  const { position } = watermark;
+  const ancestors = copy.extent?.position.history === position.history ? copy.extent.ancestors : [];
+  return isAccountedFor({ position, ancestors }, source, promotions, 'acknowledged');
+}
+
+/** A damaged copy is rebuilt if the primary has what it was known to hold. Of a copy that was found at an adoption nothing is known. */
+function judgeUnknown(overwrite: OverwriteCase, source: Extent): Clearance | Kept {
+  const { watermark, keptIn, record } = overwrite;
+  const isStranger = watermark === undefined && record.promotions?.at(-1)?.grounds === 'adopted';
+  const isCovered = keptIn === undefined && !isStranger && splitOf(overwrite) === undefined && hasAcknowledged(overwrite, source);
+  return isCovered ? clear(overwrite) : { kept: 'unknown-position' };
+}

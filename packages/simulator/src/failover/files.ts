@@ -1,0 +1,37 @@
+// What one volume of a simulated database holds.
+import { ANCESTORS_MAX, type Extent, type Observation } from '@reknit/recovery';
+
+export const WRITE_BYTES = 100;
+
+/** A history, and the length of the log at which it began. */
+export interface History {
+  readonly name: string;
+  readonly from: number;
+}
+
+export interface Files {
+  readonly data: Observation['data'];
+  readonly dataset: string | undefined;
+  /** The ids of its writes. */
+  readonly log: readonly number[];
+  readonly lineage: readonly History[];
+  readonly incarnation: string | undefined;
+  readonly isCleanlyStopped: boolean;
+  readonly hasUnloggedRows: boolean;
+  /** No process can load them. */
+  readonly isDamaged: boolean;
+}
+
+export const lineageUpTo = (lineage: readonly History[], length: number): readonly History[] =>
+  lineage.filter(({ from }) => from <= length);
+
+export function extentOf(lineage: readonly History[], length: number): Extent | undefined {
+  const ends = lineage.map(({ name }, at) => ({ history: name, offset: (lineage[at + 1]?.from ?? length) * WRITE_BYTES }));
+  const position = ends.pop();
+  return position && { position, ancestors: ends.slice(-ANCESTORS_MAX) };
+}
+
+export function withoutTail(files: Files, writes: number): Files {
+  const log = files.log.slice(0, -writes);
+  return { ...files, log, lineage: lineageUpTo(files.lineage, log.length), isCleanlyStopped: false };
+}

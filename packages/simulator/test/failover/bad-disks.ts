@@ -1,0 +1,176 @@
+// Scripts for disks that go back, lose their tail or appear late.
+import { withoutTail } from '../../src/failover/files.js';
+import { OwedWrites } from '../../src/failover/owed-writes.js';
+import type { FailoverSite } from '../../src/index.js';
+import {
+  ASYNC,
+  demand,
+  failsOver,
+  needsApproval,
+  nobodyWrites,
+  type Options,
+  RESTORING,
+  replicas,
+  STRICT,
+  SYNC,
+  scenario,
+  synchronous,
+  third,
+} from './script.js';
+
+type Host = FailoverSite['primary'];
+
+const powerOffAll = (site: FailoverSite) => site.hosts.map((host) => host.powerOff());
+const isKept = ({ report }: Host) => report?.kept !== undefined && report.observation?.upstream === undefined;
+
+/** Takes a snapshot of a whole machine, and returns the function that reverts it. */
+function snapshotOf(host: Host): () => void {
+  const [{ files }, { memory }] = [host.database, host];
+  return () => {
+    host.database.exchangeFiles(files);
+    host.memory = memory;
+  };
+}
+
+/** The primary's machine returns from a snapshot and serves alone. Then the replicas return, with the writes that it lacks. */
+async function forkByRevert(site: FailoverSite): Promise<{ kept: readonly Host[]; last: number; owed: OwedWrites }> {
+  const owed = (site.clients.judge = new OwedWrites(site));
+  const [old, kept, revert] = [site.primary, replicas(site), snapshotOf(site.primary)];
+  await site.world.run(40_000);
+  powerOffAll(site);
+  const last = kept[0]!.database.log.at(-1)!;
+  revert();
+  old.startAgent();
+  demand(await site.world.runUntil(() => old.database.takesWrites, 10_000), 'absent hosts do not hold the primary back');
+  await site.world.run(60_000);
+  site.heal();
+  await site.world.run(10_000);
+  demand(
+    kept.every((host) => isKept(host) && host.database.log.includes(last)),
+    'both replicas are kept',
+  );
+  return { kept, last, owed };
+}
+
+const losesItsLastWrite = (options: Options) =>
+  scenario(options, async (site) => {
+    const old = site.primary;
+    powerOffAll(site);
+    const last = replicas(site)[0]!.database.log.at(-1)!;
+    old.database.exchangeFiles(withoutTail(old.database.files, old.database.log.length - old.database.log.indexOf(last)));
+    for (const host of site.hosts) host.memory = { ...host.memory, watermark: undefined };
+    for (const host of replicas(site)) host.startupMs = 15_000;
+    await site.settle();
+    demand(site.approvals === 0 && site.primary.database.log.includes(last), 'the write is served without a person');
+  });
+
+export const BAD_DISK_SCENARIOS = {
+  'a primary that has lost one write waits for the replicas that load, and gives way': losesItsLastWrite(STRICT),
+  'an asynchronous primary that has lost one write gives way': losesItsLastWrite(ASYNC),
+  'a restored primary that has lost one write gives way': losesItsLastWrite(RESTORING),
+  'a primary whose data went back is not promoted alone': scenario(STRICT, async (site) => {
+    const [old, { files }] = [site.primary, site.primary.database];
+    await site.world.run(10_000);
+    powerOffAll(site);
+    old.database.exchangeFiles(files);
+    old.startAgent();
+    await site.world.run(40_000);
+    demand(nobodyWrites(site) && /its disk has lost writes/.test(old.failover?.detail ?? ''), 'it asks for an approval');
+  }),
+  'the replicas of a reverted primary are kept until an operator promotes one': scenario(SYNC, async (site) => {
+    const { kept, last } = await forkByRevert(site);
+    site.choose(kept[1]!, 'promote');
+    await site.settle();
+    demand(site.primary === kept[1] && site.hosts.every(({ database }) => database.log.includes(last)), 'all have its writes');
+  }),
+  'a kept copy outlasts a failover, a restart and a restore, until it is discarded': scenario(ASYNC, async (site) => {
+    const { kept, last, owed } = await forkByRevert(site);
+    owed.discard(kept[0]!.database);
+    site.choose(kept[0]!, 'discard');
+    await site.world.run(10_000);
+    site.primary.powerOff();
+    await failsOver(site, 15_000);
+    kept[1]!.powerOff();
+    site.heal();
+    await site.world.run(20_000);
+    site.restore(site.primary);
+    await site.world.run(20_000);
+    demand(isKept(kept[1]!) && kept[1]!.database.log.includes(last), 'the other copy is still kept');
+    site.choose(kept[1]!, 'discard');
+  }),
+  'a reverted primary that goes on in its history does not hide the fork': scenario(SYNC, async (site) => {
+    const owed = (site.clients.judge = new OwedWrites(site));
+    const [old, kept] = [site.primary, replicas(site)];
+    const revert = snapshotOf(old);
+    await site.world.run(10_000);
+    powerOffAll(site);
+    revert();
+    old.database.exchangeFiles({ ...old.database.files, isCleanlyStopped: true, hasUnloggedRows: true });
+    old.startAgent();
+    await site.world.run(30_000);
+    site.heal();
+    await site.world.run(10_000);
+    owed.checkKept();
+    demand(kept.every(isKept), 'both replicas are kept');
+    site.choose(kept[0]!, 'promote');
+  }),
+  'the last primary is kept if its synchronous replica was promoted on an old disk': scenario(STRICT, async (site) => {
+    site.clients.judge = new OwedWrites(site);
+    const [old, next, revert] = [site.primary, synchronous(site), snapshotOf(synchronous(site))];
+    await site.world.run(10_000);
+    powerOffAll(site);
+    revert();
+    next.startAgent();
+    await failsOver(site, 30_000);
+    site.heal();
+    await site.world.run(10_000);
+    demand(isKept(old), 'its tail does not pass for unacknowledged');
+    site.choose(old, 'promote');
+  }),
+  'a primary whose host returns last from a power loss gives up its tail by itself': scenario(STRICT, async (site) => {
+    for (const { name } of replicas(site)) site.clients.lagging.add(name);
+    await site.world.run(2000);
+    powerOffAll(site);
+    for (const host of replicas(site)) host.startAgent();
+    await failsOver(site, 30_000);
+  }),
+  'an instance waits for its mount, and fills a new disk by itself': scenario(SYNC, async (site) => {
+    const host = third(site);
+    host.powerOff();
+    host.database.wipe();
+    host.database.isMounted = false;
+    host.startAgent();
+    await site.world.run(20_000);
+    demand(
+      host.database.data === 'absent' && /not mounted/.test(host.report?.problem ?? ''),
+      'nothing is written below the mount point',
+    );
+    host.database.isMounted = true;
+  }),
+  'after the loss of the store, the most advanced restored copy asks': scenario(RESTORING, async (site) => {
+    const stale = site.hosts[0]!;
+    stale.powerOff();
+    await site.world.run(20_000);
+    powerOffAll(site);
+    site.store.backUp('nothing')();
+    site.heal();
+    await needsApproval(site, /only another copy/);
+    demand(site.primary !== stale, 'the stale copy is not offered');
+  }),
+  'adopt is refused for a copy that is behind, and the advice names the best one': scenario(SYNC, async (site) => {
+    const [best, stale] = [site.primary, third(site)];
+    stale.powerOff();
+    await site.world.run(5000);
+    powerOffAll(site);
+    for (const host of site.hosts) host.memory = { epoch: 0, version: 0 };
+    site.store.backUp('nothing')();
+    Object.assign(site.settings, { adopt: stale.name });
+    site.heal();
+    await site.world.run(20_000);
+    demand(
+      nobodyWrites(site) && stale.report!.whyNotPromoted!.endsWith(`replication.adopt: ${best.name}`),
+      'it names the last primary',
+    );
+    Object.assign(site.settings, { adopt: best.name });
+  }),
+};

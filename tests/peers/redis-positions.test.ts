@@ -1,0 +1,156 @@
+// What the driver says that a real Redis holds, across restarts and mishaps to its files.
+import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { newestLevel } from '@reknit/base';
+import { reaches } from '@reknit/recovery';
+import { expect, test } from 'vitest';
+import { call, PATIENCE, type RedisInstance, redisInstances } from '../support/redis-instances.js';
+
+const inEpoch = (epoch: number) => ({ ...call(), epoch, level: newestLevel() });
+const extentOf = async (instance: RedisInstance) => (await instance.observe()).extent!;
+const logOf = ({ data }: RedisInstance) =>
+  join(data, 'appendonlydir', readdirSync(join(data, 'appendonlydir')).findLast((name) => name.includes('incr'))!);
+
+async function promote(instance: RedisInstance, epoch: number): Promise<void> {
+  await instance.driver.setReplicas({ all: [], synchronous: [], isStrict: false }, inEpoch(epoch));
+  await instance.driver.promote(inEpoch(epoch));
+}
+
+/** Resolves once the note describes the files that the server writes to. */
+const noted = (instance: RedisInstance) =>
+  expect
+    .poll(
+      async () => [await extentOf(instance), (await instance.driver.scan!(call())).extent].map((each) => each?.position),
+      PATIENCE,
+    )
+    .toSatisfy(([live, stored]) => live.history === stored?.history && live.offset === stored.offset);
+
+async function follow(replica: RedisInstance, primary: RedisInstance, epoch: number, more = {}): Promise<void> {
+  const [copy, source] = [await replica.observe(), await primary.observe()];
+  await replica.driver.follow(primary.peer, source.dataset!, { ...inEpoch(epoch), clearance: { epoch, copy, source, ...more } });
+  await replica.catchUpWith(primary);
+}
+
+async function pair(settings = {}) {
+  const [a, b] = await redisInstances({ 'repl-ping-replica-period': 3600, ...settings });
+  await Promise.all([a.start(), b.start()]);
+  await a.driver.initialize(call());
+  await promote(a, 1);
+  await follow(b, a, 1);
+  await a.send('SET', 'first', '1');
+  await b.catchUpWith(a);
+  if (!('appendonly' in settings)) await Promise.all([a, b].map(noted));
+  return { a, b };
+}
+
+async function restart(instance: RedisInstance, meanwhile = () => undefined, signal: NodeJS.Signals = 'SIGKILL') {
+  await instance.stop(signal);
+  await instance.driver.prepareStart(call());
+  meanwhile();
+  instance.reopen();
+  return (await instance.start()).extent!;
+}
+
+test('an append-only file keeps its position through a kill, and claims less once it is cut short', async () => {
+  const { a, b } = await pair();
+  const [before, { size }] = [await extentOf(a), statSync(logOf(a))];
+  await a.send('SET', 'second', 'x'.repeat(100));
+  await expect.poll(() => b.send('EXISTS', 'second'), PATIENCE).toBe(1);
+  const { position } = await extentOf(b);
+  expect((await restart(a)).position).toEqual(position);
+  expect((await restart(b)).position).toEqual(position);
+  const cut = await restart(a, () => truncateSync(logOf(a), size + 60));
+  expect(await a.send('KEYS', '*')).toEqual(['first']);
+  expect(cut.position).toEqual(before.position);
+  expect(reaches(cut, position)).toBe(false);
+});
+
+test('the ancestry goes on through a restart of all instances, a rewrite and a failover', async () => {
+  const { a, b } = await pair();
+  const [old] = await Promise.all([restart(a), restart(b)]);
+  await promote(a, 2);
+  await a.send('SET', 'alone', '1');
+  await follow(b, a, 2);
+  await a.send('BGREWRITEAOF');
+  await a.send('SET', 'later', '1');
+  await b.catchUpWith(a);
+  await expect.poll(() => a.send('INFO', 'persistence'), PATIENCE).toContain('aof_rewrite_in_progress:0');
+  await noted(a);
+  const second = await restart(a);
+  expect(second.position).toEqual((await extentOf(b)).position);
+  await b.driver.detach(call());
+  await promote(b, 3);
+  await noted(b);
+  const third = await restart(b);
+  expect([old, second].map(({ position }) => reaches(third, position))).toEqual([true, true]);
+  expect(reaches(old, second.position)).toBe(false);
+});
+
+test('a snapshot has the position at which it was written', async () => {
+  const { a, b } = await pair({ appendonly: false });
+  await expect.poll(() => a.send('SAVE'), PATIENCE).toBe('OK');
+  await noted(a);
+  const saved = await extentOf(a);
+  await a.send('SET', 'second', '2');
+  await b.catchUpWith(a);
+  const { position } = await extentOf(b);
+  expect((await restart(a)).position).toEqual(saved.position);
+  expect((await restart(b, undefined, 'SIGTERM')).position).toEqual(position);
+});
+
+test('a replica does not reconnect by itself to the same instance in a later epoch', async () => {
+  const { a, b } = await pair();
+  await restart(a, () => truncateSync(logOf(a), 0));
+  await promote(a, 2);
+  await a.send('CONFIG', 'RESETSTAT');
+  await expect.poll(() => a.send('INFO', 'errorstats'), PATIENCE).toContain('WRONGPASS');
+  expect(await b.send('GET', 'first')).toBe('1');
+});
+
+test.each(['mounted over', 'copied into'])(
+  'a server that started empty gets no credit for data that are %s its directory',
+  async (how) => {
+    const { a } = await pair();
+    await restart(a, () => renameSync(a.data, `${a.data}.volume`));
+    if (how === 'mounted over') renameSync(a.data, `${a.data}.below`);
+    cpSync(`${a.data}.volume`, a.data, { recursive: true });
+    expect(await a.observe()).toMatchObject({ data: 'empty', isDisplaced: true });
+    a.reopen();
+    expect(await a.observe()).toMatchObject({ data: 'empty', isDisplaced: true });
+    await expect(a.driver.promote(call())).rejects.toThrow('has no copy of the dataset');
+  },
+);
+
+test('damaged files are proven so, and stay until the new copy streams', async () => {
+  const { a, b } = await pair();
+  await b.stop();
+  appendFileSync(logOf(b), Buffer.alloc(512));
+  expect(await b.driver.scan!(call())).toMatchObject({ isDamaged: true, extent: { position: (await extentOf(a)).position } });
+  await b.driver.resync(a.peer, '', 'clone', call());
+  await b.start();
+  await follow(b, a, 1);
+  expect(readdirSync(b.data).join()).toContain('reknit-old-');
+  await b.driver.discardOldData(call());
+  expect(readdirSync(b.data).join()).not.toContain('reknit-old-');
+});
+
+test('the tail that an old primary gives up is saved for a week', async () => {
+  const { a, b } = await pair();
+  await b.driver.detach(call());
+  const { position: tailFrom } = await extentOf(b);
+  await a.send('SET', 'lost', '1');
+  await restart(a);
+  await promote(b, 2);
+  await follow(a, b, 2, { tailFrom });
+  const tail = join(a.data, 'reknit-tail.resp');
+  await a.driver.inspect!(call());
+  expect(readFileSync(tail, 'utf8')).toBe('*3\r\n$3\r\nSET\r\n$4\r\nlost\r\n$1\r\n1\r\n');
+  utimesSync(tail, 0, 0);
+  await a.driver.inspect!(call());
+  expect(readdirSync(a.data)).not.toContain('reknit-tail.resp');
+});
+
+test('nothing is noted for a server without persistence', async () => {
+  const { a } = await pair({ appendonly: false, save: '' });
+  expect(readdirSync(a.data).sort()).toEqual(['reknit-dataset.json', 'reknit.conf']);
+});
