@@ -16,6 +16,7 @@ const REFUSAL_MAX = 500;
 const START_BYTES = 8 << 20;
 
 const EXIT_MARK = v.object({ bootId: v.string(), pid: v.number(), at: v.number(), reason: v.string() });
+const IDENTITY = v.object({ memberId: v.pipe(v.string(), v.regex(/^[0-9a-f]+$/)) });
 /** The log line by which a member says that it cannot start. */
 const REFUSAL = v.object({ level: v.literal('error'), code: v.string(), msg: v.string() });
 
@@ -30,6 +31,11 @@ export function readRemoval(disk: Disk, dataDirectory: string): string | undefin
   return tombstone === undefined
     ? undefined
     : 'its member was removed from the cluster, and joins again only with an empty directory';
+}
+
+export function readMemberId(disk: Disk, dataDirectory: string): bigint | undefined {
+  const identity = parseAs(IDENTITY, readEnd(disk, `${dataDirectory}/identity.json`, EXIT_FILE_BYTES_MAX) ?? '');
+  return identity && BigInt(`0x${identity.memberId}`);
 }
 
 export function readLastWords(disk: Disk, logFile: string): string | undefined {

@@ -23,7 +23,7 @@ import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
 import { clientsOf, type MemberAddress } from './clients.js';
 import { ClusterFacts } from './cluster-facts.js';
-import { explainExit, readExitMark, readLastWords, readRemoval } from './exit-files.js';
+import { explainExit, readExitMark, readLastWords } from './exit-files.js';
 import { LAUNCH_VARIABLE } from './find-launched.js';
 import { CHALLENGE_BYTES, verifiedBoot } from './handshake.js';
 import type { HttpOutcome } from './http-get.js';
@@ -34,6 +34,7 @@ import { NodeSignals, type VitalsSource } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
 import { proofRefusal, provingPlatform } from './proving-platform.js';
 import { lackWithout } from './remaining-majority.js';
+import { Removals } from './removals.js';
 import { readShardLayout } from './sharded-store.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 import { VitalsStream } from './vitals-stream.js';
@@ -107,7 +108,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   const lines = new Map(nodes.map(({ name, clientUrl }) => [name, platform.line(`${clientUrl}${VITALS}`)]));
   const signs = new NodeSignals({ clock: runtime.clock, instruments: platform, otherClocks });
   const noteRefusal = (subject: string): void => {
-    const refusal = explainExit(runtime.disk, specOf(subject));
+    const refusal = removals.alarmOf(specOf(subject)) ?? explainExit(runtime.disk, specOf(subject));
     if (refusal !== undefined) signs.ended(subject, refusal);
   };
   const { disk } = runtime;
@@ -120,6 +121,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     process === undefined || runtime.processes.state(process) === 'gone';
   const { transport, tls } = platform;
   const withClient = clientsOf(members, { ...(transport && { transport }), tls, secret: platform.secret });
+  const removals = new Removals({ runtime, withClient, runs: async (node) => (await who(node, ROOM_ASK_MS)) !== undefined });
   const clusterFacts = new ClusterFacts({
     clock: runtime.clock,
     members,
@@ -250,7 +252,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     inherited: (subject) => signs.inheritedBy(subject),
     surroundings: (subject) => clusterFacts.of(subject),
     exitMark: (subject) => readExitMark(runtime.disk, specOf(subject).dataDir),
-    retired: (subject) => readRemoval(runtime.disk, specOf(subject).dataDir),
+    retired: (subject) => removals.whyRetired(specOf(subject)),
     lastWords: (subject) => readLastWords(runtime.disk, specOf(subject).logFile),
     effort: (process) => (runtime.processes.state(process) === 'gone' ? undefined : platform.readEffort(process.pid)),
     look: (process) => (runtime.processes.state(process) === 'gone' ? [] : platform.lookAt(process.pid)),
