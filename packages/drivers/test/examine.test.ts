@@ -242,3 +242,18 @@ test('does not take a call for hung because the agent itself has stood still', a
   });
   expect(blamed).toBe('nothing');
 });
+
+test('a file that the program writes at its start does not count as new settings', async () => {
+  const bench = new DriverBench();
+  const probe = { kind: 'command', name: 'ready', command: 'true', args: [] } as const;
+  const driver = bench.driver({
+    command: ['sh', '-c', 'sleep 0.1; echo a > web.conf; sleep 0.1; echo done > ready; exec sleep 600'],
+    detect: [{ kind: 'probe', probe, everyMs: 60_000, timeoutMs: 60_000, failures: 1 }],
+    config: [bench.path('web.conf')],
+  });
+  bench.write('web.conf');
+  bench.start(driver);
+  await expect.poll(() => bench.read('ready'), { timeout: 30_000 }).toBe('done\n');
+  expect(await driver.identify(SUBJECT, 60_000)).toBeDefined();
+  expect((await driver.examine(SUBJECT, { onset: 0 }))?.hasNewSettings).toBeUndefined();
+});

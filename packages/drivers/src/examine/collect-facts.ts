@@ -205,7 +205,7 @@ export class FactCollection {
     const fullWhileWell = this.#of.disks.filter(({ fullSince = at }) => fullSince <= since).map(({ mount }) => mount);
     const suspectsData = failedAtStart && errors.some((error) => says(error, PARSING));
     const scope: FileScope = { view, habits, mounts, user, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
-    if (this.#pids.length > 0) this.#add({ hasNewSettings: await hasNewSettings(this.run.startedAt, scope) });
+    if (this.#pids.length > 0) this.#add({ hasNewSettings: await hasNewSettings(this.run, scope) });
     const paths = await collectPaths(errors, scope);
     this.#add({ paths });
     this.#add({ disks: await collectDisks(paths, scope) });

@@ -23,6 +23,7 @@ import { declaredPaths } from './declared.js';
 import { type FileLock, isBound, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
 import type { Habits } from './habits.js';
 import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
+import type { Run } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
 
 const PATHS_MAX = 10;
@@ -257,7 +258,7 @@ export async function collectChanges(
 }
 
 /** A file that was moved into place keeps its old modification time, so the time of the inode's last change counts. */
-export async function hasNewSettings(since: number, scope: FileScope): Promise<boolean> {
+export async function hasNewSettings({ startedAt, readyAt }: Run, scope: FileScope): Promise<boolean> {
   const { managed } = scope.view;
   const { cwd, envFiles = [] } = managed.instance;
   const named = [...declaredPaths(managed), join(cwd, '.env')].filter(
@@ -265,7 +266,11 @@ export async function hasNewSettings(since: number, scope: FileScope): Promise<b
   );
   const files = [...new Set([...managed.component.config, ...envFiles, ...named])].slice(0, FILES_MAX);
   const found = await Promise.all(files.map((path) => statOf(path, scope)));
-  return found.some((stats) => stats?.isFile() && stats.ctimeMs - scope.skewMs > since);
+  const changedAfter = (since: number): readonly string[] =>
+    files.filter((_, at) => found[at]?.isFile() && found[at].ctimeMs - scope.skewMs > since);
+  const changed = changedAfter(startedAt);
+  if (readyAt !== undefined) scope.habits.generated = changed.filter((path) => !changedAfter(readyAt).includes(path));
+  return changed.some((path) => !scope.habits.generated.includes(path));
 }
 
 /** The kernel refuses such a file, and the C library then hands it to a shell, whose syntax error says nothing of the reason. */

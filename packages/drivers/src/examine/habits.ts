@@ -19,6 +19,8 @@ interface Behaviour {
 }
 
 export class Habits {
+  /** The settings files that were written during its last good start, probably by its own start script. */
+  generated: readonly string[] = [];
   /** The files that it has had open for writing, the latest last. */
   written: readonly string[] = [];
   peers: readonly string[] = [];

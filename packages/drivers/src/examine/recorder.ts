@@ -41,6 +41,8 @@ export interface Run {
   to?: TailPosition | undefined;
   /** The last stretch of time in which it passed all its probes, or lived if it has none. */
   well?: { readonly from: number; readonly to: number };
+  /** When it was first well. */
+  readyAt?: number;
   /** Such an exit has no cause of its own, so the last one that was found stands. */
   isEndedByAgent?: true;
   lastCause?: RootCause | undefined;
@@ -101,6 +103,7 @@ export class Recorder {
       run.well = { from: Math.max(...stretches.map(({ from }) => from)), to: Math.min(...stretches.map(({ to }) => to)) };
     if (run.well !== undefined) {
       this.#firstWellAt ??= now;
+      run.readyAt ??= run.well.from;
       this.logs.errors.noteWell(run.well.from, run.well.to);
     }
     return asked.find(({ answer }) => answer.outcome !== 'good') ?? asked[0];

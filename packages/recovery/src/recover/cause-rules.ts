@@ -100,7 +100,7 @@ export function nextTrialAt(
   const doubledMs = TRIAL_FIRST_MS * 2 ** Math.min(Math.max(0, restarts - 1), 20);
   const pauseMs = Math.min(TRIAL_CAP_MS, doubledMs);
   const earliest = lastAt + EARLY_SHARE * pauseMs;
-  if (findings?.hasNewSettings) return earliest;
+  if (findings?.hasNewSettings) return findings.rootCause === undefined ? Math.max(earliest, lastAt + (startMs ?? 0)) : earliest;
   const isRefuted = outsideCause?.goneAt !== undefined && findings?.rootCause?.name !== outsideCause.rootCause.name;
   if (isRefuted) return Math.max(earliest, outsideCause.goneAt + Math.max(NEXT_EXAMINATION_MS, startMs ?? 0));
   if (trial?.kind === 'helped' && trial.at > lastAt) return Math.max(earliest, lastAt + (startMs ?? 0));

@@ -149,6 +149,13 @@ describe.each(['never ready', 'ready but ill'] as const)('if a restarted process
     expect(restarted().length).toBeGreaterThan(trials);
   });
 
+  it('a declared start limit is not cut short for an unknown cause', async () => {
+    const { fault, failFor, restarted } = await site(() => ({ startWithinMs: 100_000 }));
+    fault.cause = undefined;
+    await failFor(50, ['n1']);
+    expect(restarted()).toHaveLength(manner === 'never ready' ? 1 : 2);
+  });
+
   it('a pause holds the next trial back', async () => {
     const { agent, failFor, pass, restarted } = await site();
     await failFor(15);

@@ -97,7 +97,9 @@ function stillFails({ state }: Step, { diagnosis }: Incident, { findings, outsid
   const wasIll = diagnosis !== undefined && isAlive(diagnosis.facts) && diagnosis.facts.silence === undefined;
   const blamesOutside = findings.rootCause?.restartCures === false;
   if (findings.answersBadly) return wasIll || blamesOutside || state.kind === 'living';
-  return blamesOutside && findings.hasNewSettings === true;
+  // It may retry its login for ever before it listens.
+  const complains = blamesOutside && findings.rootCause.evidence.some(({ source }) => source === 'log');
+  return complains && (wasIll || findings.hasNewSettings === true);
 }
 
 const refusedTrials = ({ self, incident }: Step): { readonly count: number; readonly lastAt: number } =>
