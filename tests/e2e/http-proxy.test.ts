@@ -18,6 +18,11 @@ dns.lookup = (name, ...rest) => name.endsWith('outside.test')
   ? setImmediate(rest.at(-1), Object.assign(new Error(name), { code: 'ENOTFOUND' }))
   : lookup(name.endsWith('.test') ? '127.0.0.1' : name, ...rest);`;
 
+/** Node.js 24 then sends `fetch` through the proxy by itself. It refuses to start unless each variable has a scheme. */
+function letNodeUseProxy() {
+  Object.assign(site.environment, { NODE_USE_ENV_PROXY: '1', http_proxy: site.environment.https_proxy });
+}
+
 async function startProxy() {
   const asked = [];
   const statusFor = ({ method, headers }, { hostname }) => {
@@ -46,7 +51,6 @@ async function startProxy() {
     http_proxy: `me:p%40ss@${address}`,
     https_proxy: `http://me:p%40ss@${address}`,
     no_proxy: 'exempt.test',
-    NODE_USE_ENV_PROXY: '1',
     ...S3_CREDENTIALS,
   };
   return { asked, address, certificate };
@@ -100,6 +104,7 @@ test('each page arrives once, through the proxy or directly, and a failure names
 
 test('status says that a page has bypassed its proxy, and a channel on the loopback gets it directly and without quotes', async () => {
   const { asked, certificate } = await startProxy();
+  letNodeUseProxy();
   const bodies = {};
   const receive = async (call, response) => {
     bodies[call.url] = (await call.toArray()).join('');
@@ -124,6 +129,7 @@ test('status says that a page has bypassed its proxy, and a channel on the loopb
 
 test('a backup is written to S3 and read back through the proxy, while a probe stays direct', async () => {
   const { asked, certificate } = await startProxy();
+  letNodeUseProxy();
   const s3 = await startS3(site.path('s3'), certificate);
   onTestFinished(() => s3.kill());
   const probed = await listenOnLoopback(createServer((_, response) => response.end()));

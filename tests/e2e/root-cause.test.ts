@@ -54,10 +54,7 @@ test('a service that is down is named everywhere, and its caller gets a trial re
   const tab = await visit(browser, logInLink(bench));
   await card(tab, 'State').getByText(summary).first().waitFor();
   await expectAccessible(tab);
-  await tab
-    .getByRole('link', { name: /web-1 needs/ })
-    .first()
-    .click();
+  await tab.getByRole('link', { name: /^Reknit cannot repair web-1/ }).click();
   await card(tab, 'Root cause').getByText(summary).first().waitFor();
   await card(tab, 'Private memory').locator('canvas').waitFor();
   await expectAccessible(tab);
