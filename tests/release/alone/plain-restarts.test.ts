@@ -6,7 +6,7 @@ import { chmodSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { listenOnLoopback } from '../../support/listen.js';
 import { PASSWORD_LINES } from '../../support/note-clients.js';
 import { freePortBlock } from '../../support/ports.js';
@@ -14,7 +14,8 @@ import { useBenchForEach } from '../../support/reknit-command.js';
 import { sql } from '../../twin/postgres-clients.js';
 
 const LATER_MS_MAX = 20_000;
-const FIRST_BACK_OFF_MS = 30_000;
+/** The first pause between two trials, and some time for the restart after it. */
+const FIRST_BACK_OFF_MS = 30_000 + 3000;
 const PATIENCE = { timeout: 120_000, interval: 250 };
 const bench = useBenchForEach();
 
@@ -109,7 +110,8 @@ async function startTwins({ instances = 1, hasDatabase = false }) {
     components: { ...Object.fromEntries(databases), web },
   });
   await bench.begin();
-  if (hasDatabase) await inDatabases("create role shop login password 'first-word'");
+  for (const { database: port } of hasDatabase ? sides : [])
+    await vi.waitFor(() => sql({ port, user: 'postgres' }, "create role shop login password 'first-word'"), PATIENCE);
   bench.write('migrated');
   const ending = new AbortController();
   const supervisors = theirs.ports.map((port) => restartPlainly(port, ending.signal));
