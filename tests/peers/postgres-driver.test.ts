@@ -163,6 +163,9 @@ test('after a switchover the old primary follows without a rewind, and drops its
   await b.stop();
   const final = (await b.observe()).position!;
   await a.driver.detach(call);
+  // Neither may seem to be ahead, or the primary would lose its unlogged tables at each restart.
+  const end = (await a.observe()).extent!.position;
+  expect([(await b.observe()).extent?.position, (await b.driver.scan(call)).extent?.position]).toEqual([end, end]);
   const [complete, behind] = [(await a.observe()).position!, (await c.observe()).position!];
   expect([complete.history, behind.history]).toEqual([final.history, final.history]);
   expect([complete.offset >= final.offset, behind.offset >= final.offset]).toEqual([true, false]);

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
-// A rolling upgrade of three hosts whose databases version 0.2.0 has created.
+// A rolling upgrade of three hosts whose databases an older version has created.
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -16,7 +16,6 @@ import { RELEASES } from '../support/releases.js';
 import { PASSWORD } from '../twin/database.js';
 import { isAdmitted, type Login, sql } from '../twin/postgres-clients.js';
 
-const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 const HOSTS = ['a', 'b', 'c'] as const;
 type Host = (typeof HOSTS)[number];
 const PATIENCE = { timeout: 120_000, interval: 1000 };
@@ -84,9 +83,10 @@ async function openFleet() {
   return { data, ports, bench, settle };
 }
 
-test.runIf(RELEASED)(
-  'databases keep their data and their clients through a rolling upgrade, and through a crash after it',
-  async () => {
+test.for(['0.2.0', '0.4.0'] as const)(
+  'databases of %s keep their data and their clients through a rolling upgrade, and through a crash after it',
+  async (version, { skip }) => {
+    const released = releasedLauncher(RELEASES[version]) ?? skip();
     const { data, ports, bench, settle } = await openFleet();
     const proxy = { port: ports.dbProxy, user: 'postgres' };
     const redis = async (host: Host, port: number, ...words: readonly string[]): Promise<string> =>
@@ -126,7 +126,18 @@ test.runIf(RELEASED)(
     };
     const copies = (): readonly number[] => [1, 2, 3].map((at) => fs.statSync(join(data, `db-${at}`)).ino);
 
-    await bench.startHosts(HOSTS, RELEASED);
+    const fullCopies = () =>
+      Promise.all(HOSTS.map(async (host) => /sync_full:\d+/.exec(await redis(host, ports.cache, 'info'))![0]));
+    const takeOver = async (host: Host): Promise<void> => {
+      const before = await fullCopies();
+      await bench.stopAgent(host);
+      await bench.startHost(host);
+      await succeed(host, 'restart', `n${HOSTS.indexOf(host) + 1}`);
+      await settle(host);
+      expect(await fullCopies()).toEqual(before);
+    };
+
+    await bench.startHosts(HOSTS, released);
     await settle('a');
     await sql(
       proxy,
@@ -139,14 +150,13 @@ test.runIf(RELEASED)(
     await bench.restartHost('b', LAUNCHER);
     await movePrimaries('b');
     // The way back is open until the upgrade is finished.
-    await bench.restartHost('b', RELEASED!);
+    await bench.restartHost('b', released);
     await expectService('b');
-    await bench.stopAgent('b');
-    await bench.startHost('b');
-    await succeed('b', 'restart', 'n2');
+    await takeOver('b');
     await expectService('b');
     for (const host of ['c', 'a'] as const) {
-      await bench.restartHost(host, LAUNCHER);
+      if (version === '0.2.0') await bench.restartHost(host, LAUNCHER);
+      else await takeOver(host);
       await expectService(host);
     }
 
@@ -154,7 +164,7 @@ test.runIf(RELEASED)(
     file.components.cache.replication.lease = '3s';
     bench.write('short.yaml', file);
     const shorten = ['apply', '-f', 'short.yaml', '--dry-run'];
-    expect((await bench.on('a', ...shorten)).errors).toContain('an older agent cannot fence');
+    if (version === '0.2.0') expect((await bench.on('a', ...shorten)).errors).toContain('an older agent cannot fence');
 
     // Agents announce their version a moment after their start.
     await vi.waitFor(() => succeed('a', 'upgrade', 'finish'), PATIENCE);

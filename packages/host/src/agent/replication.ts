@@ -15,6 +15,7 @@ const MEMORY = v.object({
   version: v.number(),
   dataset: v.optional(v.string()),
   volume: v.optional(VOLUME),
+  clearedIn: v.optional(v.number()),
   keptIn: v.optional(v.number()),
 });
 /** It changes every second, so it has a file of its own, which a power loss may leave empty. */

@@ -262,7 +262,7 @@ async function requireReplaceable(ports: BackupPorts, owner: ChosenHistory['owne
 
 function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHistory['owner']): string | undefined {
   const { record } = ports.role;
-  const { subject, observation, restraint, whyNotPromoted, problem = 'try again' } = ports.role.report();
+  const { subject, observation, restraint, whyNotPromoted, kept, problem = 'try again' } = ports.role.report();
   if (formatAt('reknit/roles/', level) < RESTORED_RECORD_FORMAT || (owner !== 'self' && !speaks(level, 'backup-histories')))
     return 'the fleet still uses the formats of an older version: run  reknit upgrade finish';
   if (record?.dataset === undefined && !awaitsAdoption(ports))
@@ -272,6 +272,7 @@ function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHisto
     return `${record?.restoring?.on} is already restoring it`;
   if (!mayBePrimary(ports.replication(), ports.name)) return `${subject} is listed in replication.neverPromote: use another host`;
   if (ports.isParked()) return `an operator has stopped ${subject}: run  reknit start ${subject}`;
+  if (kept !== undefined) return `${subject} cannot take the restored data, because ${problem}`;
   if (observation === undefined) return `${subject} cannot be observed: ${problem}`;
   if (observation.role === 'unmanaged')
     return `a server that Reknit did not start uses the data or the port of ${subject}: stop it`;

@@ -93,7 +93,7 @@ export interface RoleReport {
   readonly watermark?: Watermark | undefined;
   /** It has data, and is about to tell how far they reach. An older agent does not say. */
   readonly isLoading?: boolean | undefined;
-  /** It does not reach the store, or its last promotion has failed. */
+  /** It does not reach the store, could not be fenced, or its last promotion has failed. */
   readonly cannotTakeOver?: boolean | undefined;
   readonly kept?: KeptReport | undefined;
   readonly choice?: CopyChoice | undefined;
@@ -154,19 +154,21 @@ export interface RoleMemory {
   readonly watermark?: Watermark | undefined;
   /** Where its data lay when they last served or streamed. */
   readonly volume?: Volume | undefined;
+  /** The last epoch with whose primary its copy was compared. */
+  readonly clearedIn?: number | undefined;
   /** The epoch since which its copy is kept for a person. */
   readonly keptIn?: number | undefined;
 }
 
 type Overwriting =
-  | { readonly kind: 'initialize' | 'set-aside' }
+  | { readonly kind: 'initialize' | 'set-aside' | 'discard-old-data' }
   | { readonly kind: 'install-restored'; readonly dataset: string }
   | { readonly kind: 'follow'; readonly primary: Peer; readonly dataset: string }
   | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
 
 export type DriverCommand =
   | { readonly kind: 'observe'; readonly process: string | undefined }
-  | { readonly kind: 'scan' | 'detach' | 'promote' | 'drain' | 'discard-old-data' | 'repair-files' }
+  | { readonly kind: 'scan' | 'detach' | 'promote' | 'drain' | 'repair-files' }
   | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
   | (Overwriting & { readonly clearance: Clearance });
 

@@ -269,13 +269,14 @@ export function take(
   const cause = failover?.election.cause;
   const isCounted = failover?.isInPlace === false && cause !== 'switchover' && cause !== 'stop';
   const epoch = self.memory.epoch + 1;
-  const { watermark } = ballotOf(step, current, dataset);
+  const { watermark, seen } = ballotOf(step, current, dataset);
   const promoting = {
     epoch,
     grounds,
     extent,
     waivedBytes,
     shown,
+    unseen: [...seen].flatMap(([name, each]) => (each?.position === undefined ? name : [])),
     hasRestarted: !self.hasJoined,
     continues: role === 'stopped',
     lastHistory: watermark?.position.history,

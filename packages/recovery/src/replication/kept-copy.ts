@@ -27,6 +27,8 @@ export function clearanceFor(
     copy,
     source,
     record,
+    name: step.name,
+    clearedIn: memory.clearedIn ?? 0,
     keptIn: memory.keptIn,
     isDiscarded: self.isDiscarded,
     watermark: watermark?.dataset === record.dataset ? watermark : undefined,
@@ -34,6 +36,8 @@ export function clearanceFor(
   });
   if ('kept' in verdict) return void keep(step, record, verdict, source);
   self.kept = undefined;
+  if (copy.extent !== undefined && !self.isDiscarded && memory.clearedIn !== record.epoch)
+    step.remember({ clearedIn: record.epoch });
   // A discarded copy stays marked until it is gone, in case this agent is killed first.
   if (memory.keptIn !== undefined && !self.isDiscarded) step.remember({ keptIn: undefined });
   return verdict;

@@ -5,12 +5,14 @@
 //  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed.
 //  3. Any other copy is kept for a person.
 import type { Clearance, Extent, Observation, Position } from './driver.js';
-import { forkBetween, isWithin, reaches } from './extent.js';
+import { forkBetween, reaches } from './extent.js';
 import { isAccountedFor, type Promotion, predatesList } from './promotions.js';
 import { isSuperseded, type RoleRecord, type Watermark } from './record.js';
 
 export interface OverwriteCase {
+  readonly name: string;
   readonly copy: Observation;
+  readonly clearedIn: number;
   /** What takes its place: the data of this primary, restored data, or a first copy, which keeps data that are there. */
   readonly source: Observation | 'restore' | 'founding';
   readonly record: RoleRecord;
@@ -76,16 +78,22 @@ function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): 
 const isFedBy = ({ position, isStreaming }: Observation, source: Observation): boolean =>
   isStreaming === true && position?.history === source.position?.history;
 
-/** A primary that had lost writes and went on in the same history hides the fork. Only the watermark shows it. */
-function splitOf({ record, watermark }: OverwriteCase): Position | undefined {
-  if (watermark === undefined) return undefined;
-  const { grounds, continues, fork } = record.promotions?.find(({ epoch }) => epoch === watermark.epoch + 1) ?? {};
-  const isSplit = continues === true && grounds !== 'approved' && fork !== undefined && !isWithin(watermark.position, [fork]);
-  // An operator may have gone back to this side since.
-  const isUndone = record.promotions?.some(
-    (each) => each.grounds === 'chosen' && each.epoch > watermark.epoch && each.fork?.history === fork?.history,
-  );
-  return isSplit && !isUndone ? fork : undefined;
+/**
+ * A primary that had lost writes and went on in the same history hides the fork. A copy that has never followed it, and is beyond
+ * the point where it went on, has those writes.
+ */
+function splitOf({ record: { promotions = [] }, watermark, name, clearedIn, copy }: OverwriteCase): Position | undefined {
+  const isSplit = ({ continues, fork, epoch, unseen = [] }: Promotion): boolean => {
+    if (continues !== true || fork === undefined || epoch <= Math.max(clearedIn, watermark?.epoch ?? 0)) return false;
+    // An operator may have gone back to this side since.
+    if (promotions.some((each) => each.grounds === 'chosen' && each.epoch > epoch && each.fork?.history === fork.history))
+      return false;
+    const isBeyond = (end: Position | undefined): boolean => end?.history === fork.history && end.offset > fork.offset;
+    return (
+      isBeyond(watermark?.position) || (unseen.includes(name) && copy.isStreaming !== true && isBeyond(copy.extent?.position))
+    );
+  };
+  return promotions.find(isSplit)?.fork;
 }
 
 /** The source has every write that this agent knows as acknowledged, or its loss was allowed. */

@@ -32,6 +32,8 @@ export interface Promotion {
   readonly fork?: Position | undefined;
   /** It started as a primary, and so began no new history. */
   readonly continues?: boolean | undefined;
+  /** For such a start, the instances whose copies it was not compared with. */
+  readonly unseen?: readonly string[] | undefined;
   /** Its grounds rest on a disk that had restarted, so a copy without a watermark cannot trust them. */
   readonly needsWitness?: boolean | undefined;
   /** A copy that ends within one of these may give up what it has beyond the fork. */
@@ -46,6 +48,7 @@ export interface Promoting {
   readonly extent: Extent | undefined;
   readonly continues: boolean;
   readonly hasRestarted: boolean;
+  readonly unseen: readonly string[];
   /** The history in which the last primary wrote, if that is known. */
   readonly lastHistory: string | undefined;
   /** How much of the last primary's tail it may lose. */
@@ -56,7 +59,7 @@ export interface Promoting {
 
 /** @param earlier undefined if the record has no list, because an older version wrote it */
 export function withPromotion(earlier: readonly Promotion[] | undefined, promoting: Promoting): readonly Promotion[] {
-  const { epoch, grounds, extent, continues } = promoting;
+  const { epoch, grounds, extent, continues, unseen } = promoting;
   if (grounds === 'founded' || grounds === 'adopted') return [{ epoch, grounds }];
   if (extent === undefined) return [{ epoch, grounds: 'unrecorded' }];
   const fork = extent.position;
@@ -66,7 +69,7 @@ export function withPromotion(earlier: readonly Promotion[] | undefined, promoti
   );
   const waiver = waiverOf(before, extent, promoting);
   const waives = waiver.waives?.filter(({ history }) => !continues || history !== fork.history);
-  return [...before, { epoch, grounds, fork, ...(continues && { continues }), ...waiver, waives }].slice(-PROMOTIONS_MAX);
+  return [...before, { epoch, grounds, fork, ...(continues && { continues, unseen }), ...waiver, waives }].slice(-PROMOTIONS_MAX);
 }
 
 function waiverOf(

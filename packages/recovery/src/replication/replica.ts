@@ -81,7 +81,7 @@ function attach(step: Step, command: Extract<DriverCommand, { kind: 'follow' }>,
   const { following } = step.self;
   if (!isReadOnly(current.role)) return;
   const isTold = following?.key === keyOf(step, command.primary);
-  if (isTold && current.upstream === command.primary.name && current.isStreaming === true) streams(step);
+  if (isTold && current.upstream === command.primary.name && current.isStreaming === true) streams(step, command.clearance);
   else if (!isTold || step.now - following.at >= FOLLOW_AGAIN_MS) step.call(command);
 }
 
@@ -113,9 +113,9 @@ function keyOf(step: Step, { address, port }: Peer): string {
   ].join();
 }
 
-function streams(step: Step): void {
+function streams(step: Step, clearance: Clearance): void {
   step.self.wasRewound = false;
-  if (step.self.mayHaveOldData) step.call({ kind: 'discard-old-data' });
+  if (step.self.mayHaveOldData) step.call({ kind: 'discard-old-data', clearance });
   else step.self.failure = undefined;
 }
 
@@ -168,6 +168,6 @@ export function resynced(
 /** Forgets all that it knew of the data that are gone. */
 export function replaced(step: Step): void {
   Object.assign(step.self, { isNewCopy: true, failedLoads: 0, scan: undefined, watermark: undefined });
-  step.remember({ watermark: undefined });
+  step.remember({ watermark: undefined, clearedIn: step.self.clearance?.epoch });
   forgetKept(step);
 }

@@ -96,7 +96,10 @@ export function reportOf(step: Step): RoleReport {
     watermark: self.watermark,
     isLoading: isLoading(step),
     cannotTakeOver:
-      self.storeFailure !== undefined || self.failedTerms > 0 || step.busyForMs('store') > STORE_IS_LATE_MS || undefined,
+      (self.storeFailure ?? view.whyUnfenceable) !== undefined ||
+      self.failedTerms > 0 ||
+      step.busyForMs('store') > STORE_IS_LATE_MS ||
+      undefined,
     kept: keptReport(step),
     choice: self.choice,
     problem: problemOf(step) ?? (isWorking ? undefined : hangingCall(step)),

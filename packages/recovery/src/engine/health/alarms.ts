@@ -85,6 +85,8 @@ export class Alarms {
   /** These two hold a time by incident: since when its cause is gone, and when its held page was last covered. */
   #clearedSince: ReadonlyMap<string, Millis> = new Map();
   #coveredAt: ReadonlyMap<string, Millis> = new Map();
+  /** The kept copies that the pages of each incident have named. */
+  #keptTold: Map<string, readonly string[]> = new Map();
   /** Since when each member has served without an alarm. */
   #writableSince: ReadonlyMap<string, Millis> = new Map();
 
@@ -226,12 +228,20 @@ export class Alarms {
   /** An open page covers all that is wrong with a database, but a copy that is kept later needs a decision of its own. */
   #sendKeptCopies(conditions: readonly HealthCondition[]): void {
     const { host, reporter } = this.#options;
+    const before = this.#keptTold;
+    this.#keptTold = new Map();
     for (const page of [...host.journal.memory.unresolvedPages.values()]) {
       const lead = conditions.find(({ id }) => id === page.conditions?.[0]);
-      const kept = lead?.roles?.filter(({ isKept }) => isKept).map(({ subject }) => subject) ?? [];
+      // An instance that has waited for its volume may find a copy to keep on it.
+      const kept = (lead?.roles ?? []).flatMap(({ isKept, subject, role }) =>
+        isKept && (role === 'replica' || role === 'stopped') ? `${subject}-${role}` : [],
+      );
       const incident = host.journal.memory.incidents.get(page.incident);
-      if (lead?.state !== 'degraded' || kept.length === 0 || incident === undefined || page.outage || page.next === lead.next)
+      const told = before.get(page.incident) ?? (page.next === lead?.next ? kept : []);
+      this.#keptTold.set(page.incident, told);
+      if (lead?.state !== 'degraded' || incident === undefined || page.outage || kept.every((each) => told.includes(each)))
         continue;
+      this.#keptTold.set(page.incident, [...told, ...kept]);
       const scope = pageScope({ conditions: page.conditions ?? [], isOutage: false });
       const { acknowledged: _, ...unseen } = incident;
       reporter.page(unseen, describeProblem(lead, [], conditions), `kept-${kept.join()}`, lead.next ?? undefined, scope);
