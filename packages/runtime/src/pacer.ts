@@ -6,8 +6,8 @@ import type { Clock } from './clock.js';
 /** A piece may look cheap and leave its cost to a promise job, so the pieces of a turn are counted as well as timed. */
 const AT_ONCE_MAX = 4;
 const SLICE_MS: Millis = 20;
-/** A call to a server or a disk takes several turns. In this pause after each slice they pass quickly. */
-const REST_MS: Millis = 4;
+/** A call to a server or a disk takes several turns. In this pause after each slice they pass quickly. It grows with an overrun. */
+const REST_MS = { min: 4, max: 200 };
 
 export class Pacer {
   readonly #clock: Clock;
@@ -50,7 +50,8 @@ export class Pacer {
   }
 
   #rest(): void {
-    this.#clock.after(REST_MS, () => {
+    const overrunMs = this.#clock.now() - (this.#slice?.since ?? 0) - SLICE_MS;
+    this.#clock.after(Math.min(REST_MS.min + overrunMs / 2, REST_MS.max), () => {
       this.#slice = { since: this.#clock.now(), pieces: AT_ONCE_MAX };
       this.#runNext();
     });

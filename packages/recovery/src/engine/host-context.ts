@@ -110,6 +110,7 @@ export class HostContext {
   hasEnded = false;
   /** The members that other agents supervise. */
   otherMembers: readonly MemberEndpoint[] = [];
+  #reading: { kin?: readonly Kin[] } | undefined;
 
   constructor(options: EngineOptions) {
     const { runtime, driver, journal, observer, agentId = observer } = options;
@@ -218,7 +219,20 @@ export class HostContext {
 
   /** The subjects that run on this host. How the others are is not known here, and is no reason to hold anything back. */
   kin(): readonly Kin[] {
-    return [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each));
+    if (this.#reading?.kin !== undefined) return this.#reading.kin;
+    const kin = [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each));
+    if (this.#reading !== undefined) this.#reading.kin = kin;
+    return kin;
+  }
+
+  /** Runs work that changes no supervisor. A report asks for the kin of each failing subject, and gets one list for all. */
+  readOnly<Result>(read: () => Result): Result {
+    this.#reading = {};
+    try {
+      return read();
+    } finally {
+      this.#reading = undefined;
+    }
   }
 
   /** Returns the other subjects of its group: instances of one component, or members of one store. */

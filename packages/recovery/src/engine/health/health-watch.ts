@@ -91,7 +91,10 @@ export class HealthWatch {
   }
 
   report(): HostReport {
-    if (this.#last !== undefined) return this.#last;
+    return this.#last ?? this.#options.host.readOnly(() => this.#gather());
+  }
+
+  #gather(): HostReport {
     const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
     const supervisors = [...host.supervisors.values()];
     const replicas = host.roles.reports();
