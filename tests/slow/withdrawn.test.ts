@@ -3,6 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { agentConfigPath } from '@reknit/host/agent';
 import { listRevisions, rollBack, scaleComponent } from '@reknit/operations/apply';
 import { expect, test } from 'vitest';
+import { digestOf } from '../../packages/drivers/src/process/change-history.js';
+import { keep } from '../../packages/drivers/src/process/state-file.js';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
 
 const ALONE = { hosts: ['a'], store: 'members' } as const;
@@ -113,5 +115,19 @@ test(
     await startWith(fleet, web('503'), forget);
     await fleet.settled();
     expect(await fleet.versions()).toEqual(['v1', 'v1']);
+  }),
+);
+
+test(
+  'the hidden fall-back of an older agent stays in force, and becomes a revision',
+  alone(web('v2'), async (fleet) => {
+    const { world } = fleet;
+    const failed = fleet.configOf('a').components![0]!;
+    const sound = { command: failed.command, cwd: failed.cwd, env: { VERSION: 'v1' } };
+    const { runtime } = await world.machineOn('a').startCommand();
+    const changes = { declared: digestOf(failed), files: {}, sound, isRolledBack: true };
+    await startWith(fleet, web('v2'), () => keep(runtime.disk, world.pathOf('a/components/web.changes.json'), changes));
+    await fleet.until(async () => (await problems(fleet)) === 'revision/web', 1000);
+    expect([fleet.revisions, declared(fleet), await fleet.versions()]).toEqual([[2], ['web v1'], ['v1', 'v1']]);
   }),
 );
