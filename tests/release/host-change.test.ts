@@ -121,6 +121,15 @@ test.each(['per-host', 3])('a store with  nodes: %s  is restored right after a r
     });
   }
   await Promise.all(hosts.map((host) => fleet.boot(host).said(/Ctrl-C stops/)));
+  // The new store has no record of the primary.
+  const approves = async (host: string): Promise<boolean> => {
+    const { incidents = [] } = JSON.parse((await fleet.on(host, 'incidents --json')).output || '{}');
+    const plan = incidents.find(({ phase }) => phase.kind === 'awaiting-approval');
+    const shown = plan && (await fleet.on(host, `approve ${plan.id}`));
+    const flag = shown && /--plan \w+/.exec(shown.output + shown.errors)?.[0];
+    return flag !== undefined && (await fleet.on(host, `approve ${plan.id} ${flag}`)).code === 0;
+  };
+  await expect.poll(async () => (await approves('b')) || (await fleet.statusOn('b')).health === 'healthy', PATIENCE).toBe(true);
   await fleet.untilHealthy('b');
   expect(await fleet.connect('d').get('key')).toBe('value');
   expect(await fleet.succeed('b', 'history')).toMatch(/^ +1 /m);

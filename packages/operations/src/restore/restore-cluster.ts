@@ -8,7 +8,15 @@ import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replac
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { leftInstances } from '../cluster/earlier-runs.js';
 import type { FleetHost } from '../cluster/fleet-host.js';
-import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from '../cluster/layout.js';
+import {
+  type Layout,
+  nodeDirectory,
+  readLayout,
+  requireUsableDirectory,
+  sync,
+  updateLayout,
+  writeLayout,
+} from '../cluster/layout.js';
 import { awaitStoppingAgent } from '../cluster/stopping-agent.js';
 import { invalidError } from '../common/operation-error.js';
 
@@ -20,9 +28,10 @@ interface Target {
 
 export async function restoreCluster(
   source: RestoreSource,
-  { dataDir, layout, host }: Target,
+  { dataDir, layout: recorded, host }: Target,
   replace: boolean,
 ): Promise<Restored & { readonly members: readonly string[] }> {
+  const layout = withPresentHomes(recorded, host);
   const members = layout.nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host).map(({ name }) => name);
   const [first, ...others] = members;
   if (first === undefined) {
@@ -40,7 +49,24 @@ export async function restoreCluster(
     keepDeclaration(dataDir, staged);
     return loaded;
   });
+  if (layout !== recorded) updateLayout(dataDir, layout);
   return { ...built, keptAside, members };
+}
+
+/**
+ * Only the old store knew where the member of a removed host had moved, and the new one begins only with all its members. So each such
+ * member gets a spare as its home, in an order that every host finds.
+ */
+function withPresentHomes(layout: Layout, host: FleetHost | undefined): Layout {
+  const present = Object.values(host?.gossip.names ?? {});
+  const homeless = layout.nodes.filter(({ home }) => home !== undefined && !present.includes(home.host));
+  if (host === undefined || homeless.length === 0) return layout;
+  const spares = host.spares.toSorted((a, b) => (a.host < b.host ? -1 : 1));
+  const nodes = layout.nodes.map((node) => {
+    const home = spares[homeless.indexOf(node)];
+    return home === undefined ? node : { ...node, home };
+  });
+  return { ...layout, nodes };
 }
 
 /** The next agent would not know programs that have outlived the old one, and would start them a second time. */
