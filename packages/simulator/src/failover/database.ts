@@ -125,6 +125,10 @@ export class Database {
     if (this.kind === 'durable') [this.#incarnation, this.#history] = [incarnation, lineage.at(-1)?.name];
   }
 
+  putFilesBack(): void {
+    this.#nextFiles = undefined;
+  }
+
   start(startupMs: number): void {
     this.process = this.#newId();
     this.readyAt = this.#world.now + startupMs + this.#world.random.tail(400);

@@ -30,6 +30,10 @@ function adviceFor(site: FailoverSite, owed: OwedWrites, host: Host): string | u
     database.wipe();
     return `moves the data of ${name} away`;
   }
+  if (/put that directory back/.test(report?.problem ?? '')) {
+    database.putFilesBack();
+    return `puts the directory of ${name} back`;
+  }
   if (!/reknit copies/.test(report?.problem ?? '')) return undefined;
   const action = database.isRunning && site.primary.database.takesWrites && site.world.random.chance(0.5) ? 'promote' : 'discard';
   if (action === 'discard') owed.discard(database);
