@@ -46,7 +46,7 @@ export { type Assignment, EnvFileError, type EnvFileMode, parseCredentials, pars
 export { attempt, messageOf, parseJson } from './errors.js';
 export { Fifo } from './fifo.js';
 export { isoTime } from './iso-time.js';
-export { type KnownSecret, looksRandom } from './known-secrets.js';
+export { isPathOrAddress, type KnownSecret } from './known-secrets.js';
 export {
   FEATURES,
   type Feature,

@@ -13,14 +13,33 @@ const SECRET_NAME = /key$|sig|token|secret|pass|pwd|credential|auth$|appid|^code
 /** A shorter part of a path is a name, such as that of a database. */
 const TOKEN_LENGTH_MIN = 16;
 
-/** Words and numbers do not mix digits with letters, and have no capital inside. */
-export const looksRandom = (word: string): boolean => /\d[a-zA-Z]|[a-zA-Z]\d|[a-z][A-Z]/.test(word);
+const PATH_OR_ADDRESS = /^(?:\.?\/[a-z][\w./-]*|(?:\w+:\/\/)?[\w.-]+:\d+\/?|\w+:\/\/[\w.-]+\/?|localhost|[\d.]+\.\d+)$/;
+const PIECE = /[\w-]{8,}/g;
 
-/** Returns the value itself, and the passwords and keys inside it, each also as JSON spells it. */
+export const isPathOrAddress = (value: string): boolean => PATH_OR_ADDRESS.test(value);
+
+/** Words and numbers do not mix digits with letters, and have no capital inside. */
+const looksRandom = (word: string): boolean => /\d[a-zA-Z]|[a-zA-Z]\d|[a-z][A-Z]/.test(word);
+
+/** Returns the value itself, and the passwords and keys inside it, each also as JSON and Python spell it. */
 export function formsOf(value: string): readonly string[] {
   const parts = value.length > URL_CHARACTERS_MAX ? [] : secretParts(value);
   const decoded = parts.flatMap((part) => attempt(() => decodeURIComponent(part)) ?? []);
-  return [value, ...parts, ...decoded].flatMap((form) => [form, JSON.stringify(form).slice(1, -1)]);
+  return [value, ...parts, ...decoded, ...piecesOf(value)].flatMap((form) => [
+    form,
+    JSON.stringify(form).slice(1, -1),
+    form.replaceAll('\\', '\\\\'),
+    form.replace(/[\\']/g, '\\$&'),
+  ]);
+}
+
+/** A value may be a list of keys, a JSON document or a key of several lines, of which a program logs one. */
+function piecesOf(value: string): readonly string[] {
+  if (isPathOrAddress(value) || value.includes('://')) return [];
+  return [
+    ...(value.includes('\n') ? value.split('\n').map((line) => line.trim()) : []),
+    ...(value.match(PIECE) ?? []).filter(looksRandom),
+  ];
 }
 
 function secretParts(value: string): readonly string[] {

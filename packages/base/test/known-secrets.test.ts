@@ -9,6 +9,9 @@ test.each([
   ['redis://:opensesame@cache', 'tried opensesame', 'tried ($X)'],
   ['shop:opensesame@tcp(db)/orders', 'tried opensesame', 'tried ($X)'],
   ['Server=db;Pwd=opensesame;', 'tried opensesame', 'tried ($X)'],
+  ['madeUp4aaaa,madeUp5bbbb', 'bad key madeUp5bbbb', 'bad key ($X)'],
+  ['{"user":"x","pw":"madeUp6cccc"}', 'tried madeUp6cccc', 'tried ($X)'],
+  ['made\\up"one', `tried 'made\\\\up"one'`, "tried '($X)'"],
   ['a b/c!ü=', 'a%20b%2Fc!%C3%BC%3D a+b/c%21%c3%bc%3d', '($X) ($X)'],
   ['postgres://postgres:postgres@db', 'postgres is down', 'postgres is down'],
 ])('with X=%s, "%s" becomes "%s"', (value, text, expected) => {

@@ -2,7 +2,7 @@
 
 import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { attempt, type KnownSecret, type Millis, messageOf } from '@reknit/base';
+import { attempt, createRedactor, type KnownSecret, type Millis, messageOf } from '@reknit/base';
 import { type Examination, type ExaminationRequest, type Instruments, type SubjectNotice, steadyStamp } from '@reknit/recovery';
 import { type CauseFacts, type DatabaseActivity, findRootCause, presentable, presentableLine } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
@@ -15,7 +15,7 @@ import { FactCollection } from './collect-facts.js';
 import type { Neighbour } from './dependency-facts.js';
 import { readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
-import { recordingOf, redactorOfFindings, secretsIn } from './finding-secrets.js';
+import { recordingOf, secretsIn } from './finding-secrets.js';
 import { type Mount, readMounts } from './mounts.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -90,7 +90,7 @@ export class Examiner {
       const { run } = collection;
       if (facts.exit === undefined || !run.isEndedByAgent) run.lastCause = findRootCause(facts);
       const cause = run.lastCause;
-      const redact = redactorOfFindings(known);
+      const redact = createRedactor(known);
       const unavailable = collection.unavailable.map((text) => redact(text));
       const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors() : [];
       return {

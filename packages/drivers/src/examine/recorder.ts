@@ -1,5 +1,5 @@
 // Keeps the history of one instance across its restarts, and derives its notices. A sample reads two small files of each process.
-import type { KnownSecret, Millis } from '@reknit/base';
+import { createRedactor, type KnownSecret, type Millis } from '@reknit/base';
 import type { HistorySample, Instruments, RootCause, SubjectNotice, TailPosition } from '@reknit/recovery';
 import {
   describeSpan,
@@ -14,7 +14,6 @@ import type { ProcessComponent } from '../process/component.js';
 import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
 import { countDescriptors } from './descriptors.js';
-import { redactorOfFindings } from './finding-secrets.js';
 import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { readMounts } from './mounts.js';
@@ -128,7 +127,7 @@ export class Recorder {
     if (pids.length === 0) this.notices = [];
     else
       this.notices = this.#noticesAt(view, disks, isWell).map((notice) =>
-        presentable(notice, redactorOfFindings(this.secretsOf(view))),
+        presentable(notice, createRedactor(this.secretsOf(view))),
       );
   }
 
