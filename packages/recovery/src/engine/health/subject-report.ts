@@ -3,6 +3,7 @@
 import type { Millis } from '@reknit/base';
 import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal } from '../../detect/signal.js';
 import { classOf } from '../../faults/catalogue.js';
+import { breached } from '../../faults/shared/current-signals.js';
 import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
 import { type Incident, isFence } from '../../incidents/incident.js';
@@ -241,7 +242,9 @@ function describeIncident(incident: Incident): string {
   const { phase, diagnosis, request, cause, subject } = incident;
   if ('reason' in phase) return phase.reason;
   const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : 'it has failed';
-  const fault = request === undefined ? (classOf(diagnosis?.verdict)?.title ?? evidence) : `${request.action} by ${request.by}`;
+  const [limit] = diagnosis?.verdict === 'unhealthy' ? breached(diagnosis.facts) : [];
+  const title = limit === undefined ? classOf(diagnosis?.verdict)?.title : describeSignal(limit);
+  const fault = request === undefined ? (title ?? evidence) : `${request.action} by ${request.by}`;
   const text = `${fault} (${phase.kind})`;
   return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));
 }
