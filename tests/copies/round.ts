@@ -46,7 +46,7 @@ export async function runRound(site: Site, wanted: Plan | string): Promise<Copie
     const end = `${isHealed ? 'healed' : 'not healed'} after ${Math.round((Date.now() - beganAt) / 1000)} s`;
     return {
       isHealed,
-      line: `${story}: ${[end, `${served.length} served`, `${kept.length} kept`, ...scene.approved].join(', ')}`,
+      line: `${story}: ${[end, `${served.length} served`, `${kept.length} kept`, ...scene.approved, ...outcome.complaints.slice(1, 2)].join(', ')}`,
       objections: objectionsTo(outcome, plan),
       figures: {
         healed: Number(isHealed),

@@ -47,6 +47,19 @@ test('a stopped replica whose data are moved away is cloned when it is started, 
   await expect.poll(() => sql([7483], 'table notes', 'any'), PATIENCE).toBe('hello');
 });
 
+test('a change of data moves every instance into its new directory', async () => {
+  const { site, data, command, declare, sql, condition, up } = await openSite();
+  declare('32MB }', '32MB }\n    verify: [{ soak: 1s }]');
+  await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  await sql(ALL, "create table notes as select 'hello' as note");
+  site.write('reknit.yaml', site.read('reknit.yaml').replace('{subject}', '{subject}-moved'));
+  const { code, output } = await command('apply', '-f', 'reknit.yaml');
+  expect(code, output).toBe(0);
+  expect(await sql(ALL, 'table notes')).toBe('hello');
+  expect(fs.readdirSync(data).filter((name) => name.endsWith('-moved'))).toHaveLength(3);
+});
+
 test('apply reloads what needs no restart, goes back from a bad rule, and lowers max_connections', async () => {
   const { command, declare, sql, condition, up } = await openSite();
   const change = (settings: string, hba: string = ''): void =>

@@ -149,6 +149,8 @@ export class RoleExecutor {
       if (mount !== undefined) throw new Error(`the volume of its data is missing: mount ${mount}`);
       if (isForeign(observation, this.#machine.expectedDataset(this.#ports.view())))
         throw new Error('its directory holds the data of another database: move them away, or correct  data:');
+      // After a change of  data: , the start can come before the machine has seen that it must fetch a copy.
+      if (observation.data === 'absent' && this.record?.phase === 'serving') return observation;
       const role = this.#machine.startingRole(this.#ports.view(), observation);
       if (role === undefined) return observation;
       await driver.prepareStart(call, role);

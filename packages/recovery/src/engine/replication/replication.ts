@@ -164,17 +164,19 @@ export class Replication implements RoleControl {
     if (primary === undefined) return { ...common, ...(instance.role.isLastCopy() && { isLastCopy: true }) };
     const inspections = all.flatMap(({ inspection }) => inspection ?? []);
     const unreplicated = [...(primary.inspection?.unreplicated ?? []), ...unsharedSettings(inspections)];
-    return { ...common, ...this.#placeOf(instance), ...(unreplicated.length > 0 && { unreplicated }) };
+    return { ...common, ...this.#placeOf(instance, primary), ...(unreplicated.length > 0 && { unreplicated }) };
   }
 
-  #placeOf(instance: RoleInstance): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining'> {
+  #placeOf(instance: RoleInstance, primary: RoleReport): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining'> {
     const { observation, problem, activity } = instance.report();
     if (instance.role.servingEpoch() !== undefined)
       return {
         ...(instance.hasSuccessor && { isPrimary: true }),
         ...(observation?.restartsInPlace === true && { restartsInPlace: true }),
       };
-    if (observation?.isStreaming === true) return {};
+    // The primary hands over only to a replica that it sees streaming too.
+    const isSeen = primary.observation?.replicas?.some(({ name }) => name === instance.self.name) ?? true;
+    if (observation?.isStreaming === true && isSeen) return {};
     const isFailing = problem !== undefined && activity === undefined;
     return { joining: { text: activity ?? problem ?? 'it does not stream from the primary yet', isFailing } };
   }
