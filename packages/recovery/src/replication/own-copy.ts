@@ -12,6 +12,10 @@ const SCAN_EVERY_MS: Millis = 10_000;
 const FAILED_LOADS_MAX = 2;
 /** A supervisor that starts an instance at all has begun to within this time. */
 const STARTS_WITHIN_MS: Millis = 10_000;
+/** After this time it is started again, in case somebody has repaired its files. */
+const REBUILD_WITHIN_MS: Millis = 60_000;
+/** On a busy host, a new process may miss its first observations. */
+const FIRST_ANSWER_MS: Millis = 30_000;
 
 const isBelow = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
 
@@ -42,7 +46,7 @@ export function isLoading({ self, view, now }: Step): boolean {
   const { observation } = self.observed ?? {};
   if (self.failedLoads >= FAILED_LOADS_MAX || view.isParked || view.isStopping || self.hasLoaded) return false;
   if (observation !== undefined && (observation.data !== 'present' || observation.role === 'unmanaged')) return false;
-  if (view.process !== undefined) return self.observeFailure === undefined;
+  if (view.process !== undefined) return self.observeFailure === undefined || now - self.processChangedAt < FIRST_ANSWER_MS;
   // One that can resume stands for election instead of starting.
   return view.isLaunching ? observation?.canResume !== true : now - self.processChangedAt < STARTS_WITHIN_MS;
 }
@@ -63,6 +67,13 @@ export function scan(step: Step): void {
 export function scanned({ self, now }: Step, outcome: Outcome<FileScan>): void {
   self.scan = { ...('result' in outcome && outcome.result), at: now };
   self.lookedAt = NEVER;
+}
+
+/** More starts would only make a crash loop, and page a person, while another copy is about to be promoted. */
+export function awaitsRebuild(step: Step): boolean {
+  const { scan: found, failedLoads, memory } = step.self;
+  const isDamaged = found?.isDamaged === true && failedLoads >= FAILED_LOADS_MAX && step.now - found.at < REBUILD_WITHIN_MS;
+  return isDamaged && memory.keptIn === undefined && step.others.length > 0;
 }
 
 export function withScan({ self }: Step, observation: Observation): Observation {

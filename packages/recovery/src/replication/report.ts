@@ -5,7 +5,7 @@ import type { Observation } from './driver.js';
 import { diskState } from './hung-disk.js';
 import { inspectionOf } from './inspection.js';
 import { describeKept, keptReport } from './kept-copy.js';
-import { DISPLACED, isLoading, missingMount } from './own-copy.js';
+import { awaitsRebuild, DISPLACED, isLoading, missingMount } from './own-copy.js';
 import { isSuperseded } from './record.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { asCandidate } from './resume.js';
@@ -64,7 +64,7 @@ function whyHeldForData(step: Step, observation: Observation): string | undefine
   const isResyncing = self.busy.get('driver')?.command.kind === 'resync';
   if (isResyncing || (self.resync !== undefined && whyNoResync(step, observation.data) === undefined))
     return `its data are being ${self.resync === 'rewind' ? 'rewound' : 'copied from the primary'}`;
-  if (observation.data === 'absent' || observation.data === 'broken')
+  if (observation.data === 'absent' || observation.data === 'broken' || awaitsRebuild(step))
     return `it has ${observation.data === 'absent' ? 'no' : 'damaged'} data, and waits for a primary`;
   if (!isForeign(observation, expectedDataset(step))) return undefined;
   if (record?.dataset === undefined) return 'no record confirms that its data are those of this database';

@@ -134,6 +134,16 @@ export const BAD_DISK_SCENARIOS = {
     for (const host of replicas(site)) host.startAgent();
     await failsOver(site, 30_000);
   }),
+  'a primary whose files no longer load is rebuilt without a crash loop': scenario(STRICT, async (site) => {
+    const { database } = site.primary;
+    const processes = new Set();
+    powerOffAll(site);
+    database.isDamaged = true;
+    for (const host of replicas(site)) host.startupMs = 20_000;
+    site.heal();
+    await site.world.runUntil(() => processes.add(database.process) && !database.isDamaged, 60_000);
+    demand(!database.isDamaged && processes.size <= 5, 'it gets a new copy after a few starts');
+  }),
   'an instance waits for its mount, and fills a new disk by itself': scenario(SYNC, async (site) => {
     const host = third(site);
     host.powerOff();
