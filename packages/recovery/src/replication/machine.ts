@@ -241,9 +241,9 @@ function look(step: Step): void {
     self.isReadDue = false;
     step.send('store', { kind: 'read', highest: self.memory });
   }
+  scan(step);
   if (now - self.lookedAt >= OBSERVE_EVERY_MS[step.isUrgent ? 'urgent' : 'calm'])
     step.send('driver', { kind: 'observe', process: view.process });
-  scan(step);
   inspect(step);
   checkDisk(step);
   if (self.term !== undefined) confirmKill(step, self.term);

@@ -38,13 +38,14 @@ export function noteOwnCopy(step: Step, { dataset, volume, role, isStreaming, is
 /** Call it when a process has started or exited. */
 export function noteRestart({ self, now }: Step): void {
   if (self.process !== undefined && !self.hasLoaded) self.failedLoads++;
-  Object.assign(self, { hasLoaded: false, hasJoined: false, processChangedAt: now, scan: undefined });
+  Object.assign(self, { hasLoaded: false, hasJoined: false, processChangedAt: now, scan: undefined, isScanned: false });
 }
 
 /** It is about to tell what it holds. */
 export function isLoading({ self, view, now }: Step): boolean {
   const { observation } = self.observed ?? {};
-  if (self.failedLoads >= FAILED_LOADS_MAX || view.isParked || view.isStopping || self.hasLoaded) return false;
+  const hasFailed = self.failedLoads > FAILED_LOADS_MAX || (observation?.isScanned === true && self.failedLoads > 0);
+  if (hasFailed || view.isParked || view.isStopping || self.hasLoaded) return false;
   if (observation !== undefined && (observation.data !== 'present' || observation.role === 'unmanaged')) return false;
   if (view.process !== undefined) return self.observeFailure === undefined || now - self.processChangedAt < FIRST_ANSWER_MS;
   // One that can resume stands for election instead of starting.
@@ -54,18 +55,22 @@ export function isLoading({ self, view, now }: Step): boolean {
 /** Reads stopped data that do not load, or that no record allows to start while another instance has data too. */
 export function scan(step: Step): void {
   const { self, current, now } = step;
+  // This does not wait for an observation, so that it comes before the next start.
+  if (self.failedLoads >= FAILED_LOADS_MAX && step.view.process === undefined && !self.isScanned)
+    return step.send('driver', { kind: 'scan' });
   if (current?.role !== 'stopped' || current.data !== 'present' || self.known === undefined) return;
   const isContested =
     step.record === undefined &&
     self.hold !== undefined &&
     step.view.reports.some(({ report }) => report.observation?.data === 'present');
-  const isDue = self.scan === undefined || (isContested && now - self.scan.at >= SCAN_EVERY_MS);
-  if (isDue && (isContested || self.failedLoads >= FAILED_LOADS_MAX)) step.send('driver', { kind: 'scan' });
+  const isDue = self.scan === undefined || now - self.scan.at >= SCAN_EVERY_MS;
+  if (isDue && isContested) step.send('driver', { kind: 'scan' });
 }
 
 /** Files that cannot be read have an unknown position, and are not proven damaged. */
 export function scanned({ self, now }: Step, outcome: Outcome<FileScan>): void {
   self.scan = { ...('result' in outcome && outcome.result), at: now };
+  self.isScanned = true;
   self.lookedAt = NEVER;
 }
 

@@ -93,6 +93,8 @@ export interface RoleState {
   hasJoined: boolean;
   /** The number of processes in a row that exited before they had loaded the data. */
   failedLoads: number;
+  /** Its files were read since its last process has exited. */
+  isScanned: boolean;
   scan: (FileScan & { readonly at: Millis }) | undefined;
   /** The last observation that succeeded. It is current until a call or another process may have changed something. */
   observed:
@@ -176,6 +178,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   hasLoaded: false,
   hasJoined: false,
   failedLoads: 0,
+  isScanned: false,
   scan: undefined,
   observed: undefined,
   lookedAt: NEVER,
