@@ -64,6 +64,7 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
     if (!all.find((one) => one.name === name)?.exports.includes(`.${entry ?? ''}`)) return 'is no public entry point';
     if (platformEntries.includes(`${name}${entry}`) && !outermost.includes(owner.name))
       return 'chooses the platform below the host';
+    if (target === '@reknit/runtime/proc' && owner.name !== 'drivers') return 'is for the drivers only';
     return undefined;
   };
   return files.flatMap((source) =>

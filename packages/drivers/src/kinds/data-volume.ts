@@ -1,15 +1,16 @@
 // Tells on which mount a data directory lies, and whether a process still works in it.
-import { readlinkSync, realpathSync, statSync } from 'node:fs';
+import { readlinkSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { Volume } from '@reknit/recovery';
 import { mountOf, readMounts } from '../examine/mounts.js';
+import { guardedFs } from '../files/guarded-fs.js';
 
 const LINKS_MAX = 40;
 
 /** Follows links as far as they lead, because the target of one is missing together with its volume. */
 function resolved(path: string, links = 0): string {
-  const real = attempt(() => realpathSync(path));
+  const real = attempt(() => guardedFs.realpathSync(path));
   if (real !== undefined || path === '/') return real ?? path;
   const parent = resolved(dirname(path), links);
   const target = links < LINKS_MAX ? attempt(() => readlinkSync(join(parent, basename(path)))) : undefined;

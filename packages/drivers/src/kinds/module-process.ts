@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
 import type { Timer } from '@reknit/runtime';
-import { nodeProgram } from '@reknit/runtime/node';
+import { nodeProgram } from '@reknit/runtime/proc';
 import { answerTimeout } from '../answer-timeout.js';
 import { killGroup } from '../probes/ask-command.js';
 import { type CallRequest, type DescribeRequest, type Description, oneLine, type Refusal, skipped } from './run-kind.js';

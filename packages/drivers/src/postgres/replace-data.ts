@@ -10,7 +10,7 @@ export interface Need {
   readonly purpose: string;
 }
 
-export function requireSpace(layout: Layout, { bytes, purpose }: Need): void {
+function requireSpace(layout: Layout, { bytes, purpose }: Need): void {
   const { freeBytes } = spaceAt(layout.staging);
   if (freeBytes < bytes)
     throw new Error(

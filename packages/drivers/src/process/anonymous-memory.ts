@@ -1,6 +1,5 @@
 // Measures the memory of some processes that no file backs, in RAM or in swap.
-import { readFile } from 'node:fs/promises';
-import { readProcFile } from './proc-table.js';
+import { readProcFile, readSlowProcFile } from './proc-table.js';
 
 const bytesOf = (text: string, ...fields: readonly string[]): number =>
   fields.reduce((sum, field) => sum + 1024 * Number(new RegExp(`^${field}:\\s*(\\d+)`, 'm').exec(text)?.[1] ?? 0), 0);
@@ -14,7 +13,7 @@ export async function anonymousBytesAbove(limitBytes: number, pids: readonly num
   if (sizes.reduce((sum, size) => sum + size, 0) <= limitBytes) return undefined;
   let shares = 0;
   for (const pid of pids.length > 1 ? pids : [])
-    shares += bytesOf(await readFile(`/proc/${pid}/smaps_rollup`, 'latin1').catch(() => ''), 'Pss_Anon', 'SwapPss');
+    shares += bytesOf(await readSlowProcFile(pid, 'smaps_rollup'), 'Pss_Anon', 'SwapPss');
   // An old kernel or another user's process gives no shares. The largest process is then all that is certain.
   const bytes = Math.max(shares, ...sizes);
   return bytes > limitBytes ? bytes : undefined;

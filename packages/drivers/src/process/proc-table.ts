@@ -1,9 +1,10 @@
 // Reads /proc. A process that has ended meanwhile, or that this user may not inspect, yields empty results.
 
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { isHiddenProcess } from '@reknit/runtime/node';
+import { isHiddenProcess } from '@reknit/runtime/proc';
 
 export interface ProcessEntry extends ProcessIdentity {
   readonly parent: number;
@@ -64,5 +65,9 @@ export const readText = (path: string): string => attempt(() => readFileSync(pat
 export const readLink = (path: string): string => attempt(() => readlinkSync(path)) ?? '';
 
 export const readProcFile = (pid: number, name: string): string => readText(`/proc/${pid}/${name}`);
+
+/** Reads on another thread. */
+export const readSlowProcFile = (pid: number, name: string): Promise<string> =>
+  readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
 
 export const userOf = (pid: number): number => Number(/^Uid:\s+(\d+)/m.exec(readProcFile(pid, 'status'))?.[1]);

@@ -6,7 +6,7 @@
 import { basename, join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer, untilMultiple } from '@reknit/runtime';
-import { noteProcessOfThisBoot } from '@reknit/runtime/node';
+import { noteProcessOfThisBoot } from '@reknit/runtime/proc';
 import { goneWithin } from '../gone-within.js';
 import { hadOomKill, hasMemoryLimit } from './cgroup-limits.js';
 import { cgroupOf, pidsIn, removeAbandonedCgroups, removeCgroup } from './cgroups.js';

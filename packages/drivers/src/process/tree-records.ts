@@ -7,7 +7,7 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
-import { noteProcessOfThisBoot } from '@reknit/runtime/node';
+import { noteProcessOfThisBoot } from '@reknit/runtime/proc';
 import { ownerMark } from './owner-variables.js';
 import { listDirectory, machineBoot } from './proc-table.js';
 import { keep, readStateFile } from './state-file.js';

@@ -1,7 +1,6 @@
 export { createNodeClock } from './clock.js';
 export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
-export { isHiddenProcess, noteProcessOfThisBoot } from './hidden-processes.js';
 export { borrowLock, lockWarning } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
 export { nodePath, nodeProgram } from './own-node.js';

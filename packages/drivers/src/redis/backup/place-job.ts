@@ -5,7 +5,7 @@ import { BackupError, type BackupFault, type Dump, type DumpLabel, type DumpList
 import type { Millis } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
 import type { Call } from '@reknit/recovery';
-import { nodeProgram } from '@reknit/runtime/node';
+import { nodeProgram } from '@reknit/runtime/proc';
 import type { SnapshotSource } from './snapshot-stream.js';
 
 type Owner = Pick<DumpLabel, 'origin' | 'generation'>;
