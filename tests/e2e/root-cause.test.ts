@@ -66,7 +66,7 @@ test('a service that is down is named everywhere, and its caller gets a trial re
   expect(bench.lines('pages')).toHaveLength(1);
 
   partner.listen(partnerPort, '127.0.0.1');
-  await running.said(/web-1: resolved/);
+  await running.said(/resolved +web-1/);
   expect(bench.incidents().flatMap(({ runs }) => runs)).toMatchObject([{ action: 'restart', outcome: 'failed' }]);
 });
 
