@@ -142,6 +142,7 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   const own = ranking.find(({ name }) => name === step.name)!;
   if (own.fitness === 'unfit') return `it ${own.why}`;
   const isInPlace = own.name === record.primary && own.fitness !== 'risky';
+  if (isInPlace && leavesToRunningCopy(own, ranking)) return 'it has restarted, and a running replica has as much';
   const restraint = isInPlace ? undefined : (restraintOn(step, record, election) ?? rejectionOf(step, record));
   if (restraint !== undefined && restraint.kind !== 'passive') return restraint.text;
   const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint?.text;
@@ -155,6 +156,10 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   if (ranking[0] !== own || now - since < Math.max(waitMs, ASK_OPERATOR_AFTER_MS)) return objection;
   return takeIfApproved(step, own, current, { ...failover, detail: objection });
 }
+
+/** A primary that has reloaded its files may have lost writes, so it must not get round a pause or an approval that holds a replica. */
+const leavesToRunningCopy = (own: Verdict, [best]: readonly Verdict[]): boolean =>
+  own.grounds === 'most-advanced' && best?.grounds === 'within-max-lag';
 
 /** A better candidate gets its whole turn once it has appeared, and once it has nobody to wait for. */
 function awaitedPeer(step: Step, own: Verdict, best: Verdict): string | undefined {

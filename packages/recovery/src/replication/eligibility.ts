@@ -59,7 +59,7 @@ export function rankCandidates(ballot: Ballot): readonly Verdict[] {
   });
   const candidates = alone.filter(({ fitness }) => fitness !== 'unfit');
   const preferenceOf = (name: string): number => (name === election?.to ? 0 : name !== primary ? 2 : isLeaving ? 3 : 1);
-  const keysOf = ({ name, fitness, extent, offset }: Verdict): readonly number[] => {
+  const keysOf = ({ name, fitness, grounds, extent, offset }: Verdict): readonly number[] => {
     const preference = preferenceOf(name);
     const isForked = extent !== undefined && candidates.some((other) => isForkedFrom(extent, other.extent));
     return [
@@ -71,6 +71,8 @@ export function rankCandidates(ballot: Ballot): readonly Verdict[] {
       // Of two forks, the one in which the last primary wrote comes first, and otherwise the one that was written last.
       isForked ? (lagToWatermark(ballot, extent) ?? Number.MAX_SAFE_INTEGER) : 0,
       isForked ? -(extent.writtenAt ?? 0) : 0,
+      // A copy that has just loaded its files does not displace an equal one, whose plan a person may be reading.
+      Number(grounds === 'most-advanced'),
       name === primary && !isLeaving && extent !== undefined && !isForked ? 0 : 1,
       -(extent?.atMost ?? offset),
       Number(ballot.seen.get(name)?.replayBlockedBy !== undefined),
