@@ -53,7 +53,9 @@ export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' |
 
 function promotionsFor({ record, watermark, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
   const { promotions = [{ epoch: record.epoch, grounds: 'unrecorded' }] } = record;
-  return promotions.filter(({ epoch, needsWitness }) => epoch <= keptIn && !(needsWitness && watermark === undefined));
+  // A later watermark tells nothing of what was acknowledged before. The agent may have got it on another volume.
+  const isWitnessed = (epoch: number): boolean => watermark !== undefined && watermark.epoch < epoch;
+  return promotions.filter(({ epoch, needsWitness }) => epoch <= keptIn && (needsWitness !== true || isWitnessed(epoch)));
 }
 
 function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): Clearance | Kept {

@@ -34,7 +34,7 @@ export interface Promotion {
   readonly continues?: boolean | undefined;
   /** For such a start, the instances whose copies it was not compared with. */
   readonly unseen?: readonly string[] | undefined;
-  /** Its grounds rest on a disk that had restarted, so a copy without a watermark cannot trust them. */
+  /** Its grounds rest on a disk that had restarted, so a copy without an earlier watermark cannot trust them. */
   readonly needsWitness?: boolean | undefined;
   /** A copy that ends within one of these may give up what it has beyond the fork. */
   readonly waives?: readonly Position[] | undefined;

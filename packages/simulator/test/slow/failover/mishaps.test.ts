@@ -16,3 +16,9 @@ test.each(Array.from({ length: searchSize({ short: 1, long: 40 }) }, (_, at) => 
     expect(advised).toBeGreaterThan(0);
   },
 );
+
+test('a watermark from an empty mount point does not clear the volume that appears there', async () => {
+  const { violations, log } = await runMishaps(1822);
+  expect(log.join('\n')).toMatch(/a: its data are a new copy.*the volume of a appears/s);
+  expect(violations).toEqual([]);
+});
