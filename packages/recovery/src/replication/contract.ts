@@ -156,6 +156,8 @@ export interface RoleMemory {
   readonly volume?: Volume | undefined;
   /** The last epoch with whose primary its copy was compared. */
   readonly clearedIn?: number | undefined;
+  /** The epoch of the last promotion that needed a witness, and had all that this agent knew as acknowledged. */
+  readonly witnessed?: number | undefined;
   /** The epoch since which its copy is kept for a person. */
   readonly keptIn?: number | undefined;
 }

@@ -29,6 +29,7 @@ export function clearanceFor(
     record,
     name: step.name,
     clearedIn: memory.clearedIn ?? 0,
+    witnessed: memory.witnessed,
     keptIn: memory.keptIn,
     isDiscarded: self.isDiscarded,
     watermark: watermark?.dataset === record.dataset ? watermark : undefined,

@@ -13,6 +13,7 @@ export interface OverwriteCase {
   readonly name: string;
   readonly copy: Observation;
   readonly clearedIn: number;
+  readonly witnessed: number | undefined;
   /** What takes its place: the data of this primary, restored data, or a first copy, which keeps data that are there. */
   readonly source: Observation | 'restore' | 'founding';
   readonly record: RoleRecord;
@@ -51,10 +52,10 @@ export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' |
   now.data !== 'present' ||
   (copy.data === 'present' && copy.dataset === now.dataset && (now.incarnation ?? copy.incarnation) === copy.incarnation);
 
-function promotionsFor({ record, watermark, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
+function promotionsFor({ record, watermark, witnessed, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
   const { promotions = [{ epoch: record.epoch, grounds: 'unrecorded' }] } = record;
   // A later watermark tells nothing of what was acknowledged before. The agent may have got it on another volume.
-  const isWitnessed = (epoch: number): boolean => watermark !== undefined && watermark.epoch < epoch;
+  const isWitnessed = (epoch: number): boolean => epoch === witnessed || (watermark !== undefined && watermark.epoch < epoch);
   return promotions.filter(({ epoch, needsWitness }) => epoch <= keptIn && (needsWitness !== true || isWitnessed(epoch)));
 }
 

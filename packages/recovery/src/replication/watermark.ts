@@ -2,6 +2,7 @@
 // and the record has it as of its last change. A copy that should reach it and does not has lost writes.
 import type { Millis } from '@reknit/base';
 import type { Observation, Position } from './driver.js';
+import { isWithin } from './extent.js';
 import type { Watermark } from './record.js';
 import type { Term } from './state.js';
 import type { Step } from './step.js';
@@ -40,9 +41,18 @@ function acknowledgedBy({ record, joining }: Term, { extent, replicas, synchrono
   return offset < (extent.ancestors.at(-1)?.offset ?? 0) ? undefined : { history: extent.position.history, offset };
 }
 
+/** The watermark may have moved on by the time that a late volume is judged. */
+function witnessPromotion(step: Step): void {
+  const { watermark, memory } = step.self;
+  const { epoch = 0, fork, needsWitness } = step.record?.promotions?.at(-1) ?? {};
+  if (needsWitness !== true || fork === undefined || watermark === undefined || memory.witnessed === epoch) return;
+  if (watermark.epoch < epoch && isWithin(watermark.position, [fork])) step.remember({ witnessed: epoch });
+}
+
 /** A replica keeps the watermark of an earlier epoch until it streams again, because its tail is judged by that. */
 export function hearWatermark(step: Step): void {
   const { self, record, current, now } = step;
+  witnessPromotion(step);
   const heard = record && step.heardFrom(record.primary)?.report.watermark;
   if (heard !== undefined && heard.epoch === record?.epoch) {
     const follows = current?.isStreaming === true && self.following?.epoch === heard.epoch;
