@@ -7,7 +7,7 @@ import { ACTIONS, CATALOGUE } from '@reknit/recovery';
 import { CAUSES } from '@reknit/recovery/causes';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
-import { PROBLEM_KINDS } from '../packages/recovery/src/database-backup/problem-kinds.js';
+import { PROBLEM_KINDS } from '../packages/recovery/src/databases/backup/problem-kinds.js';
 import { renderCauses, renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');

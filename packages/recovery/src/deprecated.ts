@@ -1,9 +1,14 @@
 // The earlier names of renamed exports. Reknit's own code uses the new names.
-import { ControllerElection, type ControllerElectionCallbacks, type ControllerElectionOptions } from './controller/election.js';
-import { type ContextFacts, NO_CONTEXT_FACTS } from './detect/facts.js';
+
 import type { ProbeTiming } from './detect/spec.js';
-import type { Detects, Driver, Inspects, Repairs, Verifies } from './driver.js';
-import type { FencingWatchdog } from './placement/fencing-watchdog.js';
+import {
+  ControllerElection,
+  type ControllerElectionCallbacks,
+  type ControllerElectionOptions,
+} from './fleet/controller/election.js';
+import type { Detects, Driver, Inspects, Repairs, Verifies } from './model/driver.js';
+import { type ContextFacts, NO_CONTEXT_FACTS } from './model/facts.js';
+import type { FencingWatchdog } from './model/fencing-watchdog.js';
 import { describePlan } from './recover/plan.js';
 
 /** @deprecated Use `ControllerElection`. */

@@ -8,10 +8,10 @@ const PURE = [
   'engine/supervisor.ts',
   ...readdirSync(join(SOURCES, 'engine/supervisor')).map((name) => `engine/supervisor/${name}`),
   'recover/why-not.ts',
-  ...readdirSync(join(SOURCES, 'rollout'), { recursive: true, encoding: 'utf8' })
+  ...readdirSync(join(SOURCES, 'deploy/rollout'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !/^fleet\/(controller|follower|head)\./.test(name))
     .filter((name) => !['components.ts', 'executor.ts', 'exits.ts', 'index.ts'].includes(name))
-    .map((name) => `rollout/${name}`),
+    .map((name) => `deploy/rollout/${name}`),
 ];
 const IMPURE = /\b(async|await|Promise|Driver|Runtime|Clock|Journal|StoreClient|HostContext|Executor)\b(?!-)/;
 

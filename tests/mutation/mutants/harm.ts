@@ -14,7 +14,7 @@ export const HARM_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/recovery/src/replication/primary.ts',
+        file: 'packages/recovery/src/databases/replication/primary.ts',
         find: 'const { current } = step;',
         replace: `const { current } = step;
           const refusal = term.isPromoted || term.isAdopted ? undefined : whyNotPromotable(step);
@@ -53,7 +53,7 @@ export const HARM_MUTANTS: readonly Mutant[] = [
     search: { kind: 'edits' },
     edits: [
       { file: 'packages/operations/src/cluster/instance-names.ts', find: 'assignNames(listed, known)', replace: 'listed' },
-      { file: 'packages/recovery/src/rollout/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
+      { file: 'packages/recovery/src/deploy/rollout/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
     ],
   },
 ];

@@ -12,7 +12,11 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     part: 'failover',
     search: { kind: 'moves' },
     edits: [
-      { file: 'packages/recovery/src/moves/turn.ts', find: 'if (!isDown) return false;', replace: 'if (!isDown) return true;' },
+      {
+        file: 'packages/recovery/src/fleet/moves/turn.ts',
+        find: 'if (!isDown) return false;',
+        replace: 'if (!isDown) return true;',
+      },
     ],
   },
 ];

@@ -15,14 +15,14 @@ export const ROLLOUT_MUTANTS: readonly Mutant[] = [
     'last-instance-stopped',
     'A rollout passes over the instance of a lost host, and stops the last one that serves.',
     {
-      file: 'serving.ts',
+      file: 'fleet/serving.ts',
       find: '|| awaited.length === 0)',
       replace: '|| awaited.length >= 0)',
     },
-    { file: 'rollout/fleet/assign.ts', find: 'if (waitedMs < limitMs)', replace: 'if (waitedMs < 0)' },
+    { file: 'deploy/rollout/fleet/assign.ts', find: 'if (waitedMs < limitMs)', replace: 'if (waitedMs < 0)' },
   ),
   mutant('no-catch-up', 'A host that has missed the end of a rollout takes its record, but keeps its declaration.', {
-    file: 'rollout/fleet/follower.ts',
+    file: 'deploy/rollout/fleet/follower.ts',
     find: 'let declaration = declarationFor(',
     replace: 'let declaration = catchesUp ? undefined : declarationFor(',
   }),

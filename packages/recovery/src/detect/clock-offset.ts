@@ -7,7 +7,7 @@
 // A step is reported for a minute only. A correction is a step too, so only the other clocks show whether it is wrong
 // *now*.
 import type { Millis } from '@reknit/base';
-import { type ClockSignal, MONOTONIC_CLOCK } from './signal.js';
+import { type ClockSignal, MONOTONIC_CLOCK } from '../model/signal.js';
 
 /** A slewed clock runs up to 0.05 % fast or slow, which is 30 ms in this time. */
 const STEP_WINDOW_MS: Millis = 60_000;

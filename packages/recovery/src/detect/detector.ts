@@ -5,6 +5,7 @@
 // missed ones are not made up for.
 import { type Millis, unreachable } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
+import type { ProbeSignal, Signal } from '../model/signal.js';
 import { DiskSpaceJudge } from './disk-space.js';
 import { FailureWindow } from './failure-window.js';
 import { Hysteresis, type HysteresisOptions } from './hysteresis.js';
@@ -12,7 +13,6 @@ import { logRound } from './log-round.js';
 import { SERIES_MAX, samplesNamed } from './prometheus-text.js';
 import type { OutputLog, Round, RoundContext } from './round.js';
 import { SeriesJudge } from './series-judge.js';
-import type { ProbeSignal, Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';
 
 /** One good answer between failures is no recovery. Two of them take only seconds. */

@@ -5,12 +5,12 @@
 // has to call `watch` again after each start.
 import { assert, createRedactor, type KnownSecret, type Millis } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
+import { isBadSignal, type Signal, signalKey } from '../model/signal.js';
 import { ConcurrencyLimiter } from './concurrency-limiter.js';
 import { Detector, roundOf } from './detector.js';
 import type { Instruments } from './instruments.js';
 import type { OutputLog, RoundContext } from './round.js';
 import { SelfWatch } from './self-watch.js';
-import { isBadSignal, type Signal, signalKey } from './signal.js';
 import type { DetectSpec, ProbeSpec } from './spec.js';
 import { steadyStamp } from './stamp.js';
 

@@ -1,6 +1,6 @@
 // Judges whether a file system is running out of space, and how fast. It is low below either limit, and well again only
 // at a tenth above the limit, so that a file that comes and goes does not make the alarm flap.
-import type { DiskSpaceSignal } from './signal.js';
+import type { DiskSpaceSignal } from '../model/signal.js';
 
 export interface DiskSpaceLimits {
   readonly name: string;

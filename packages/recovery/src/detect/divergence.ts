@@ -1,7 +1,7 @@
 // Remembers the members whose state was shown to differ from the majority's. A verification compares all members,
 // whichever one it is about. A difference in another member becomes a signal about that member until its process is
 // replaced.
-import type { Signal } from './signal.js';
+import type { Signal } from '../model/signal.js';
 
 export class Divergence {
   readonly #stamp: () => number;

@@ -2,9 +2,9 @@
 // too, never a rejection.
 
 import type { Millis } from '@reknit/base';
-import type { ReportedCause } from '../causes/root-cause.js';
+import type { ReportedCause } from '../model/root-cause.js';
+import type { ProbeOutcome } from '../model/signal.js';
 import type { Room } from './disk-space.js';
-import type { ProbeOutcome } from './signal.js';
 import type { ProbeSpec, TlsSpec } from './spec.js';
 
 export interface ProbeAnswer {

@@ -4,7 +4,7 @@
 // A regular expression cannot be interrupted here. A caller with untrusted lines or patterns matches them elsewhere and
 // calls `noteMatches`.
 import type { Millis } from '@reknit/base';
-import type { LogSignal } from './signal.js';
+import type { LogSignal } from '../model/signal.js';
 
 export interface LogPatternOptions {
   readonly name: string;

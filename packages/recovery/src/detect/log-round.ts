@@ -2,9 +2,9 @@
 // keep a program's output off the agent's event loop. With other instruments, a pattern that takes too long is given up
 // for good.
 import type { Millis } from '@reknit/base';
+import type { Signal } from '../model/signal.js';
 import { LINE_CHARACTERS_MAX, LogPattern } from './log-pattern.js';
 import type { OutputLog, Round, RoundContext } from './round.js';
-import type { Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';
 
 type LogSpec = Extract<DetectSpec, { readonly kind: 'log' }>;

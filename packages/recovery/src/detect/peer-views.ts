@@ -5,7 +5,7 @@
 // different times, and a matrix of such moments shows cuts that never existed.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import type { PeerVitals, PeerVote, QuorumView, Reach, Vitals } from './facts.js';
+import type { PeerVitals, PeerVote, QuorumView, Reach, Vitals } from '../model/facts.js';
 
 /** An older report is no vote, because a peer needs a few heartbeats to notice a silence. */
 const FRESH_MS: Millis = 1000;

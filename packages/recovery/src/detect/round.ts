@@ -1,10 +1,10 @@
 // The types that all kinds of detector share: a round that is repeated at an interval, and the context that it gets.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
+import type { Signal } from '../model/signal.js';
 import type { ConcurrencyLimiter } from './concurrency-limiter.js';
 import type { Instruments, TailPosition } from './instruments.js';
 import type { SelfWatch } from './self-watch.js';
-import type { Signal } from './signal.js';
 
 export interface RoundContext {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 // Each record of an incident holds the facts of its diagnosis. If hundreds fail together and each lists all others, the journal grows
 // with the square of their number.
-import type { Neighbour } from './facts.js';
+import type { Neighbour } from '../model/facts.js';
 
 const COMPLETE_MAX = 16;
 /** No rule asks for more neighbours of one kind. */

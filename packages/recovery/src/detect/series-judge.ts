@@ -1,8 +1,8 @@
 // Holds each series of a metric against a threshold by itself, as PromQL does: each has its own rate and its own time beyond the
 // limit, and one that breaks the threshold is enough. Only the series of the last page are remembered.
 
+import type { MetricSignal } from '../model/signal.js';
 import type { Sample } from './prometheus-text.js';
-import type { MetricSignal } from './signal.js';
 import type { Threshold } from './spec.js';
 import { MetricJudge } from './threshold.js';
 

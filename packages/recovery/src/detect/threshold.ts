@@ -8,7 +8,7 @@
 //
 // A reading that could not be had interrupts the run. What was not read is not known to have been beyond the limit.
 import { parseLenientDuration } from '@reknit/base';
-import type { MetricSignal } from './signal.js';
+import type { MetricSignal } from '../model/signal.js';
 import type { Comparison, Threshold } from './spec.js';
 
 export type ParsedThreshold =

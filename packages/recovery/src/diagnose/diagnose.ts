@@ -3,12 +3,13 @@
 //
 // The likeliest class need not be the verdict. Unrelated faults may strike together, and the most severe one that is
 // certain is treated first. Only classes that look alike (neighbours) are rivals, and the margin decides between them.
-import type { Facts } from '../detect/facts.js';
-import { CATALOGUE } from '../faults/catalogue.js';
-import type { FaultClass } from '../faults/fault-class.js';
-import type { FaultName, Verdict } from '../faults/fault-names.js';
+
+import type { Finding, Hypothesis } from '../model/diagnosis.js';
+import type { Facts } from '../model/facts.js';
+import type { FaultName, Verdict } from '../model/fault-names.js';
 import { type Cause, causeOf } from './cause.js';
-import type { Finding, Hypothesis } from './hypothesis.js';
+import { CATALOGUE } from './faults/catalogue.js';
+import type { FaultClass } from './faults/fault-class.js';
 import { type Missing, missingFor } from './missing.js';
 
 export interface Diagnosis {

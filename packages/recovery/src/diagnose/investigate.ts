@@ -1,10 +1,11 @@
 // Diagnoses a subject. The known facts rule out classes, and the experiments of the remaining ones are run before the
 // verdict.
-import { carryOut, knownFacts, type Question } from '../detect/observe.js';
-import type { Driver } from '../driver.js';
-import { CATALOGUE } from '../faults/catalogue.js';
-import type { Experiment } from '../faults/fault-class.js';
+
+import type { Driver } from '../model/driver.js';
 import { type Diagnosis, diagnose } from './diagnose.js';
+import { CATALOGUE } from './faults/catalogue.js';
+import type { Experiment } from './faults/fault-class.js';
+import { carryOut, knownFacts, type Question } from './observe.js';
 
 export async function investigate(driver: Driver, question: Question): Promise<Diagnosis> {
   const known = knownFacts(driver, question);

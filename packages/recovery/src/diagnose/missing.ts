@@ -1,10 +1,10 @@
 // Lists the evidence that would have decided: for each class with some support, the rules that could make it certain and
 // whose source has reported nothing.
 import { unreachable } from '@reknit/base';
-import type { Facts } from '../detect/facts.js';
-import type { FaultClass, Source } from '../faults/fault-class.js';
-import type { FaultName } from '../faults/fault-names.js';
-import type { Hypothesis } from './hypothesis.js';
+import type { Hypothesis } from '../model/diagnosis.js';
+import type { Facts } from '../model/facts.js';
+import type { FaultName } from '../model/fault-names.js';
+import type { FaultClass, Source } from './faults/fault-class.js';
 
 export interface Missing {
   /** The class that this evidence would decide about. */

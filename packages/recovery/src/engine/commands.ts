@@ -3,14 +3,14 @@
 
 import { type Millis, messageOf, unreachable } from '@reknit/base';
 import { type ProcessIdentity, sleep } from '@reknit/runtime';
-import { CONTROLLER_KEY } from '../controller/keys.js';
 import type { Diagnosis } from '../diagnose/diagnose.js';
 import { investigate } from '../diagnose/investigate.js';
-import { type Boot, sameProcess } from '../incidents/incident.js';
-import { encodeIncident } from '../incidents/merge.js';
-import { onWallClock } from '../incidents/wall-time.js';
-import { type ActOutcome, type DataLoss, isLeftOutByDefault, type Order } from '../recover/actions.js';
-import type { Answer, Check } from '../verify/check.js';
+import { type ActOutcome, type DataLoss, isLeftOutByDefault, type Order } from '../model/actions.js';
+import type { Answer, Check } from '../model/check.js';
+import { type Boot, sameProcess } from '../model/incident.js';
+import { encodeIncident } from '../model/merge-incidents.js';
+import { onWallClock } from '../state/journal/wall-time.js';
+import { CONTROLLER_KEY } from '../state/keys.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
 import { contextFactsOf, groupOf } from './context-facts.js';
 import type { HostContext } from './host-context.js';

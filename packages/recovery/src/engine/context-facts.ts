@@ -1,9 +1,10 @@
 // Gathers the facts beyond a subject's own process: the agent's other subjects, the members' reports on each other, and
 // earlier repairs. Unknown facts are left out.
-import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../detect/facts.js';
+
 import { sampleNeighbours } from '../detect/sample-neighbours.js';
-import { alarmedAt, type Incident, isClosed, isFinal } from '../incidents/incident.js';
-import { closedAt } from '../journal/clock-shift.js';
+import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../model/facts.js';
+import { alarmedAt, type Incident, isClosed, isFinal } from '../model/incident.js';
+import { closedAt } from '../state/journal/clock-shift.js';
 import { illDependencies } from './dependencies.js';
 import type { HostContext } from './host-context.js';
 

@@ -1,11 +1,11 @@
 // Connects the duties of the controller to this agent's journal, restraints and events.
-import { ControllerDuties } from '../controller/duties.js';
-import type { ControllerElection } from '../controller/election.js';
-import { EVERYTHING } from '../journal/entries.js';
+import { ControllerDuties } from '../fleet/controller/duties.js';
+import type { ControllerElection } from '../fleet/controller/election.js';
 import { reasonsBut, whyNot } from '../recover/why-not.js';
+import { EVERYTHING } from '../state/journal/entries.js';
+import type { Placement } from './fleet-duties.js';
 import type { HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
-import type { Placement } from './placement.js';
 import type { Reporter } from './reporter.js';
 
 export function createDuties(

@@ -4,7 +4,7 @@
 // watchdog stay as they are. After a pause new ones go on from the journal. If the error lasts, the watchdog fences a primary.
 import { createRedactor, type Millis, messageOf } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { Notice } from '../recover/pager.js';
+import type { Notice } from '../report/pages/pager.js';
 
 /** The first retries come well within a lease. The later ones have no end, because somebody has been paged. */
 const PAUSE_MS = { first: 100, max: 60_000 };

@@ -2,10 +2,10 @@
 // A service on another host counts as up and well. A job there is awaited before the first start.
 
 import type { Millis } from '@reknit/base';
-import { isFailingProbe } from '../detect/signal.js';
-import { current } from '../faults/shared/current-signals.js';
-import { isAlive } from '../faults/shared/process.js';
-import { type Incident, isFinal } from '../incidents/incident.js';
+import { current } from '../diagnose/faults/shared/current-signals.js';
+import { isAlive } from '../diagnose/faults/shared/process.js';
+import { type Incident, isFinal } from '../model/incident.js';
+import { isFailingProbe } from '../model/signal.js';
 import type { Kin } from '../recover/brakes.js';
 import type { HostContext } from './host-context.js';
 import { needs, type Stoppable } from './stop-order.js';

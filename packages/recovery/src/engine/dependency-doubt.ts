@@ -2,7 +2,7 @@
 // time-outs take their time. Judging the program in between would restart what is healthy. So its judgement waits until the probes of
 // all that it depends on have answered well again, or that has an incident of its own, which the diagnosis then weighs.
 import type { Millis } from '@reknit/base';
-import type { ProbeSignal } from '../detect/signal.js';
+import type { ProbeSignal } from '../model/signal.js';
 import type { HostContext } from './host-context.js';
 
 /** Covers the default interval and time-out of every probe. One that is asked more seldom is not waited for any longer. */

@@ -1,4 +1,4 @@
-import type { Incident, PhaseKind } from '../incidents/incident.js';
+import type { Incident, PhaseKind } from '../model/incident.js';
 
 /** An event for a person who follows the engine. `text` is complete; `incident` is the record as it stands after the event. */
 export interface EngineEvent {

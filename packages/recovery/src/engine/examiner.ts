@@ -2,9 +2,9 @@
 // start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Examination, ExaminationRequest, RootCause } from '../causes/root-cause.js';
-import { isFailingProbe } from '../detect/signal.js';
-import { sameProcess } from '../incidents/incident.js';
+import { sameProcess } from '../model/incident.js';
+import type { Examination, ExaminationRequest, RootCause } from '../model/root-cause.js';
+import { isFailingProbe } from '../model/signal.js';
 import { type Findings, isOutside, type OutsideCause } from '../recover/cause-rules.js';
 import { failingDependencies } from './dependencies.js';
 import type { Examinations, HostContext } from './host-context.js';

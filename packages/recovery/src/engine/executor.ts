@@ -3,9 +3,9 @@
 
 import { assert, messageOf, unreachable } from '@reknit/base';
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
-import type { ProcessEnd } from '../driver.js';
-import { sameProcess } from '../incidents/incident.js';
-import type { PlannedStopMark } from '../journal/entries.js';
+import type { ProcessEnd } from '../model/driver.js';
+import { sameProcess } from '../model/incident.js';
+import type { PlannedStopMark } from '../state/journal/entries.js';
 import { carryOut, type Task } from './commands.js';
 import { Examiner } from './examiner.js';
 import { HealthMonitor } from './health-monitor.js';

@@ -5,12 +5,12 @@
 // The kernel's process state needs no phi: a process that is stopped in two rounds in a row is suspected at once. And an
 // answer does not make a process well: an ill one stays suspected until its signals turn good.
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
-import { bareFacts, type Effort, type Facts, type Silence } from '../detect/facts.js';
-import { badAmong, describeSlowness } from '../detect/signal.js';
-import { circumstantial } from '../detect/symptoms.js';
 import { diagnose } from '../diagnose/diagnose.js';
-import type { Probe } from '../driver.js';
-import { badLinkOf } from '../faults/shared/reach-matrix.js';
+import { badLinkOf } from '../diagnose/faults/shared/reach-matrix.js';
+import { circumstantial } from '../diagnose/symptoms.js';
+import type { Probe } from '../model/driver.js';
+import { bareFacts, type Effort, type Facts, type Silence } from '../model/facts.js';
+import { badAmong, describeSlowness } from '../model/signal.js';
 import { clusterFactsOf, contextFactsOf, groupOf, isBlank } from './context-facts.js';
 import { DependencyDoubt } from './dependency-doubt.js';
 import type { HostContext } from './host-context.js';

@@ -1,19 +1,19 @@
 import type { Runtime } from '@reknit/runtime';
-import type { Driver } from '../driver.js';
-import type { DeployedRelease } from '../incidents/incident.js';
-import type { VersionOfJob } from '../jobs/job-runs.js';
-import type { Journal } from '../journal/journal.js';
-import type { MoveOptions } from '../moves/options.js';
-import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
+import type { VersionOfJob } from '../deploy/jobs/job-runs.js';
+import type { MoveOptions } from '../fleet/moves/options.js';
+import type { UpstreamsOptions } from '../fleet/upstreams/contract.js';
+import type { Driver } from '../model/driver.js';
+import type { FencingWatchdog } from '../model/fencing-watchdog.js';
+import type { DeployedRelease } from '../model/incident.js';
+import type { StoreClient } from '../model/store-client.js';
 import type { KillSwitchReader } from '../recover/kill-switch.js';
-import type { PageChannel } from '../recover/pager.js';
-import type { StoreClient } from '../store-client.js';
-import type { UpstreamsOptions } from '../upstreams/contract.js';
+import type { PageChannel } from '../report/pages/pager.js';
+import type { Journal } from '../state/journal/journal.js';
 import type { EngineEvent } from './events.js';
-import type { HealthOptions } from './health/options.js';
-import type { ReplicationOptions } from './replication/options.js';
+import type { ReplicationOptions } from './roles/options.js';
 import type { EngineSettings } from './settings.js';
 import type { Effect, Input, State } from './supervisor/contract.js';
+import type { HealthOptions } from './watch/options.js';
 
 /** One step of one supervisor. The shapes of its input and effects are internal, and may change in any release. */
 export interface StepTrace {

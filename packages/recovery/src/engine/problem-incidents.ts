@@ -1,11 +1,12 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
-import type { RootCause } from '../causes/root-cause.js';
-import type { HealthCondition } from '../health/condition.js';
-import { describeRootCause } from '../incidents/advice.js';
-import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../incidents/incident.js';
-import { incidentId } from '../incidents/incident-id.js';
-import type { PageScope } from '../recover/pager.js';
+
+import { describeRootCause } from '../model/advice.js';
+import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../model/incident.js';
+import { incidentId } from '../model/incident-id.js';
+import type { RootCause } from '../model/root-cause.js';
+import type { HealthCondition } from '../report/health/condition.js';
+import type { PageScope } from '../report/pages/pager.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
 

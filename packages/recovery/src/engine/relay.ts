@@ -2,10 +2,10 @@
 // listens to this agent, and ends when the incident is closed.
 import type { Millis } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
-import { type Incident, isClosed } from '../incidents/incident.js';
-import { incidentKey } from '../incidents/incident-id.js';
-import { compareProgress, decodeIncident } from '../incidents/merge.js';
-import { formatSeconds } from './format.js';
+import { formatSeconds } from '../model/format.js';
+import { type Incident, isClosed } from '../model/incident.js';
+import { incidentKey } from '../model/incident-id.js';
+import { compareProgress, decodeIncident } from '../model/merge-incidents.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
 

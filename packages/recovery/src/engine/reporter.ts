@@ -1,17 +1,17 @@
 // Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
 
 import { SKEW_MIN_MS } from '../detect/stamp.js';
-import { commandByHand, lastWordsOf } from '../incidents/advice.js';
-import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/incident.js';
-import { compareProgress } from '../incidents/merge.js';
-import { Publisher } from '../incidents/publisher.js';
-import { inStamp, onWallClock, withSkew } from '../incidents/wall-time.js';
-import { unpublishedIncidents } from '../journal/backlog.js';
-import { shiftAtStart } from '../journal/clock-shift.js';
-import type { Page } from '../journal/entries.js';
-import { endOf, type Notice, Pager, type PageScope, withRootCause } from '../recover/pager.js';
+import { commandByHand, lastWordsOf } from '../model/advice.js';
+import { formatSeconds } from '../model/format.js';
+import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../model/incident.js';
+import { compareProgress } from '../model/merge-incidents.js';
+import { Publisher } from '../report/incidents/publisher.js';
+import { endOf, type Notice, Pager, type PageScope, withRootCause } from '../report/pages/pager.js';
+import { unpublishedIncidents } from '../state/journal/backlog.js';
+import { shiftAtStart } from '../state/journal/clock-shift.js';
+import type { Page } from '../state/journal/entries.js';
+import { inStamp, onWallClock, withSkew } from '../state/journal/wall-time.js';
 import type { EngineEvent, EventAbout } from './events.js';
-import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
 import { WITHHELD_TURN } from './supervisor/contract.js';

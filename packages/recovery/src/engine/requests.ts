@@ -1,7 +1,7 @@
 // The requests that operators make of the engine, and their refusal.
 import { assert } from '@reknit/base';
-import type { Incident } from '../incidents/incident.js';
-import type { Mode } from '../recover/actions.js';
+import type { Mode } from '../model/actions.js';
+import type { Incident } from '../model/incident.js';
 import type { Response } from './supervisor/contract.js';
 
 /** The error for a request that is not carried out. Its message says what is wrong and what helps. */

@@ -1,5 +1,5 @@
 // Lists every way in which the engine treats a member of the store differently from an instance of a component.
-import type { CompleteDriver } from '../driver.js';
+import type { CompleteDriver } from '../model/driver.js';
 
 export interface Role {
   /** A member has a condition of its own, while instances share that of their component. */

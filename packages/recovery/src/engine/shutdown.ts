@@ -1,8 +1,8 @@
 // Stops several subjects in order. The stop is announced for all of them before the first signal is sent, so nothing is
 // restarted or reported as a crash while it waits for its turn. `whyNot` decides whose turn it is.
 import { sleep } from '@reknit/runtime';
-import type { StopOutcome } from '../driver.js';
-import type { PlannedStopMark } from '../journal/entries.js';
+import type { StopOutcome } from '../model/driver.js';
+import type { PlannedStopMark } from '../state/journal/entries.js';
 import type { Executor } from './executor.js';
 import type { HostContext } from './host-context.js';
 import { processOf } from './supervisor/contract.js';

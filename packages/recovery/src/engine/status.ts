@@ -1,17 +1,17 @@
 // The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
 
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { RootCause } from '../causes/root-cause.js';
-import type { KnownController } from '../controller/election.js';
-import { describeSlowness } from '../detect/signal.js';
-import type { Incident } from '../incidents/incident.js';
-import type { SpentJob } from '../jobs/job-runs.js';
+import type { Writes } from '../databases/replication/writes.js';
+import type { SpentJob } from '../deploy/jobs/job-runs.js';
+import type { KnownController } from '../fleet/controller/election.js';
+import type { Incident } from '../model/incident.js';
+import type { RootCause } from '../model/root-cause.js';
+import { describeSlowness } from '../model/signal.js';
 import type { SwitchState } from '../recover/kill-switch.js';
 import type { ModeMark } from '../recover/modes.js';
 import type { Pause } from '../recover/restraint.js';
 import { describeReasons, type Reason } from '../recover/why-not.js';
 import type { HostContext } from './host-context.js';
-import type { Writes } from './replication/writes.js';
 import { processOf, type State, type SubjectView } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
 

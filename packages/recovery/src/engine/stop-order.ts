@@ -1,5 +1,5 @@
 // The order in which everything on a host is stopped: a subject waits for all that depend on it, and the rest stop side by side.
-import type { Policy } from '../recover/actions.js';
+import type { Policy } from '../model/actions.js';
 
 export interface Stoppable extends Pick<Policy, 'group' | 'dependsOn'> {
   readonly subject: string;

@@ -1,8 +1,8 @@
 // When instances of one program fail alike, one is restarted as a trial, and the others follow only if that has helped. The state
 // of the trial is read from their incidents, so it outlasts the agent.
 import type { Millis } from '@reknit/base';
-import { isFailingProbe } from '../detect/signal.js';
-import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
+import { type Incident, isClosed, isFinal } from '../model/incident.js';
+import { isFailingProbe } from '../model/signal.js';
 import { allowsTrials, hasTriedRestart, isOutside, type Trial, WITHHELD_MS_MAX } from '../recover/cause-rules.js';
 import type { HostContext } from './host-context.js';
 

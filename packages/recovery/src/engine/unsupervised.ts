@@ -1,5 +1,5 @@
 // What must still happen to a subject whose supervisor has failed: a fence, and an operator's stop. Both use only the journal and the driver.
-import type { StopOutcome } from '../driver.js';
+import type { StopOutcome } from '../model/driver.js';
 import { DEFECT_NEXT } from './defects.js';
 import type { HostContext } from './host-context.js';
 import type { Input, Response } from './supervisor/contract.js';

@@ -1,11 +1,11 @@
 // The engine's ties to the upstream files: how its instances stand, and how a proxy that it supervises is reloaded.
 import type { Millis } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
-import { isFailingProbe } from '../detect/signal.js';
-import { confirmReload } from '../upstreams/confirm-reload.js';
-import type { UpstreamFile, UpstreamsDriver } from '../upstreams/contract.js';
-import type { OwnInstance } from '../upstreams/own-backends.js';
-import { Upstreams } from '../upstreams/upstreams.js';
+import { confirmReload } from '../fleet/upstreams/confirm-reload.js';
+import type { UpstreamFile, UpstreamsDriver } from '../fleet/upstreams/contract.js';
+import type { OwnInstance } from '../fleet/upstreams/own-backends.js';
+import { Upstreams } from '../fleet/upstreams/upstreams.js';
+import { isFailingProbe } from '../model/signal.js';
 import type { Executor } from './executor.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';

@@ -1,6 +1,11 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
-import type { RootCause, SubjectNotice } from '../causes/root-cause.js';
+
+import { formatSeconds } from '../model/format.js';
+import { BACKUP_SUBJECT, type Incident } from '../model/incident.js';
+import type { RootCause, SubjectNotice } from '../model/root-cause.js';
+import { restraintsIn } from '../recover/restraint.js';
+import { describeMaintenance } from '../recover/why-not.js';
 import {
   causeChain,
   conditionsNamed,
@@ -8,13 +13,9 @@ import {
   type HealthCondition,
   noticesAmong,
   problemsAmong,
-} from '../health/condition.js';
-import { BACKUP_SUBJECT, type Incident } from '../incidents/incident.js';
-import { decisionOnWallClock, onWallClock } from '../incidents/wall-time.js';
-import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
-import { restraintsIn } from '../recover/restraint.js';
-import { describeMaintenance } from '../recover/why-not.js';
-import { formatSeconds } from './format.js';
+} from '../report/health/condition.js';
+import { type Decision, EVERYTHING, type Memory } from '../state/journal/entries.js';
+import { decisionOnWallClock, onWallClock } from '../state/journal/wall-time.js';
 import type { EngineStatus, SubjectStatus } from './status.js';
 
 export interface SubjectExamination {

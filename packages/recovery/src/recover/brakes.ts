@@ -5,9 +5,9 @@
 // reports as stopped, takes no service away, so only the back-off applies. A cooldown goes by class and severity, so that
 // a recent minor repair never delays a more severe one.
 import type { Millis } from '@reknit/base';
-import type { QuorumView } from '../detect/facts.js';
-import type { FaultName } from '../faults/fault-names.js';
-import type { Action, Policy } from './actions.js';
+import type { Action, Policy } from '../model/actions.js';
+import type { QuorumView } from '../model/facts.js';
+import type { FaultName } from '../model/fault-names.js';
 
 export interface BrakeSettings {
   /** The limit for concurrent repairs of serving subjects over all groups. The default is 2, which an operator can follow. */

@@ -2,11 +2,11 @@
 // A cause outside the process does not prove that a restart is useless, because the process may hold a stale address or password.
 // A process that has exited is started again whatever the cause.
 import type { Millis } from '@reknit/base';
-import type { Examination, RootCause } from '../causes/root-cause.js';
-import { breached } from '../faults/shared/current-signals.js';
-import { computes } from '../faults/shared/silence.js';
-import type { Incident } from '../incidents/incident.js';
-import type { Policy } from './actions.js';
+import { breached } from '../diagnose/faults/shared/current-signals.js';
+import { computes } from '../diagnose/faults/shared/silence.js';
+import type { Policy } from '../model/actions.js';
+import type { Incident } from '../model/incident.js';
+import type { Examination, RootCause } from '../model/root-cause.js';
 import type { RestartBudget } from './back-off.js';
 import { DISRUPTIVE } from './brakes.js';
 

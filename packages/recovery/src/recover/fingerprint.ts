@@ -2,7 +2,7 @@
 // and is refused if it has changed.
 import { crc32c, utf8Encode } from '@reknit/base';
 import type { Diagnosis } from '../diagnose/diagnose.js';
-import type { Incident, Plan } from '../incidents/incident.js';
+import type { Incident, Plan } from '../model/incident.js';
 
 interface Basis {
   readonly diagnosis?: Diagnosis;

@@ -1,7 +1,8 @@
 // Computes where a plan stands and what comes next, without side effects. The progress is read from the incident's runs,
 // so that an agent that takes over continues where the last one stopped.
-import type { Incident, Plan, StepRun } from '../incidents/incident.js';
-import type { Action } from './actions.js';
+
+import type { Action } from '../model/actions.js';
+import type { Incident, Plan, StepRun } from '../model/incident.js';
 
 export interface StepMove {
   readonly kind: 'step';

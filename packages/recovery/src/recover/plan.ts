@@ -1,7 +1,8 @@
 // Describes in words what is going to be done: the rungs of a ladder and what they may cost. A rung that the subject's
 // driver cannot carry out is marked as skipped.
-import type { Plan, PlanStep } from '../incidents/incident.js';
-import type { Action, Ladder, Policy, Rung } from './actions.js';
+
+import type { Action, Ladder, Policy, Rung } from '../model/actions.js';
+import type { Plan, PlanStep } from '../model/incident.js';
 
 interface Meaning {
   readonly text: (subject: string) => string;

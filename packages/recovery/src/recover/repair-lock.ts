@@ -5,8 +5,8 @@
 // agent. Its holder checks the other voters only after it has got the lock.
 import { type Millis, messageOf } from '@reknit/base';
 import { type Clock, sleep, type Timer } from '@reknit/runtime';
-import { Lease, repeatRounds } from '../lease.js';
-import type { CallOptions, StoreClient } from '../store-client.js';
+import type { CallOptions, StoreClient } from '../model/store-client.js';
+import { Lease, repeatRounds } from '../state/lease.js';
 
 /** A dead agent's lock blocks the others for this long. */
 const LOCK_TTL_MS: Millis = 10_000;

@@ -2,9 +2,10 @@
 //
 // The journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
 // `mode passive` that is to hold again after it.
-import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../journal/entries.js';
-import type { Journal } from '../journal/journal.js';
-import type { Policy } from './actions.js';
+
+import type { Policy } from '../model/actions.js';
+import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../state/journal/entries.js';
+import type { Journal } from '../state/journal/journal.js';
 import type { ModeMark } from './modes.js';
 
 export interface Restraint {

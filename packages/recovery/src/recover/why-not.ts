@@ -5,13 +5,13 @@
 // beyond this host and to subjects that still serve. The exception is an instance that must not run twice: its place needs a quorum.
 
 import type { Millis } from '@reknit/base';
-import { classOf, waitsFor } from '../faults/catalogue.js';
-import type { FaultName } from '../faults/fault-names.js';
-import { computes } from '../faults/shared/silence.js';
-import { DISK_IS_FULL, JOB_ADVICE } from '../incidents/advice.js';
-import { alarmedAt, type Incident } from '../incidents/incident.js';
-import { EVERYTHING, type Halt } from '../journal/entries.js';
-import type { Action, DataLoss } from './actions.js';
+import { classOf, waitsFor } from '../diagnose/faults/catalogue.js';
+import { computes } from '../diagnose/faults/shared/silence.js';
+import type { Action, DataLoss } from '../model/actions.js';
+import { DISK_IS_FULL, JOB_ADVICE } from '../model/advice.js';
+import type { FaultName } from '../model/fault-names.js';
+import { alarmedAt, type Incident } from '../model/incident.js';
+import { EVERYTHING, type Halt } from '../state/journal/entries.js';
 import { type BackOffOptions, isSpent, type RestartBudget } from './back-off.js';
 import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, paceBrakes, spentBudget } from './brakes.js';
 import { type CauseView, hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyLeftRunning } from './cause-rules.js';

@@ -1,11 +1,11 @@
 // The single checks of a verification. Each goes to the cluster through the client path, never to the code that did the
 // repair. The answer 'wait' means that the check should be repeated, and 'wrong' that repeating it will not help.
 import type { Millis } from '@reknit/base';
-import { describeSignal, isBadSignal } from '../detect/signal.js';
-import type { Driver } from '../driver.js';
-import { type Boot, sameBoot } from '../incidents/incident.js';
-import type { Keyspace, MemberStatus, StateHash, StoreClient } from '../store-client.js';
-import type { Answer } from './check.js';
+import type { Answer } from '../model/check.js';
+import type { Driver } from '../model/driver.js';
+import { type Boot, sameBoot } from '../model/incident.js';
+import { describeSignal, isBadSignal } from '../model/signal.js';
+import type { Keyspace, MemberStatus, StateHash, StoreClient } from '../model/store-client.js';
 
 const KEYSPACES: readonly Keyspace[] = ['_system', 'default'];
 

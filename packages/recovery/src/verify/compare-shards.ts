@@ -1,8 +1,8 @@
 // Checks whether the replicas of each shard hold the same state. A shard is `equal` only if it has all its replicas.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import type { PlacedShard, ShardClient, ShardedStore, ShardHolder } from '../shards/layout.js';
-import { StoreError } from '../store-client.js';
+import { StoreError } from '../model/store-client.js';
+import type { PlacedShard, ShardClient, ShardedStore, ShardHolder } from '../state/shard-layout.js';
 import { compareUntilSettled, type ReplicaComparison, type ReplicaHash } from './compare.js';
 
 export interface ShardComparisonRequest {

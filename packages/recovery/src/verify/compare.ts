@@ -5,7 +5,7 @@
 // is compared too, and the request is repeated until all have the same.
 import { assert, type Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import type { Keyspace, StateHash, StoreClient } from '../store-client.js';
+import type { Keyspace, StateHash, StoreClient } from '../model/store-client.js';
 
 export interface ReplicaHash {
   readonly endpoint: string;

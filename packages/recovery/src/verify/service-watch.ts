@@ -6,7 +6,7 @@
 // itself, long before the dead member is back: that difference is MTTM against MTTR.
 import type { Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { StoreClient } from '../store-client.js';
+import type { StoreClient } from '../model/store-client.js';
 
 /** The resolution of MTTM while an election may still be under way. */
 const FAST_EVERY_MS: Millis = 20;

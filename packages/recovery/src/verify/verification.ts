@@ -5,9 +5,9 @@
 // It does not watch for the subject's exit. The caller cancels it then, because the kernel's notice comes sooner.
 import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import { checksOf } from '../faults/catalogue.js';
-import type { Verdict } from '../faults/fault-names.js';
-import type { Answer, Check } from './check.js';
+import { checksOf } from '../diagnose/faults/catalogue.js';
+import type { Answer, Check } from '../model/check.js';
+import type { Verdict } from '../model/fault-names.js';
 import {
   type CheckContext,
   checkCanary,

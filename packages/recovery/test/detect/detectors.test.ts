@@ -1,6 +1,5 @@
 import type { Runtime } from '@reknit/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { ProbeSignal } from '../../src/detect/signal.js';
 import {
   Detectors,
   type DetectSpec,
@@ -10,6 +9,7 @@ import {
   type ProbeAnswer,
   type Signal,
 } from '../../src/index.js';
+import type { ProbeSignal } from '../../src/model/signal.js';
 import { ManualClock } from '../support/manual-clock.js';
 
 const GOOD: ProbeAnswer = { outcome: 'good', detail: '200 OK' };

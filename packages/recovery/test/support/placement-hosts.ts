@@ -2,12 +2,12 @@
 // declares at any moment.
 
 import type { Runtime } from '@reknit/runtime';
-import { ControllerElection } from '../../src/controller/election.js';
+import { ControllerElection } from '../../src/fleet/controller/election.js';
+import { Dispatcher } from '../../src/fleet/placement/dispatcher.js';
+import { HostPlacement } from '../../src/fleet/placement/host-placement.js';
+import { decodePlace, type Movable, placeKey } from '../../src/fleet/placement/place.js';
 import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
-import { Dispatcher } from '../../src/placement/dispatcher.js';
-import { HostPlacement } from '../../src/placement/host-placement.js';
-import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
-import type { DataLoss } from '../../src/recover/actions.js';
+import type { DataLoss } from '../../src/model/actions.js';
 import { agentStore } from './agent-store.js';
 import { type Agent, World } from './world.js';
 

@@ -3,10 +3,10 @@
 // An approval is bound to what the plan rests on. It names the incident and the plan that were seen, and the subject is diagnosed once
 // more. If the facts have changed, the approval is refused with what has changed, and asked for anew.
 import type { Diagnosis } from '../../diagnose/diagnose.js';
+import { formatSeconds } from '../../model/format.js';
 import { fingerprintOf, whatChanged } from '../../recover/fingerprint.js';
 import { describePlan } from '../../recover/plan.js';
 import { approveCommand } from '../../recover/why-not.js';
-import { formatSeconds } from '../format.js';
 import { type Answering, type Approval, type Pending, patientOf, processOf, type Response } from './contract.js';
 import { IRREVERSIBLE } from './gate.js';
 import * as record from './incident-record.js';

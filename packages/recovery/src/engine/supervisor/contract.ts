@@ -3,18 +3,18 @@
 
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Examination, ExaminationRequest } from '../../causes/root-cause.js';
-import type { Facts, Silence } from '../../detect/facts.js';
-import type { Signal } from '../../detect/signal.js';
+import type { SkippedJob } from '../../deploy/jobs/job-runs.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
-import type { FenceOutcome, HookOutcome, ProcessEnd, Seen, StopOutcome } from '../../driver.js';
-import type { Boot, Incident, IncidentOpening, Mender, StepRun } from '../../incidents/incident.js';
-import type { SkippedJob } from '../../jobs/job-runs.js';
-import type { PlannedStopMark, SubjectEntry, SubjectMemory } from '../../journal/entries.js';
-import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../recover/actions.js';
+import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../model/actions.js';
+import type { Answer, Check } from '../../model/check.js';
+import type { FenceOutcome, HookOutcome, ProcessEnd, Seen, StopOutcome } from '../../model/driver.js';
+import type { Facts, Silence } from '../../model/facts.js';
+import type { Boot, Incident, IncidentOpening, Mender, StepRun } from '../../model/incident.js';
+import type { Examination, ExaminationRequest } from '../../model/root-cause.js';
+import type { Signal } from '../../model/signal.js';
 import type { StepMove } from '../../recover/ladder.js';
 import type { Asker, HostView, ReasonKind } from '../../recover/why-not.js';
-import type { Answer, Check } from '../../verify/check.js';
+import type { PlannedStopMark, SubjectEntry, SubjectMemory } from '../../state/journal/entries.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
 import type { Role } from '../role.js';
 import type { EngineSettings } from '../settings.js';

@@ -1,7 +1,7 @@
 // Handles the outcome of a step that the driver carries out.
 import { type Millis, unreachable } from '@reknit/base';
-import type { StepRun } from '../../incidents/incident.js';
-import type { ActOutcome } from '../../recover/actions.js';
+import type { ActOutcome } from '../../model/actions.js';
+import type { StepRun } from '../../model/incident.js';
 import { reasonOf } from '../../recover/why-not.js';
 import type { Answered } from './contract.js';
 import * as record from './incident-record.js';

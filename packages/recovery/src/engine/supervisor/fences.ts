@@ -1,8 +1,8 @@
 // The incident of an instance that was killed although it was well, because another host might have started it. It has no diagnosis
 // and no plan, and spends no budget. It is resolved once the instance is verified here again, and expires if it moves.
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { ExitStatus } from '../../detect/facts.js';
-import { fenceEvidence } from '../../incidents/incident.js';
+import type { ExitStatus } from '../../model/facts.js';
+import { fenceEvidence } from '../../model/incident.js';
 import { patientOf } from './contract.js';
 import * as record from './incident-record.js';
 import { noteGone } from './starts.js';

@@ -1,7 +1,7 @@
 // Asks `whyNot` before a step of a ladder, and sets in motion what would end a reason: it finds out what the step would cost, asks
 // for the approval, takes the repair lock, or pages.
 import type { Millis } from '@reknit/base';
-import type { Action, Foresight } from '../../recover/actions.js';
+import type { Action, Foresight } from '../../model/actions.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
 import { describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import { type WantedStep, WITHHELD_TURN } from './contract.js';

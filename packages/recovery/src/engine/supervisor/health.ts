@@ -2,12 +2,12 @@
 // subject is well again or what is wrong with it is known.
 
 import type { Millis } from '@reknit/base';
-import type { Facts, Silence } from '../../detect/facts.js';
-import { describeSickness, onsetOf } from '../../detect/symptoms.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
-import { classOf, ladderOf } from '../../faults/catalogue.js';
-import { isAnotherGroupFull } from '../../faults/shared/full-groups.js';
+import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
+import { isAnotherGroupFull } from '../../diagnose/faults/shared/full-groups.js';
+import { describeSickness, onsetOf } from '../../diagnose/symptoms.js';
+import type { Facts, Silence } from '../../model/facts.js';
 import { isOutside, isPlainProgram } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';
 import type { Judgement, Living } from './contract.js';

@@ -2,11 +2,13 @@
 
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Examination } from '../../causes/root-cause.js';
-import type { ExitStatus } from '../../detect/facts.js';
 import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
-import { describeRootCause, JOB_ADVICE, JOB_NOT_RETRIED } from '../../incidents/advice.js';
+import type { Action, Foresight } from '../../model/actions.js';
+import { describeRootCause, JOB_ADVICE, JOB_NOT_RETRIED } from '../../model/advice.js';
+import type { Answer, Check } from '../../model/check.js';
+import type { ExitStatus } from '../../model/facts.js';
+import { describeMoments, formatSeconds } from '../../model/format.js';
 import {
   type Amendment,
   amend,
@@ -25,13 +27,11 @@ import {
   type StepOutcome,
   type StepRun,
   SUPERSEDED,
-} from '../../incidents/incident.js';
-import { incidentId } from '../../incidents/incident-id.js';
-import type { Action, Foresight } from '../../recover/actions.js';
+} from '../../model/incident.js';
+import { incidentId } from '../../model/incident-id.js';
+import type { Examination } from '../../model/root-cause.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
 import { describePlan } from '../../recover/plan.js';
-import type { Answer, Check } from '../../verify/check.js';
-import { describeMoments, formatSeconds } from '../format.js';
 import type { Opening, Patient } from './contract.js';
 import { runHook } from './hooks.js';
 import type { Step } from './step.js';

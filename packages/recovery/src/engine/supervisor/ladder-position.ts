@@ -1,22 +1,22 @@
 // These pure functions choose an incident's ladder and find its position on it. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
 
-import { describeExit } from '../../detect/facts.js';
-import { isBadSignal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
-import { classOf, ladderOf } from '../../faults/catalogue.js';
-import { justChanged } from '../../faults/correlated.js';
-import type { Verdict } from '../../faults/fault-names.js';
-import { exitOnFullDisk } from '../../faults/shared/current-signals.js';
-import { repeatedExitCount } from '../../faults/shared/repeated-exits.js';
-import { DISK_IS_FULL } from '../../incidents/advice.js';
-import type { Incident, Plan } from '../../incidents/incident.js';
-import { type Action, isLeftOutByDefault, type Ladder } from '../../recover/actions.js';
+import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
+import { justChanged } from '../../diagnose/faults/correlated.js';
+import { exitOnFullDisk } from '../../diagnose/faults/shared/current-signals.js';
+import { repeatedExitCount } from '../../diagnose/faults/shared/repeated-exits.js';
+import { type Action, isLeftOutByDefault, type Ladder } from '../../model/actions.js';
+import { DISK_IS_FULL } from '../../model/advice.js';
+import { describeExit } from '../../model/facts.js';
+import type { Verdict } from '../../model/fault-names.js';
+import { withLastWords } from '../../model/format.js';
+import type { Incident, Plan } from '../../model/incident.js';
+import { isBadSignal } from '../../model/signal.js';
 import { allowsTrials, isPlainProgram, mayCureItself } from '../../recover/cause-rules.js';
 import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
 import { planFor } from '../../recover/plan.js';
 import { reasonOf } from '../../recover/why-not.js';
-import { withLastWords } from '../format.js';
 import type { Step } from './step.js';
 
 /** The engine does these itself. For the rest it asks the driver. */

@@ -1,12 +1,12 @@
 // Handles the events of a subject's process: an agent finds it, it exits, it is diagnosed, and the next one is ready. The
 // first repair of a dead child is a reflex, which needs only the kernel's word and the local journal.
 import type { ProcessIdentity } from '@reknit/runtime';
-import { describeExit } from '../../detect/facts.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
-import type { ProcessEnd } from '../../driver.js';
-import { ladderOf } from '../../faults/catalogue.js';
-import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '../../incidents/incident.js';
-import { withFinished } from '../../jobs/run-record.js';
+import { ladderOf } from '../../diagnose/faults/catalogue.js';
+import type { ProcessEnd } from '../../model/driver.js';
+import { describeExit } from '../../model/facts.js';
+import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '../../model/incident.js';
+import { withFinished } from '../../model/run-record.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
 import { reasonOf } from '../../recover/why-not.js';
 import { type Down, type Found, type Opening, patientOf, type Starting } from './contract.js';

@@ -1,7 +1,8 @@
 // An operator's restart, reload, repair or replace. It is recorded and verified like the engine's own repairs, and refused where it
 // would cost the majority, where the declared `check` fails, where it could not be started again, or where the engine is at work already.
-import type { HookOutcome } from '../../driver.js';
-import type { Action } from '../../recover/actions.js';
+
+import type { Action } from '../../model/actions.js';
+import type { HookOutcome } from '../../model/driver.js';
 import { FULL_BUDGET } from '../../recover/back-off.js';
 import { planFor } from '../../recover/plan.js';
 import { describeReasons, type Intent, reasonOf, reasonsBut, whyNot } from '../../recover/why-not.js';

@@ -2,7 +2,7 @@
 //
 // An instance that has to leave is ended although it is well, and no pause, mode or brake holds that back. Another host
 // runs it, or soon may.
-import { type Incident, isFinal } from '../../incidents/incident.js';
+import { type Incident, isFinal } from '../../model/incident.js';
 import { underWay } from '../../recover/ladder.js';
 import type { State } from './contract.js';
 import { recordFence } from './fences.js';

@@ -4,17 +4,17 @@
 // After a page, starts go on at most a minute apart. Only damaged data, a declared limit and a rejected plan wait for a human.
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { ExitStatus } from '../../detect/facts.js';
-import type { HookOutcome } from '../../driver.js';
-import type { Verdict } from '../../faults/fault-names.js';
-import { type Boot, type Mender, sameProcess } from '../../incidents/incident.js';
-import type { Halt } from '../../journal/entries.js';
-import type { Action } from '../../recover/actions.js';
+import type { Action } from '../../model/actions.js';
+import type { HookOutcome } from '../../model/driver.js';
+import type { ExitStatus } from '../../model/facts.js';
+import type { Verdict } from '../../model/fault-names.js';
+import { formatSeconds, withLastWords } from '../../model/format.js';
+import { type Boot, type Mender, sameProcess } from '../../model/incident.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
 import { isOutside } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';
 import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
-import { formatSeconds, withLastWords } from '../format.js';
+import type { Halt } from '../../state/journal/entries.js';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
 import * as record from './incident-record.js';

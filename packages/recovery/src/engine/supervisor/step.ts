@@ -1,10 +1,10 @@
 // One step of a supervisor while it is being decided: what the decisions read, and the effects that they have had so far. A journal
 // entry counts in `memory` at once, so later decisions of the same step see it.
 import { assert, type Millis } from '@reknit/base';
-import { type Incident, isClosed, isFence, isFinal } from '../../incidents/incident.js';
-import { type SubjectEntry, type SubjectMemory, withEntry } from '../../journal/entries.js';
-import type { Foresight, Hook, Policy } from '../../recover/actions.js';
+import type { Foresight, Hook, Policy } from '../../model/actions.js';
+import { type Incident, isClosed, isFence, isFinal } from '../../model/incident.js';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../../recover/why-not.js';
+import { type SubjectEntry, type SubjectMemory, withEntry } from '../../state/journal/entries.js';
 import type { Command, Effect, Response, State, SubjectView, WantedStep } from './contract.js';
 
 /**

@@ -1,10 +1,10 @@
 // Ends a living process: for a step of a repair, or on purpose. Nothing goes on before the kernel confirms the end, so two processes
 // of one subject never overlap, however late the old one would have woken up.
 import type { ProcessIdentity } from '@reknit/runtime';
-import { describeExit } from '../../detect/facts.js';
-import type { ProcessEnd } from '../../driver.js';
-import type { PlannedStopMark } from '../../journal/entries.js';
-import { formatSeconds } from '../format.js';
+import type { ProcessEnd } from '../../model/driver.js';
+import { describeExit } from '../../model/facts.js';
+import { formatSeconds } from '../../model/format.js';
+import type { PlannedStopMark } from '../../state/journal/entries.js';
 import { type Answered, patientOf, processOf } from './contract.js';
 import * as record from './incident-record.js';
 import { noteGone, stayDown } from './starts.js';

@@ -1,8 +1,8 @@
 // Repeats a restart that has not helped, because what the program needs may be there at a later start. A human is paged first, and
 // keeps the incident meanwhile. Each decision follows an examination, so it rests on fresh evidence that the process still fails.
 import type { Millis } from '@reknit/base';
-import { isAlive } from '../../faults/shared/process.js';
-import type { Incident } from '../../incidents/incident.js';
+import { isAlive } from '../../diagnose/faults/shared/process.js';
+import type { Incident } from '../../model/incident.js';
 import { AWAITS_NEXT_TRIAL, allowsTrials, hasTriedRestart, nextTrialAt } from '../../recover/cause-rules.js';
 import { type HostView, type Reason, reasonsBut, whyNot } from '../../recover/why-not.js';
 import { processOf } from './contract.js';

@@ -1,0 +1,329 @@
+// Plans a restore, and carries it out: into a side copy, or into staged data that the role machine then installs. The database serves
+// until those are complete, so a failure here costs nothing.
+import { formatAt, isoTime, type Millis, speaks } from '@reknit/base';
+import { sleep } from '@reknit/runtime';
+import type { Call } from '../../model/replication-driver.js';
+import { generationOf, historyOf, MAIN_HISTORY, newHistory } from '../replication/generation.js';
+import { isSuperseded, RESTORED_RECORD_FORMAT, type Undo } from '../replication/record.js';
+import { isForeign } from '../replication/replica.js';
+import { mayBePrimary } from '../replication/step.js';
+import type { BackupSource } from './driver.js';
+import { type ChosenHistory, datasetOf, Histories } from './histories.js';
+import { type BackupPorts, backupError, failureOf, heardOthers } from './ports.js';
+import { type Instances, previewRestore, requireRoomOnReplicas } from './preview.js';
+
+const LOOK_EVERY_MS: Millis = 100;
+/** A primary that is part of the emergency must not hold the restore up. */
+const FLUSH_SILENT_MS_MAX: Millis = 20_000;
+const RECORDED_WITHIN_MS: Millis = 30_000;
+const WRITES_WITHIN_MS: Millis = 30_000;
+/** The role machine gives a restore up sooner, if it can. */
+const STUCK_AFTER_MS: Millis = 600_000;
+
+export interface RestoreRequest {
+  readonly by: string;
+  readonly to?: number | undefined;
+  readonly into?: string | undefined;
+  /** A place that is only read. The default is the declared one. */
+  readonly from?: BackupSource | undefined;
+  readonly history?: string | undefined;
+  /** Without it a restore in place is only planned. */
+  readonly isApproved?: boolean | undefined;
+  /** The backup may be that of another database than the one that runs. */
+  readonly force?: boolean | undefined;
+  readonly allowUnusable?: boolean | undefined;
+  /** Gets what the next agent needs to report the outcome of a restore in place. That agent passes it as `staged`, and only waits. */
+  readonly onStaged?: (staged: Staged) => void;
+  readonly staged?: Staged;
+}
+
+interface Staged {
+  readonly dataset: string;
+  /** By the wall clock. */
+  readonly begunAt: number;
+  readonly result: DatabaseRestore;
+}
+
+export interface DatabaseRestore {
+  readonly outcome: 'planned' | 'copied' | 'restored';
+  readonly place: string;
+  /** The history that is read. An agent of 0.3.0 names none. */
+  readonly history?: string | undefined;
+  /** The history that the database writes to from now on, if that is a new one. */
+  readonly newHistory?: string | undefined;
+  /** Whether the database declares a backup. */
+  readonly hasBackup?: boolean | undefined;
+  readonly time: number;
+  /** The value of `to` that repeats exactly this plan. It is absent for the end of a log. */
+  readonly to?: number | undefined;
+  /** The value of `to` that undoes a restore in place. It is absent unless the newest writes were stored. */
+  readonly undoTo?: number | undefined;
+  /** The value of `history` that goes with `undoTo`, if one is needed. */
+  readonly undoHistory?: string | undefined;
+  readonly isOtherDatabase: boolean;
+  readonly loss: string;
+  /** What else a restore in place does. */
+  readonly notes?: readonly string[] | undefined;
+  readonly warnings: readonly string[];
+  readonly tookMs: Millis;
+  readonly startCommand?: string | undefined;
+}
+
+interface Context extends Instances {
+  /** The running database has stored a backup of its own. */
+  readonly isBackedUp: boolean;
+  readonly call: Call;
+  flush(call: Call): Promise<unknown>;
+}
+
+export async function restoreDatabase(request: RestoreRequest, context: Context): Promise<DatabaseRestore> {
+  const { ports, calls, call } = context;
+  const { into, from, allowUnusable } = request;
+  if (request.staged !== undefined) return await completeRestore(request.staged, context);
+  const begunAt = ports.clock.now();
+  const tookMs = (): Millis => Math.round(ports.clock.now() - begunAt);
+  const histories = new Histories(ports, calls, from);
+  if (into === undefined) await requireReplaceable(ports, 'self');
+  call.onProgress(`reading ${(from ?? ports.driver()?.settings)?.to}`);
+  const source = await histories.choose(request.history);
+  const plan = await planRestore(request, { histories, source }, context);
+  if (into === undefined) await requireReplaceable(ports, source.owner);
+  if (into === undefined && request.isApproved !== true) return plan;
+  if (into === undefined && plan.isOtherDatabase && request.force !== true)
+    throw backupError('other-cluster', `${whyNotOwn(request, source)} add  --force  to lose ${plan.loss}`);
+  call.onProgress(`restoring ${isoTime(plan.time)} from ${plan.place}`);
+  if (into === undefined) return { ...(await restoreInPlace(request, { plan, source }, context)), tookMs: tookMs() };
+  const {
+    time,
+    startCommand,
+    warnings = [],
+  } = await source.reader.restore({ to: plan.to, allowUnusable, target: { into } }, call);
+  return {
+    ...plan,
+    outcome: 'copied',
+    loss: 'nothing',
+    time,
+    startCommand,
+    warnings: [...plan.warnings, ...warnings],
+    tookMs: tookMs(),
+  };
+}
+
+const sharedWarning = (place: string): string =>
+  `a copy of this database has also written to ${place}, so the newest data there may be the copy's`;
+
+function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: ChosenHistory): string {
+  if (owner === 'shared') return `${sharedWarning(place)}: find a moment before that with  --to  and  --into , and then`;
+  return (from ?? history) === undefined
+    ? `${place} holds the backup of another database than the one that runs: correct  backup.to , or`
+    : `the history ${name} in ${place} is not the one that this database writes to:`;
+}
+
+/** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
+async function restoreInPlace(
+  { by, allowUnusable, onStaged }: RestoreRequest,
+  { plan, source }: { readonly plan: DatabaseRestore; readonly source: ChosenHistory },
+  context: Context,
+): Promise<DatabaseRestore> {
+  const { ports, call } = context;
+  const begunAt = ports.clock.wall();
+  const begun = source.owner === 'self' ? undefined : newHistory(ports.clock.wall(), ports.newId());
+  const target = { generation: nextGeneration(ports), history: begun ?? source.name };
+  const {
+    time,
+    dataset,
+    roomBytes,
+    warnings: ofData = [],
+  } = await source.reader.restore({ to: plan.to, allowUnusable, target }, call);
+  if (roomBytes !== undefined) await requireRoomOnReplicas(context, roomBytes);
+  const canUndo = source.owner === 'self' || (source.owner === 'other' && context.isBackedUp);
+  const { warnings, undo } = canUndo ? await prepareUndo(source, context) : { ...plan, undo: undefined };
+  await requireReplaceable(ports, source.owner);
+  const result: DatabaseRestore = {
+    ...plan,
+    outcome: 'restored',
+    time,
+    warnings: [...ofData, ...warnings],
+    newHistory: plan.hasBackup ? begun : undefined,
+    undoTo: undo?.to,
+    undoHistory: undo?.history,
+  };
+  onStaged?.({ dataset, begunAt, result });
+  ports.role.requestRestore({ on: ports.name, dataset, time, by, undo });
+  return await completeRestore({ dataset, begunAt, result }, context);
+}
+
+async function completeRestore({ dataset, begunAt, result }: Staged, context: Context): Promise<DatabaseRestore> {
+  const { role, clock } = context.ports;
+  await awaitInstalled(dataset, context).finally(() => role.requestRestore(undefined));
+  const unstored = result.hasBackup ? await storeNewestWrites(context, 'the restored data') : [];
+  return { ...result, warnings: [...result.warnings, ...unstored], tookMs: Math.round(clock.wall() - begunAt) };
+}
+
+/** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
+async function prepareUndo(
+  { owner, reader }: ChosenHistory,
+  context: Context,
+): Promise<{ readonly warnings: readonly string[]; readonly undo?: Undo }> {
+  const { ports } = context;
+  const before = Math.floor(ports.clock.wall());
+  const warnings = await storeNewestWrites(context);
+  if (warnings.length > 0) return { warnings };
+  const to = reader.isContinuous ? before : Math.ceil(ports.clock.wall());
+  return { warnings, undo: { to, history: owner === 'self' ? undefined : historyOf(datasetOf(ports)) } };
+}
+
+async function planRestore(
+  { to, into }: RestoreRequest,
+  { histories, source }: { readonly histories: Histories; readonly source: ChosenHistory },
+  context: Context,
+): Promise<DatabaseRestore> {
+  const { ports } = context;
+  const { place, name, owner, reader, survey } = source;
+  const running = datasetOf(ports);
+  const isOtherDatabase = running !== undefined && owner !== 'self';
+  // Just after a restore, the newest snapshot may still be one of the data that it has replaced.
+  const lags = reader.isContinuous || (survey.generation ?? Number.POSITIVE_INFINITY) < generationOf(running ?? '');
+  const isRecent = lags && owner === 'self' && (to === undefined || to >= (survey.ranges.at(-1)?.to ?? 0));
+  const unstored = isRecent ? await storeNewestWrites(context) : [];
+  const latest = isRecent ? await histories.read(name) : source;
+  const time = Math.floor(momentOf(latest, to, ports.component));
+  const ownLoss =
+    running === undefined ? `nothing, because ${ports.component} has no data` : `every write after ${isoTime(time)}`;
+  return {
+    outcome: 'planned',
+    place,
+    history: name,
+    hasBackup: ports.driver() !== undefined,
+    time,
+    to: reader.isContinuous ? to : time,
+    isOtherDatabase,
+    loss: isOtherDatabase ? `ALL DATA that ${ports.component} has now` : ownLoss,
+    notes: into === undefined ? await previewRestore(context, latest.survey, time) : undefined,
+    warnings: owner === 'shared' ? [sharedWarning(place)] : unstored,
+    tookMs: 0,
+  };
+}
+
+/** Without a log, a moment stands for the last snapshot before it. */
+function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to: number | undefined, component: string): number {
+  const [first, last] = [ranges[0], ranges.at(-1)];
+  const elsewhere =
+    name === MAIN_HISTORY ? '' : `, or take another  --history  from  reknit backup list --component ${component}`;
+  if (first === undefined || last === undefined)
+    throw backupError(
+      'empty',
+      `${place} holds no backup: check that it is mounted, and that it is the right destination${elsewhere}`,
+    );
+  if (to === undefined) return last.to;
+  const [before, after] = [ranges.findLast(({ from }) => from <= to), ranges.find(({ from }) => from > to)];
+  if (before === undefined)
+    throw backupError(
+      'out-of-range',
+      `the backup begins after ${isoTime(to)}: choose ${isoTime(first.from)} or a later moment${elsewhere}`,
+    );
+  if (!reader.isContinuous) return before.to;
+  if (ranges.some((each) => each.from <= to && to <= each.to)) return to;
+  if (after === undefined)
+    throw backupError(
+      'out-of-range',
+      `the backup ends before ${isoTime(to)}: choose ${isoTime(last.to)} or earlier, or leave out  --to  to get all that is stored`,
+    );
+  throw backupError(
+    'out-of-range',
+    `${isoTime(to)} lies in a gap of the backup: choose a moment up to ${isoTime(before.to)}, or from ${isoTime(after.from)}`,
+  );
+}
+
+/** Returns a warning if that fails. */
+function storeNewestWrites({ calls, flush, call }: Context, what: string = 'the newest writes'): Promise<readonly string[]> {
+  const flushInTime = (each: Call): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      each.signal.addEventListener('abort', () => reject(new Error('the primary has not stored them in time')));
+      flush(each).then(resolve, reject);
+    });
+  call.onProgress(`storing ${what}`);
+  return calls.run(FLUSH_SILENT_MS_MAX, flushInTime, call.onProgress).then(
+    () => [],
+    (error: unknown) => [`the backup may lack ${what}: ${failureOf(error).message}`],
+  );
+}
+
+function nextGeneration({ role: { record }, clock }: BackupPorts): number {
+  const used = [record?.dataset, record?.restoring?.dataset, ...(record?.superseded ?? [])];
+  return Math.max(Math.floor(clock.wall()), ...used.map((dataset = '') => generationOf(dataset) + 1));
+}
+
+async function requireReplaceable(ports: BackupPorts, owner: ChosenHistory['owner']): Promise<void> {
+  const level = await ports.level().catch(() => undefined);
+  const why = level === undefined ? 'the store does not answer: bring it back first' : whyNotReplaceable(ports, level, owner);
+  if (why !== undefined) throw new Error(`${ports.component} can only be restored with  --into  now, because ${why}`);
+}
+
+function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHistory['owner']): string | undefined {
+  const { record } = ports.role;
+  const { subject, observation, restraint, whyNotPromoted, kept, problem = 'try again' } = ports.role.report();
+  if (formatAt('reknit/roles/', level) < RESTORED_RECORD_FORMAT || (owner !== 'self' && !speaks(level, 'backup-histories')))
+    return 'the fleet still uses the formats of an older version: run  reknit upgrade finish';
+  if (record?.dataset === undefined && !awaitsAdoption(ports))
+    return `the store has no record of its primary yet${whyNotPromoted === undefined ? '' : ` (${whyNotPromoted})`}`;
+  if (restraint?.kind === 'off') return restraint.text;
+  if (heardOthers(ports).some(({ name }) => name === record?.restoring?.on))
+    return `${record?.restoring?.on} is already restoring it`;
+  if (!mayBePrimary(ports.replication(), ports.name)) return `${subject} is listed in replication.neverPromote: use another host`;
+  if (ports.isParked()) return `an operator has stopped ${subject}: run  reknit start ${subject}`;
+  if (kept !== undefined) return `${subject} cannot take the restored data, because ${problem}`;
+  if (observation === undefined) return `${subject} cannot be observed: ${problem}`;
+  if (observation.role === 'unmanaged')
+    return `a server that Reknit did not start uses the data or the port of ${subject}: stop it`;
+  const isOwn = [record?.dataset, record?.restoring?.dataset].some((each) => !isForeign(observation, each));
+  return isOwn || isSuperseded(record, observation) ? undefined : `${subject} holds the data of another database: move them away`;
+}
+
+/** With `adopt` a database never starts empty by itself, so after the loss of all hosts it has no record. */
+function awaitsAdoption(ports: BackupPorts): boolean {
+  const { adopt, peers } = ports.replication();
+  const reports = [ports.role.report(), ...heardOthers(ports)];
+  const isEmpty = (peer: string): boolean =>
+    reports.some(({ name, observation }) => name === peer && (observation?.data === 'absent' || observation?.data === 'empty'));
+  return adopt !== undefined && peers.every(({ name }) => isEmpty(name));
+}
+
+/** Resolves once a primary has verified a write on the restored data. */
+async function awaitInstalled(dataset: string, { ports, call }: Context): Promise<void> {
+  const { clock, role } = ports;
+  let [told, toldAt] = ['', clock.now()];
+  for (; !call.signal.aborted; await sleep(clock, LOOK_EVERY_MS)) {
+    const [own, { record }] = [role.report(), role];
+    if ([own, ...heardOthers(ports)].some(({ term, observation }) => term?.isVerified && observation?.dataset === dataset))
+      return;
+    if (record?.superseded?.includes(dataset))
+      throw new Error(`the restore was abandoned, and the old data stay in use (${told})`);
+    const { text, limitMs } = stageOf(ports, dataset);
+    if (text !== told) {
+      [told, toldAt] = [text, clock.now()];
+      call.onProgress(text);
+    }
+    if (clock.now() - toldAt > WRITES_WITHIN_MS && refusesWrites(ports, dataset))
+      throw new Error(`the restored data are in use, but take no write (${told})`);
+    if (clock.now() - toldAt > limitMs) break;
+  }
+  throw new Error(`the restore is not complete, and may still be running (${told})`);
+}
+
+function stageOf({ role }: BackupPorts, dataset: string): { readonly text: string; readonly limitMs: Millis } {
+  const [{ subject, activity, problem, whyNotPromoted }, { record }] = [role.report(), role];
+  const stage = record?.dataset === dataset ? 'verifying a write' : 'stopping the primary';
+  if ([record?.dataset, record?.restoring?.dataset].includes(dataset))
+    return { text: `${subject}: ${activity ?? problem ?? whyNotPromoted ?? stage}`, limitMs: STUCK_AFTER_MS };
+  const isFounding = record !== undefined && record.dataset === undefined;
+  return { text: 'recording the restore in the store', limitMs: isFounding ? STUCK_AFTER_MS : RECORDED_WITHIN_MS };
+}
+
+/** For example at `maxmemory`. A strict primary only waits for the copy of its first replica. */
+function refusesWrites(ports: BackupPorts, dataset: string): boolean {
+  const { term, observation, problem } = ports.role.report();
+  return (
+    term?.serves === true && observation?.dataset === dataset && problem !== undefined && ports.replication().mode !== 'strict'
+  );
+}

@@ -1,0 +1,315 @@
+// Opens an election once the primary is fenced, and takes the role when this instance is the one to promote.
+//
+// There are two proofs of fencing. The primary's own agent knows that its process is gone. Another agent knows that the leased key is
+// gone and that its own last promise has run out: the primary's deadline has then passed, and its term can never serve again.
+
+import type { Millis } from '@reknit/base';
+import type { Observation } from '../../model/replication-driver.js';
+import { sameAsk } from '../../state/promises.js';
+import type { Failover, RoleRestraint } from './contract.js';
+import { type Ballot, rankCandidates, type Verdict } from './eligibility.js';
+import { describeExtent, isAhead, reaches } from './extent.js';
+import { keptReport } from './kept-copy.js';
+import { positionAgeMsMax } from './lease.js';
+import { withPromotion } from './promotions.js';
+import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers, superseding } from './record.js';
+import { NEVER } from './state.js';
+import { mayBePrimary, type Step } from './step.js';
+import { spentBudget } from './switchover.js';
+import { highestWatermark } from './watermark.js';
+
+/** The others' final positions arrive within this time. */
+const GATHER_MS: Millis = 500;
+/** Each better candidate gets this time to take the role. */
+const TURN_MS: Millis = 3000;
+/** A chosen successor that still reports gets this time, because its host may be busy. */
+const SUCCESSOR_MS: Millis = 10_000;
+/** A primary that did not fail by itself gets at least this time to return. */
+const RETURN_MS: Millis = 10_000;
+/** An instance that is about to return makes an approval needless. */
+export const ASK_OPERATOR_AFTER_MS: Millis = 5000;
+/** A copy that has restarted may have lost writes, so it waits this long for the others to load theirs. */
+const LOADING_MS_MAX: Millis = 30_000;
+/** An agent has heard the others this long after its start, if they run. */
+const FIRST_REPORTS_MS: Millis = 2500;
+/** Reports come every second. */
+const SILENT_MS: Millis = 1500;
+const FAILED_TERM_PAUSE_MS_MAX: Millis = 60_000;
+
+export function promise(step: Step): void {
+  const { self, record } = step;
+  // A primary without the store would never learn of the restore.
+  if (record?.restoring !== undefined) return;
+  for (const { report } of step.view.reports) {
+    const ask = report.term?.ask;
+    if (ask === undefined || sameAsk(ask, self.promised)) continue;
+    const epoch = Number.parseInt(ask.term, 10);
+    if (epoch < self.memory.epoch || (record?.epoch === epoch && record.phase === 'electing')) continue;
+    self.promised = ask;
+    self.promisedAt = step.now;
+  }
+}
+
+/** Notes how far the recorded primary has come. A restart of it may hide that later. */
+export function hearPrimary(step: Step, { primary: name, incarnation, epoch, dataset }: RoleRecord): void {
+  const { report, ageMs = 0 } = step.heardFrom(name) ?? {};
+  const { position, forkedFrom, extent, role } = report?.observation ?? {};
+  if (
+    report === undefined ||
+    position === undefined ||
+    incarnation === undefined ||
+    report.observation?.incarnation !== incarnation
+  )
+    return;
+  const { heard } = step.self;
+  const at = step.now - ageMs - report.observedAgoMs;
+  const isBehind =
+    heard?.incarnation === incarnation && heard.position.history === position.history && heard.position.offset > position.offset;
+  const watermark = role === 'primary' ? undefined : highestWatermark(step, dataset);
+  const hasGoneBack = watermark?.epoch === epoch && extent !== undefined && !reaches(extent, watermark.position);
+  if (!isBehind && !hasGoneBack) step.self.heard = { name, incarnation, position, forkedFrom, at };
+}
+
+function heardBy(step: Step, record: RoleRecord, fencedAt: Millis): Reference | undefined {
+  const { heard } = step.self;
+  if (
+    heard?.name !== record.primary ||
+    heard.incarnation !== record.incarnation ||
+    fencedAt - heard.at > positionAgeMsMax(record)
+  )
+    return undefined;
+  return { position: heard.position, forkedFrom: heard.forkedFrom };
+}
+
+/** The record names this instance, and no process of it takes writes. */
+export function release(step: Step, record: RoleRecord, revision: number): void {
+  const { ended, lookedAt } = step.self;
+  const isOwn = ended?.epoch === record.epoch;
+  // A server that somebody else has started is found by a look.
+  if (!isOwn && lookedAt === NEVER) return;
+  const election: Election = isOwn
+    ? { ...ended.resignation, afterMs: Math.round(step.now - ended.at) }
+    : { cause: 'restart', text: `${step.label(step.name)} was found stopped`, afterMs: 0, awaitsPrimary: true };
+  step.write({ ...record, phase: 'electing', election }, revision, 'drop');
+}
+
+export function expire(step: Step, record: RoleRecord, revision: number): void {
+  const { self, now } = step;
+  const promisedForMs = Math.max(record.leaseMs, self.promised?.forMs ?? 0);
+  if (self.known?.isLeased !== false || now - self.promisedAt < promisedForMs || !record.instances.includes(step.name)) return;
+  const text = `the lease of ${step.label(record.primary)} has expired`;
+  const election: Election = { cause: 'expiry', text, afterMs: record.leaseMs, last: heardBy(step, record, now) };
+  step.write({ ...record, phase: 'electing', election }, revision, 'expired');
+}
+
+export function ballotOf(step: Step, own: Observation, dataset: string | undefined): Ballot {
+  const { record, view } = step;
+  const { peers, maxLagBytes, adopt, neverPromote } = view.settings;
+  const names = peers.map(({ name }) => name);
+  const watermark = highestWatermark(step, dataset);
+  return {
+    record,
+    dataset,
+    maxLagBytes,
+    adopt,
+    neverPromote,
+    unable: view.reports.flatMap(({ report, ageMs }) => (report.cannotTakeOver === true || ageMs > SILENT_MS ? report.name : [])),
+    watermark: record === undefined || watermark?.epoch === record.epoch ? watermark : undefined,
+    seen: new Map(names.map((name) => [name, name === step.name ? own : step.freshObservation(name)])),
+    kept: names.filter((name) => (name === step.name ? keptReport(step) : step.freshReport(name)?.kept) !== undefined),
+  };
+}
+
+/** Returns an instance whose position is worth waiting for. */
+export function loadingPeer(step: Step): string | undefined {
+  const { self, now } = step;
+  if (now - Math.max(self.known?.since ?? now, self.processChangedAt) >= LOADING_MS_MAX) return undefined;
+  return step.others.find(({ name }) =>
+    step.heardFrom(name) === undefined ? now - self.startedAt < FIRST_REPORTS_MS : step.freshReport(name)?.isLoading === true,
+  )?.name;
+}
+
+/** Returns why this instance is not promoted now. */
+export function elect(step: Step, record: RoleRecord, current: Observation): string | undefined {
+  const { self, now } = step;
+  const since = self.known?.since ?? now;
+  const { election = UNKNOWN_ELECTION } = record;
+  const [recorded, heard] = [election.last, heardBy(step, record, since)];
+  const isHeardLater =
+    recorded === undefined ||
+    (heard !== undefined && election.isFinal !== true && heard.position.offset > recorded.position.offset);
+  const ranking = rankCandidates({ reference: isHeardLater ? heard : recorded, ...ballotOf(step, current, record.dataset) });
+  const own = ranking.find(({ name }) => name === step.name)!;
+  if (own.fitness === 'unfit') return `it ${own.why}`;
+  const isInPlace = own.name === record.primary && own.fitness !== 'risky';
+  if (isInPlace && leavesToRunningCopy(own, ranking)) return 'it has restarted, and a running replica has as much';
+  const restraint = isInPlace ? undefined : (restraintOn(step, record, election) ?? rejectionOf(step, record));
+  if (restraint !== undefined && restraint.kind !== 'passive') return restraint.text;
+  const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint?.text;
+  const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
+  const awaited = awaitedPeer(step, own, ranking[0]!);
+  if (awaited !== undefined) return `it waits for ${step.label(awaited)} to load its data`;
+  const waitMs = delayOf(step, record, ranking, own);
+  if (objection === undefined && now - since >= waitMs) return take(step, own, current, failover);
+  if (objection === undefined) return 'it waits for a better candidate';
+  // The last primary is never restrained, so the turn of a restrained candidate does not hold it back.
+  if (ranking[0] !== own || now - since < Math.max(waitMs, ASK_OPERATOR_AFTER_MS)) return objection;
+  return takeIfApproved(step, own, current, { ...failover, detail: objection });
+}
+
+/** A primary that has reloaded its files may have lost writes, so it must not get round a pause or an approval that holds a replica. */
+const leavesToRunningCopy = (own: Verdict, [best]: readonly Verdict[]): boolean =>
+  own.grounds === 'most-advanced' && best?.grounds === 'within-max-lag';
+
+/** A better candidate gets its whole turn once it has appeared, and once it has nobody to wait for. */
+function awaitedPeer(step: Step, own: Verdict, best: Verdict): string | undefined {
+  const { self, now } = step;
+  const isBest = own.fitness === 'lossless' || (own.fitness === 'declared' && own === best);
+  const isCertain = own.grounds === 'chosen' || own.extent === undefined || (isBest && self.hasJoined);
+  const awaited = isCertain ? undefined : loadingPeer(step);
+  if (awaited !== undefined || self.firstTurn?.name !== best.name) self.firstTurn = { name: best.name, since: now };
+  return awaited;
+}
+
+export const UNKNOWN_ELECTION: Election = { cause: 'restart', text: 'the store has lost the record of the primary', afterMs: 0 };
+
+function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], own: Verdict): Millis {
+  const { primary, election = UNKNOWN_ELECTION } = record;
+  const { failedTerms, known, ended } = step.self;
+  const since = known?.since ?? step.now;
+  const turnMs = timeOfBetterCopies(step, ranking, own);
+  const pauseMs =
+    failedTerms === 0
+      ? 0
+      : Math.max(0, (ended?.at ?? since) - since) + Math.min(FAILED_TERM_PAUSE_MS_MAX, 500 * 2 ** failedTerms);
+  const isHandingOver = election.to !== undefined || (election.cause === 'stop' && step.current?.canResume !== true);
+  const yieldMs = timeOfSuccessor(step, election, ranking);
+  if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver ? TURN_MS : 0);
+  const last = step.freshObservation(primary);
+  const hasNoticed = step.freshReport(primary)?.revision === known?.revision;
+  const isJudged = last?.role === 'replica' || last?.isDamaged === true || last?.fault !== undefined;
+  const mayReturn = election.awaitsPrimary === true && !(hasNoticed && isJudged);
+  const returnMs = mayReturn ? Math.max(step.view.settings.restartForMs, election.cause === 'restart' ? RETURN_MS : 0) : 0;
+  const isKnown = ({ name }: { readonly name: string }): boolean =>
+    name === primary ||
+    (step.freshReport(name)?.revision === known?.revision && step.freshObservation(name)?.upstream === undefined);
+  const gatherMs = own.fitness === 'lossless' || step.others.every(isKnown) ? 0 : GATHER_MS;
+  return Math.max(pauseMs, returnMs + turnMs, gatherMs, yieldMs);
+}
+
+function timeOfBetterCopies(step: Step, ranking: readonly Verdict[], own: Verdict): Millis {
+  const { hasJoined, firstTurn, known } = step.self;
+  const turnsMs = ranking.indexOf(own) * TURN_MS;
+  // What others have beyond a synchronous replica that never stopped was not acknowledged.
+  if (own.fitness === 'lossless' && hasJoined) return turnsMs;
+  if (turnsMs > 0) return turnsMs + Math.max(0, (firstTurn?.since ?? 0) - (known?.since ?? 0));
+  // A copy that is ahead is no candidate until it has detached.
+  const isDetaching = ({ name, extent }: Verdict): boolean =>
+    isAhead(extent, own.extent) && step.freshObservation(name)?.upstream !== undefined && mayBePrimary(step.view.settings, name);
+  return ranking.some(isDetaching) ? TURN_MS : 0;
+}
+
+/** The chosen successor ranks last until it has detached, and must not lose its turn by that. */
+function timeOfSuccessor(step: Step, { to }: Election, ranking: readonly Verdict[]): Millis {
+  if (to === undefined || to === step.name) return 0;
+  const isOnItsWay = ranking[0]?.name === to || step.freshReport(to)?.observation?.upstream !== undefined;
+  return isOnItsWay ? SUCCESSOR_MS : TURN_MS;
+}
+
+/** The restraints of the last primary's host count too. Nobody can lift them on a lost host, so an approval overrides them there. */
+function restraintOn(step: Step, record: RoleRecord, { cause }: Election): RoleRestraint | undefined {
+  const { restraint, wall, settings } = step.view;
+  if (cause === 'switchover') return restraint?.kind === 'off' ? restraint : undefined;
+  // An operator has ordered or approved a stop, so what follows from it needs no further approval.
+  const binds = (each: RoleRestraint | undefined): each is RoleRestraint =>
+    each !== undefined && (cause !== 'stop' || each.kind !== 'passive');
+  if (binds(restraint)) return restraint;
+  const { report, ageMs = 0 } = step.heardFrom(record.primary) ?? {};
+  const theirs = report?.restraint;
+  if (binds(theirs) && (theirs.leftMs ?? Number.POSITIVE_INFINITY) > ageMs)
+    return {
+      kind: step.freshReport(record.primary) === undefined ? 'passive' : theirs.kind,
+      text: `for ${step.label(record.primary)}, ${theirs.text}`,
+    };
+  const count = recentFailovers(record, wall).length;
+  return cause !== 'stop' && count >= settings.failoversMax ? { kind: 'passive', text: spentBudget(count) } : undefined;
+}
+
+/** A rejection binds all candidates until the election is over, whatever becomes of the mode or the budget that made them ask. */
+function rejectionOf({ view }: Step, { epoch }: RoleRecord): RoleRestraint | undefined {
+  const isRejected = [view, ...view.reports.map(({ report }) => report)].some(({ rejectedEpoch }) => rejectedEpoch === epoch + 1);
+  return isRejected ? { kind: 'passive', text: 'a plan for this failover was rejected' } : undefined;
+}
+
+export function planOf(
+  step: Step,
+  opening: Pick<Failover, 'epoch' | 'election' | 'isInPlace' | 'onset'>,
+  own: Verdict,
+  ranking: readonly Verdict[],
+): Failover {
+  const evidence = ranking.map(
+    ({ name, why, extent }) =>
+      `${step.label(name)} ${why}${own.fitness === 'risky' && extent ? ` (at ${describeExtent(extent)})` : ''}`,
+  );
+  const grounds = [opening.epoch, step.name, step.current?.incarnation, own.offset, own.loss].join('/');
+  return { ...opening, stage: 'promoting', evidence, loss: own.loss, grounds, detail: `it ${own.why}` };
+}
+
+export function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): string | undefined {
+  step.self.failover = { ...failover, stage: 'awaiting-approval' };
+  if (step.view.approvedGrounds === failover.grounds) return take(step, own, current, failover);
+  return `its promotion needs an approval, because ${failover.detail}`;
+}
+
+/** One transaction raises the epoch, takes the lease and empties the synchronous set. */
+export function take(
+  step: Step,
+  { founds, fitness, grounds, waivedBytes = 0, shown = [] }: Pick<Verdict, 'grounds'> & Partial<Verdict>,
+  current: Observation,
+  failover: Failover | undefined,
+): undefined {
+  const { dataset, incarnation, position, role, extent } = current;
+  const { self, view, record } = step;
+  const { peers, mode, leaseMs } = view.settings;
+  const cause = failover?.election.cause;
+  const isCounted = failover?.isInPlace === false && cause !== 'switchover' && cause !== 'stop';
+  const epoch = self.memory.epoch + 1;
+  const { watermark, seen } = ballotOf(step, current, dataset);
+  const promoting = {
+    epoch,
+    grounds,
+    extent,
+    waivedBytes,
+    shown,
+    unseen: [...seen].flatMap(([name, each]) => (each?.position === undefined ? name : [])),
+    hasRestarted: !self.hasJoined,
+    continues: role === 'stopped',
+    lastHistory: watermark?.position.history,
+  };
+  const next: Omit<RoleRecord, 'version'> = {
+    format: ROLE_RECORD_FORMAT,
+    epoch,
+    phase: 'promoting',
+    primary: step.name,
+    ...(founds === true ? {} : { dataset, incarnation }),
+    instances: peers.map(({ name }) => name),
+    synchronous: [],
+    mode,
+    leaseMs,
+    failovers: [...recentFailovers(record, view.wall), ...(isCounted ? [view.wall] : [])],
+    superseded: superseding(record, record?.restoring && record.dataset),
+    undo: (record?.restoring ?? record)?.undo,
+    promotions: withPromotion(record === undefined ? [] : record.promotions, promoting),
+  };
+  if (!step.mayWrite) return;
+  self.taking =
+    founds === true
+      ? { failover, process: undefined, resumes: false }
+      : {
+          failover,
+          process: view.process,
+          resumes: role === 'stopped',
+          electedAt: fitness === 'lossless' ? position : undefined,
+        };
+  step.write(next, self.known?.revision ?? 0, 'take');
+}

@@ -1,0 +1,276 @@
+// Judges what the promotion of each instance would lose. The record says which copies should have every write. Disks go back and
+// lose their tails, so that counts only as far as the watermark and the positions of the other copies agree.
+import type { Extent, Observation, Position } from '../../model/replication-driver.js';
+import { describeExtent, isAhead, isWithin, reaches } from './extent.js';
+import { type Grounds, isAccountedFor } from './promotions.js';
+import { isSuperseded, lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
+import { formatBytes, mayBePrimary } from './step.js';
+
+/** `declared` loses no more than the mode allows. `risky` needs an approval, and `unfit` cannot be promoted at all. */
+export type Fitness = 'lossless' | 'declared' | 'risky' | 'unfit';
+
+export interface Verdict {
+  readonly name: string;
+  readonly fitness: Fitness;
+  readonly grounds: Grounds;
+  /** It follows the instance's name. */
+  readonly why: string;
+  readonly loss: string;
+  readonly offset: number;
+  readonly extent?: Extent | undefined;
+  /** How much the last primary may have beyond this copy. Without it, nothing. */
+  readonly waivedBytes?: number;
+  /** The ends of the other copies whose loss `loss` names. */
+  readonly shown?: readonly Position[];
+  /** It has none of the component's data, and would begin a new dataset. */
+  readonly founds?: true;
+}
+
+export interface Ballot {
+  /** It is absent if the store has lost it. */
+  readonly record: RoleRecord | undefined;
+  readonly dataset: string | undefined;
+  /** The last known position of the primary, if that is recent enough to bound the loss. */
+  readonly reference?: Reference | undefined;
+  /** That of the last primary. */
+  readonly watermark: Watermark | undefined;
+  readonly maxLagBytes: number;
+  readonly adopt?: string | undefined;
+  readonly neverPromote?: readonly string[] | undefined;
+  /** The fresh observation of each declared instance, in the order of the declaration. */
+  readonly seen: ReadonlyMap<string, Observation | undefined>;
+  /** The instances that wait for a person: with a kept copy, or without their volume. */
+  readonly kept: readonly string[];
+  /** Those that would let their turn pass. */
+  readonly unable: readonly string[];
+}
+
+const ORDER: readonly Fitness[] = ['lossless', 'declared', 'risky', 'unfit'];
+const ANY_TAIL: number = Number.POSITIVE_INFINITY;
+
+/** Returns a verdict for each instance, the best candidate first. */
+export function rankCandidates(ballot: Ballot): readonly Verdict[] {
+  const { primary, election } = ballot.record ?? {};
+  const resumes = ballot.seen.get(primary ?? '')?.canResume === true;
+  const isLeaving = election?.cause === 'switchover' || election?.cause === 'fault' || (election?.cause === 'stop' && !resumes);
+  const alone = [...ballot.seen].map(([name, observation]): Verdict => {
+    const extent = holds(observation, ballot.dataset) ? observation?.extent : undefined;
+    return { name, extent, offset: (extent ?? observation)?.position?.offset ?? -1, ...judge(ballot, name, observation) };
+  });
+  const candidates = alone.filter(({ fitness }) => fitness !== 'unfit');
+  const preferenceOf = (name: string): number => (name === election?.to ? 0 : name !== primary ? 2 : isLeaving ? 3 : 1);
+  const keysOf = ({ name, fitness, grounds, extent, offset }: Verdict): readonly number[] => {
+    const preference = preferenceOf(name);
+    const isForked = extent !== undefined && candidates.some((other) => isForkedFrom(extent, other.extent));
+    return [
+      ORDER.indexOf(fitness),
+      fitness === 'lossless' ? preference : 0,
+      Number(offset < 0),
+      Number(ballot.kept.includes(name)),
+      candidates.filter((other) => isAhead(other.extent, extent)).length,
+      // Of two forks, the one in which the last primary wrote comes first, and otherwise the one that was written last.
+      isForked ? (lagToWatermark(ballot, extent) ?? Number.MAX_SAFE_INTEGER) : 0,
+      isForked ? -(extent.writtenAt ?? 0) : 0,
+      // A copy that has just loaded its files does not displace an equal one, whose plan a person may be reading.
+      Number(grounds === 'most-advanced'),
+      name === primary && !isLeaving && extent !== undefined && !isForked ? 0 : 1,
+      -(extent?.atMost ?? offset),
+      Number(ballot.seen.get(name)?.replayBlockedBy !== undefined),
+      Number(name !== ballot.adopt),
+      preference,
+    ];
+  };
+  return alone
+    .map((own) => (own.fitness === 'unfit' ? own : compared(ballot, own, alone)))
+    .map((verdict) => ({ verdict, keys: keysOf(verdict) }))
+    .sort((left, right) => left.keys.map((key, at) => key - right.keys[at]!).find((difference) => difference !== 0) ?? 0)
+    .map(({ verdict }) => verdict);
+}
+
+const isForkedFrom = (own: Extent, other: Extent | undefined): boolean =>
+  other !== undefined && !reaches(own, other.position) && !reaches(other, own.position);
+
+/** A copy that is ahead of another one loses no more than that. A declared loss never covers what another candidate has. */
+function compared(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdict {
+  const { name, extent, offset } = own;
+  const isBlocked = ballot.seen.get(name)?.replayBlockedBy !== undefined;
+  const [surpassed] = ORDER.slice(0, ORDER.indexOf(own.fitness)).flatMap((fitness) =>
+    all.filter(
+      (other) =>
+        other.fitness === fitness &&
+        other.grounds !== 'chosen' &&
+        isAhead(extent, other.extent) &&
+        !(isBlocked && fitness === 'lossless'),
+    ),
+  );
+  const verdict = surpassed ? { ...surpassed, name, extent, offset, why: `is ahead of the copy that ${surpassed.why}` } : own;
+  const isOutrun = all.some(
+    (other) => other.fitness !== 'unfit' && !ballot.unable.includes(other.name) && isAhead(other.extent, extent),
+  );
+  if (verdict.fitness === 'declared' && isOutrun) return { ...verdict, waivedBytes: 0 };
+  if (verdict.fitness !== 'risky' || extent === undefined) return verdict;
+  const richer = all.filter(
+    (other) => other.extent && !reaches(extent, other.extent.position) && !ballot.kept.includes(other.name),
+  );
+  const named = richer.map((other) => `, including what only ${other.name} has (at ${describeExtent(other.extent)})`);
+  return { ...verdict, loss: verdict.loss + named.join(''), shown: richer.map((other) => other.extent!.position) };
+}
+
+type Judgement = Omit<Verdict, 'name' | 'offset' | 'extent'>;
+
+export const NO_LOSS = 'no acknowledged write';
+const UNKNOWN_LOSS = 'an unknown amount of acknowledged writes';
+
+const unfit = (why: string): Judgement => ({ fitness: 'unfit', grounds: 'approved', why, loss: '' });
+const risky = (why: string, loss: string): Judgement => ({
+  fitness: 'risky',
+  grounds: 'approved',
+  why,
+  loss,
+  waivedBytes: ANY_TAIL,
+});
+const lossless = (grounds: Grounds, why: string, waivedBytes: number): Judgement => ({
+  fitness: 'lossless',
+  grounds,
+  why,
+  loss: NO_LOSS,
+  waivedBytes,
+});
+
+const holds = (observation: Observation | undefined, dataset: string | undefined): boolean =>
+  observation?.data === 'present' && dataset !== undefined && observation.dataset === dataset;
+
+export const isLastPrimary = (record: RoleRecord, name: string, { incarnation }: Observation): boolean =>
+  name === record.primary && (record.incarnation ?? incarnation) === incarnation;
+
+function judge(ballot: Ballot, name: string, observation: Observation | undefined): Judgement {
+  const { record } = ballot;
+  if (observation === undefined) return unfit('does not report');
+  if (observation.role === 'unmanaged') return unfit('is run by something other than Reknit');
+  if (isSuperseded(record, observation)) return unfit('has data that a restore has replaced');
+  if (!mayBePrimary(ballot, name) && name !== record?.primary) return unfit('is listed in replication.neverPromote');
+  if (observation.isDisplaced === true && observation.position === undefined) return unfit('has not loaded its data directory');
+  return (holds(observation, ballot.dataset) ? judgeWithData : judgeWithoutData)(ballot, name, observation);
+}
+
+function judgeWithData(ballot: Ballot, name: string, observation: Observation): Judgement {
+  const { record } = ballot;
+  const resumes = observation.canResume === true && (record === undefined || isLastPrimary(record, name, observation));
+  if (observation.role !== (resumes ? 'stopped' : 'replica'))
+    return unfit(`is ${observation.role === 'primary' ? 'not fenced' : observation.role}`);
+  if (observation.upstream !== undefined) return unfit('has not left the last primary yet');
+  if (record === undefined)
+    return risky('has data, but the store has lost the record of the primary', 'whatever only another copy has');
+  if (record.election?.isChosen === true && record.election.to === name)
+    return { ...lossless('chosen', 'has the copy that an operator chose', ANY_TAIL), loss: 'what only the last primary has' };
+  if (isLastPrimary(record, name, observation)) return judgeLastPrimary(ballot, record, observation);
+  if (observation.fault !== undefined) return unfit(`cannot take writes: ${observation.fault}`);
+  const judgement = judgeReplica(ballot, record, name, observation);
+  return (judgement.fitness === 'risky' && judgeAgainstAll(ballot, record, name, observation)) || judgement;
+}
+
+function judgeWithoutData({ record, dataset, seen, adopt, kept }: Ballot, name: string, { data }: Observation): Judgement {
+  if (data !== 'present' && kept.includes(name)) return unfit('lacks its volume');
+  const grounds = data === 'present' ? 'adopted' : 'founded';
+  if (dataset === undefined && name === record?.primary)
+    return { ...lossless(grounds, 'was creating the first copy', 0), founds: true };
+  const why = data === 'present' ? 'has the data of another database' : data === 'broken' ? 'has damaged data' : 'has no data';
+  const adopted = adopt !== undefined && seen.get(adopt)?.data === 'present' ? adopt : undefined;
+  const hasHolder = [...seen.values()].some((each) => holds(each, dataset));
+  if (hasHolder || data === 'broken' || (adopted === undefined ? data === 'present' : name !== adopted)) return unfit(why);
+  const instead = adopted === undefined ? 'it starts empty' : 'the data of replication.adopt replace them';
+  return { ...risky(why, `ALL DATA of the database, which no instance that reports has; ${instead}`), grounds, founds: true };
+}
+
+/** It lacks something that the last primary had at its promotion, or has acknowledged since. */
+const lacksAcknowledged = ({ record, watermark }: Ballot, extent: Extent | undefined): boolean =>
+  extent !== undefined && [record?.promotions?.at(-1)?.fork, watermark?.position].some((each) => each && !reaches(extent, each));
+
+/** Returns undefined if the watermark is unknown, or the copy is on another line. */
+function lagToWatermark({ record, watermark }: Ballot, extent: Extent): number | undefined {
+  const { fork } = record?.promotions?.at(-1) ?? {};
+  const last = watermark?.position;
+  if (last === undefined) return undefined;
+  if (reaches(extent, last)) return 0;
+  // A Redis that never had a replica does not count its writes, so its offset stays at the fork.
+  const ends = fork !== undefined && last.offset > fork.offset + 1 ? [last, fork] : [last];
+  return isWithin(extent.position, ends) ? last.offset - extent.position.offset : undefined;
+}
+
+/** Lists the copies whose writes count: a kept one has waited for a person since an earlier election. */
+const copiesIn = ({ seen, dataset, kept }: Ballot): readonly Observation[] =>
+  [...seen].flatMap(([name, each]) => (each && holds(each, dataset) && !kept.includes(name) ? [each] : []));
+
+/** Only flushed writes are replicated, so a primary that is behind a replica has lost some. */
+function judgeLastPrimary(ballot: Ballot, record: RoleRecord, { extent }: Observation): Judgement {
+  const isOutrun = copiesIn(ballot).some(
+    ({ extent: other }) => isAhead(other, extent) && !isAccountedFor(other!, extent!, record.promotions ?? []),
+  );
+  return lacksAcknowledged(ballot, extent) || isOutrun
+    ? risky('is the last primary, but its disk has lost writes', UNKNOWN_LOSS)
+    : lossless('last-primary', 'is the last primary, with all its data', 0);
+}
+
+function judgeReplica(ballot: Ballot, record: RoleRecord, name: string, observation: Observation): Judgement {
+  const { election, synchronous } = record;
+  const { extent, position } = observation;
+  const isComplete = !lacksAcknowledged(ballot, extent);
+  if (ballot.kept.includes(name)) return risky('has a copy that was kept apart', 'every write since it was detached');
+  if (synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation))
+    return isComplete
+      ? lossless('synchronous', 'is the synchronous replica', ANY_TAIL)
+      : risky('is the synchronous replica, but its disk has lost writes', UNKNOWN_LOSS);
+  if (isComplete && election?.isFinal === true && election.last !== undefined && lagBehind(election.last, position) === 0)
+    return lossless('final', 'has the final position of the last primary', ANY_TAIL);
+  return judgeByLag(ballot, record, observation);
+}
+
+function judgeByLag(
+  { reference, maxLagBytes, watermark }: Ballot,
+  { mode, election }: RoleRecord,
+  { extent, position }: Observation,
+): Judgement {
+  const heardLag = reference && lagBehind(reference, position);
+  if (heardLag === undefined) return risky('is behind the last primary by an unknown amount', UNKNOWN_LOSS);
+  const lag = Math.max(heardLag, extent && watermark ? watermark.position.offset - extent.position.offset : 0);
+  const why = `is ${formatBytes(lag)} behind the last known position of the primary`;
+  const loss = `${formatBytes(lag)} of changes, and what the primary acknowledged after its last report`;
+  if (mode !== 'async') return risky(`is not the synchronous replica, and ${why}`, loss);
+  if (election?.cause === 'switchover') return risky(`${why}, and a switchover must lose nothing`, loss);
+  return lag <= maxLagBytes
+    ? { fitness: 'declared', grounds: 'within-max-lag', why, loss, waivedBytes: ANY_TAIL }
+    : risky(`${why}, which is more than maxLag`, loss);
+}
+
+/** Once every instance has told what it holds, no better copy can turn up except on a volume that is away. */
+function judgeAgainstAll(ballot: Ballot, record: RoleRecord, name: string, own: Observation): Judgement | undefined {
+  const { seen, dataset, maxLagBytes } = ballot;
+  const { extent } = own;
+  const hasTold = (each: Observation | undefined): boolean =>
+    each !== undefined &&
+    (!holds(each, dataset) ||
+      each.isDamaged === true ||
+      each.canResume === true ||
+      (each.role === 'replica' && each.upstream === undefined));
+  if (record.mode !== 'async' || ballot.kept.includes(name) || ![...seen.values()].every(hasTold)) return undefined;
+  const copies = copiesIn(ballot);
+  const best = { fitness: 'declared', grounds: 'most-advanced', loss: 'the writes that had reached no disk' } as const;
+  // Files that an older version left have no position.
+  if (extent === undefined)
+    return name === record.primary &&
+      own.isRestored === true &&
+      copies.every((each) => (each.extent ?? each.position) === undefined)
+      ? { ...best, why: 'is the last primary, and all instances have restarted' }
+      : undefined;
+  const rivals = [...seen].flatMap(([other, each]) =>
+    each && copies.includes(each) && each.isDamaged !== true && mayBePrimary(ballot, other) ? (each.extent ?? []) : [],
+  );
+  if (!rivals.every((other) => isAccountedFor(other, extent, record.promotions ?? []))) return undefined;
+  const why = 'has the most advanced of all copies';
+  const lag = lagToWatermark(ballot, extent);
+  if (lag !== undefined && lag <= maxLagBytes) return { ...best, why, waivedBytes: maxLagBytes };
+  // A crash loses what the primary's persistence allows, however much that is. An orderly stop saves everything.
+  const last = seen.get(record.primary);
+  const hasCrashed = last?.isRestored === true && last.extent !== undefined && record.election?.cause !== 'stop';
+  return hasCrashed || (ballot.watermark === undefined && !lacksAcknowledged(ballot, extent)) ? { ...best, why } : undefined;
+}

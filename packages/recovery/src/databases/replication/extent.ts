@@ -1,0 +1,36 @@
+// Compares what copies hold. They are ordered only by ancestry: a higher offset or a later history alone proves nothing.
+import { isoTime } from '@reknit/base';
+import type { Extent, Position } from '../../model/replication-driver.js';
+
+/** A copy that has missed more promotions than this cannot be compared, and is kept for a person. */
+export const ANCESTORS_MAX = 64;
+
+/** Returns the furthest that it may reach in each of its histories, oldest first. */
+export const endsOf = ({ ancestors, position, atMost = position.offset }: Extent): readonly Position[] => [
+  ...ancestors,
+  { history: position.history, offset: atMost },
+];
+
+export const isWithin = (position: Position, ends: readonly Position[]): boolean =>
+  ends.some(({ history, offset }) => history === position.history && offset >= position.offset);
+
+/** It is false only if the copy certainly lacks something up to this position. */
+export const reaches = (extent: Extent, position: Position): boolean => isWithin(position, endsOf(extent));
+
+/** The first has all that the second has, and certainly more. */
+export const isAhead = (first: Extent | undefined, second: Extent | undefined): boolean =>
+  first !== undefined && second !== undefined && reaches(first, second.position) && !reaches(second, first.position);
+
+/** Returns the last position that both have. */
+export function forkBetween(first: Extent, second: Extent): Position | undefined {
+  const theirs = new Map(endsOf(second).map(({ history, offset }) => [history, offset]));
+  const common = endsOf(first).findLast(({ history }) => theirs.has(history));
+  return common && { history: common.history, offset: Math.min(common.offset, theirs.get(common.history)!) };
+}
+
+export function describeExtent(extent: Pick<Extent, 'position' | 'writtenAt'> | undefined): string {
+  if (extent === undefined) return 'an unknown position';
+  const { position, writtenAt } = extent;
+  const time = writtenAt === undefined ? '' : `, last written ${isoTime(writtenAt)}`;
+  return `offset ${position.offset} of history ${position.history.slice(0, 12)}${time}`;
+}

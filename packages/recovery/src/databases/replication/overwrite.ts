@@ -1,0 +1,119 @@
+// The one rule that guards every step which overwrites or removes a database's data. The commands for those steps need a
+// `Clearance`, and only this file makes one. It does not assume that the right copy was promoted.
+//
+//  1. A copy that holds nothing, or only what the source has, is cleared.
+//  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed.
+//  3. Any other copy is kept for a person.
+import type { Clearance, Extent, Observation, Position } from '../../model/replication-driver.js';
+import { forkBetween, reaches } from './extent.js';
+import { isAccountedFor, type Promotion, predatesList } from './promotions.js';
+import { isSuperseded, type RoleRecord, type Watermark } from './record.js';
+
+export interface OverwriteCase {
+  readonly name: string;
+  readonly copy: Observation;
+  readonly clearedIn: number;
+  readonly witnessed: number | undefined;
+  /** What takes its place: the data of this primary, restored data, or a first copy, which keeps data that are there. */
+  readonly source: Observation | 'restore' | 'founding';
+  readonly record: RoleRecord;
+  /** That of the last primary that the copy has followed, or its own. */
+  readonly watermark: Watermark | undefined;
+  /** The epoch in which a person was told of it. No later promotion waives its tail. */
+  readonly keptIn: number | undefined;
+  /** An operator has given it up. */
+  readonly isDiscarded: boolean;
+  readonly isVolumeMissing: boolean;
+}
+
+export interface Kept {
+  readonly kept: 'has-more' | 'unknown-position' | 'missing-volume' | 'foreign';
+  /** The last position that it shares with the source. */
+  readonly fork?: Position | undefined;
+}
+
+export function judgeOverwrite(overwrite: OverwriteCase): Clearance | Kept {
+  const { copy, source, record, keptIn, isDiscarded } = overwrite;
+  if (overwrite.isVolumeMissing) return { kept: 'missing-volume' };
+  if (copy.data !== 'present' || source === 'founding') return clear(overwrite);
+  if (copy.dataset === undefined || (copy.dataset !== record.dataset && !isSuperseded(record, copy))) return { kept: 'foreign' };
+  if (isDiscarded) return clear(overwrite, { needsClone: true });
+  // A restore states the loss of the primary's writes, and not of what only a kept copy has.
+  if (source === 'restore' || source.extent === undefined) return keptIn === undefined ? clear(overwrite) : { kept: 'has-more' };
+  const ofReadable = copy.extent && judgeTail(overwrite, copy.extent, source);
+  return ofReadable && ('kept' in ofReadable || copy.isDamaged !== true) ? ofReadable : judgeUnknown(overwrite, source.extent);
+}
+
+const clear = ({ copy, source, record }: OverwriteCase, more: Pick<Clearance, 'tailFrom' | 'needsClone'> = {}): Clearance =>
+  ({ epoch: record.epoch, copy, source: typeof source === 'string' ? undefined : source, ...more }) as Clearance;
+
+/** A clearance holds for one copy and one primary. A rewind that was interrupted leaves nothing to protect. */
+export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' | 'dataset' | 'incarnation'>): boolean =>
+  now.data !== 'present' ||
+  (copy.data === 'present' && copy.dataset === now.dataset && (now.incarnation ?? copy.incarnation) === copy.incarnation);
+
+function promotionsFor({ record, watermark, witnessed, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
+  const { promotions = [{ epoch: record.epoch, grounds: 'unrecorded' }] } = record;
+  // A later watermark tells nothing of what was acknowledged before. The agent may have got it on another volume.
+  const isWitnessed = (epoch: number): boolean => epoch === witnessed || (watermark !== undefined && watermark.epoch < epoch);
+  return promotions.filter(({ epoch, needsWitness }) => epoch <= keptIn && (needsWitness !== true || isWitnessed(epoch)));
+}
+
+function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): Clearance | Kept {
+  const { copy, watermark } = overwrite;
+  const theirs = source.extent!;
+  const promotions = promotionsFor(overwrite);
+  const split = splitOf(overwrite);
+  if (split !== undefined && split.history === own.position.history && split.offset < own.position.offset)
+    return { kept: 'has-more', fork: split };
+  // The primary that a chosen copy has replaced may have written other records at the same offsets.
+  const chosen = promotions.find(({ grounds, epoch }) => grounds === 'chosen' && epoch > (watermark?.epoch ?? epoch));
+  const needsClone = chosen?.fork?.history === own.position.history;
+  if (reaches(theirs, own.position) || isFedBy(copy, source)) return clear(overwrite, { needsClone });
+  const fork = forkBetween(own, theirs);
+  const isWaived = isAccountedFor(own, theirs, promotions) || predatesList(own, theirs, promotions);
+  return isWaived && hasAcknowledged(overwrite, theirs)
+    ? clear(overwrite, { tailFrom: fork, needsClone })
+    : { kept: 'has-more', fork };
+}
+
+/** The primary's report is older than what its replica has received. */
+const isFedBy = ({ position, isStreaming }: Observation, source: Observation): boolean =>
+  isStreaming === true && position?.history === source.position?.history;
+
+/**
+ * A primary that had lost writes and went on in the same history hides the fork. A copy that has never followed it, and is beyond
+ * the point where it went on, has those writes.
+ */
+function splitOf({ record: { promotions = [] }, watermark, name, clearedIn, copy }: OverwriteCase): Position | undefined {
+  const isSplit = ({ continues, fork, epoch, unseen = [] }: Promotion): boolean => {
+    if (continues !== true || fork === undefined || epoch <= Math.max(clearedIn, watermark?.epoch ?? 0)) return false;
+    // An operator may have gone back to this side since.
+    if (promotions.some((each) => each.grounds === 'chosen' && each.epoch > epoch && each.fork?.history === fork.history))
+      return false;
+    const isBeyond = (end: Position | undefined): boolean => end?.history === fork.history && end.offset > fork.offset;
+    return (
+      isBeyond(watermark?.position) || (unseen.includes(name) && copy.isStreaming !== true && isBeyond(copy.extent?.position))
+    );
+  };
+  return promotions.find(isSplit)?.fork;
+}
+
+/** The source has every write that this agent knows as acknowledged, or its loss was allowed. */
+function hasAcknowledged(overwrite: OverwriteCase, source: Extent): boolean {
+  const { watermark, copy } = overwrite;
+  const promotions = promotionsFor(overwrite);
+  if (watermark === undefined || promotions.some(({ grounds, epoch }) => grounds === 'unrecorded' && epoch > watermark.epoch))
+    return true;
+  const { position } = watermark;
+  const ancestors = copy.extent?.position.history === position.history ? copy.extent.ancestors : [];
+  return isAccountedFor({ position, ancestors }, source, promotions, 'acknowledged');
+}
+
+/** A damaged copy is rebuilt if the primary has what it was known to hold. Of a copy that was found at an adoption nothing is known. */
+function judgeUnknown(overwrite: OverwriteCase, source: Extent): Clearance | Kept {
+  const { watermark, keptIn, record } = overwrite;
+  const isStranger = watermark === undefined && record.promotions?.at(-1)?.grounds === 'adopted';
+  const isCovered = keptIn === undefined && !isStranger && splitOf(overwrite) === undefined && hasAcknowledged(overwrite, source);
+  return isCovered ? clear(overwrite) : { kept: 'unknown-position' };
+}

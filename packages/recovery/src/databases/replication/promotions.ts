@@ -1,0 +1,131 @@
+// The record's list of promotions. A log does not show what was acknowledged, so each promotion notes where it forked, on what
+// grounds, and what it may lose. The tail of a copy that returns later is judged by that list.
+import type { Extent, Position } from '../../model/replication-driver.js';
+import { endsOf, isWithin, reaches } from './extent.js';
+
+const PROMOTIONS_MAX = 32;
+const WHOLE_HISTORY: number = Number.MAX_SAFE_INTEGER;
+
+export type Grounds =
+  /** These three lose no acknowledged write. `final` had all that the last primary had when it ended its writes. */
+  | 'last-primary'
+  | 'synchronous'
+  | 'final'
+  /** These two lose what the mode allows: by the last primary's position, or by a comparison of all copies. */
+  | 'within-max-lag'
+  | 'most-advanced'
+  /** An operator has accepted the loss: of a plan, or by making a kept copy the primary. */
+  | 'approved'
+  | 'chosen'
+  /** These two begin a dataset. */
+  | 'founded'
+  | 'adopted'
+  /** It stands for the promotions that recorded no positions. */
+  | 'unrecorded';
+
+const LOSSLESS: readonly Grounds[] = ['last-primary', 'synchronous', 'final'];
+
+export interface Promotion {
+  readonly epoch: number;
+  readonly grounds: Grounds;
+  /** What the promoted copy held. */
+  readonly fork?: Position | undefined;
+  /** It started as a primary, and so began no new history. */
+  readonly continues?: boolean | undefined;
+  /** For such a start, the instances whose copies it was not compared with. */
+  readonly unseen?: readonly string[] | undefined;
+  /** Its grounds rest on a disk that had restarted, so a copy without an earlier watermark cannot trust them. */
+  readonly needsWitness?: boolean | undefined;
+  /** A copy that ends within one of these may give up what it has beyond the fork. */
+  readonly waives?: readonly Position[] | undefined;
+  /** The same for a history that begins here. The last primary began it, and failed before anybody heard its name. */
+  readonly waivesChildOf?: Position | undefined;
+}
+
+export interface Promoting {
+  readonly epoch: number;
+  readonly grounds: Grounds;
+  readonly extent: Extent | undefined;
+  readonly continues: boolean;
+  readonly hasRestarted: boolean;
+  readonly unseen: readonly string[];
+  /** The history in which the last primary wrote, if that is known. */
+  readonly lastHistory: string | undefined;
+  /** How much of the last primary's tail it may lose. */
+  readonly waivedBytes: number;
+  /** The ends of the other copies whose loss an operator was shown. */
+  readonly shown: readonly Position[];
+}
+
+/** @param earlier undefined if the record has no list, because an older version wrote it */
+export function withPromotion(earlier: readonly Promotion[] | undefined, promoting: Promoting): readonly Promotion[] {
+  const { epoch, grounds, extent, continues, unseen } = promoting;
+  if (grounds === 'founded' || grounds === 'adopted') return [{ epoch, grounds }];
+  if (extent === undefined) return [{ epoch, grounds: 'unrecorded' }];
+  const fork = extent.position;
+  // New writes follow in a history that is continued, and no earlier promotion has waived those.
+  const before = (earlier ?? [{ epoch: epoch - 1, grounds: 'unrecorded' }]).map((each) =>
+    continues ? { ...each, waives: each.waives?.filter(({ history }) => history !== fork.history) } : each,
+  );
+  const waiver = waiverOf(before, extent, promoting);
+  const waives = waiver.waives?.filter(({ history }) => !continues || history !== fork.history);
+  return [...before, { epoch, grounds, fork, ...(continues && { continues, unseen }), ...waiver, waives }].slice(-PROMOTIONS_MAX);
+}
+
+function waiverOf(
+  earlier: readonly Promotion[],
+  extent: Extent,
+  { grounds, hasRestarted, lastHistory, waivedBytes, shown }: Promoting,
+): Pick<Promotion, 'waives' | 'waivesChildOf' | 'needsWitness'> {
+  if (waivedBytes === 0) return {};
+  const last = earlier.at(-1);
+  const offset = Math.min(WHOLE_HISTORY, extent.position.offset + waivedBytes);
+  // A tail in a history that an earlier promotion has left is not the last primary's, and only that promotion judges it.
+  const isOpen = (history: string): boolean => {
+    const leaving = earlier.findLast(({ fork }) => fork?.history === history);
+    return leaving === undefined || leaving.continues === true;
+  };
+  const histories = [...new Set([extent.position.history, lastHistory ?? []].flat())].filter(isOpen);
+  const tails = histories.map((history) => ({ history, offset }));
+  if (LOSSLESS.includes(grounds))
+    return { waives: tails, ...(grounds === 'synchronous' && hasRestarted && { needsWitness: true }) };
+  const forks = earlier.flatMap(({ fork }) =>
+    fork === undefined || fork.offset > offset || reaches(extent, fork) ? [] : [fork],
+  );
+  const isUnheard = lastHistory === undefined && offset === WHOLE_HISTORY;
+  return { waives: [...tails, ...forks, ...shown], waivesChildOf: isUnheard ? last?.fork : undefined };
+}
+
+const waives = ({ waives: ends = [], waivesChildOf: parent }: Promotion, { position, ancestors }: Extent): boolean =>
+  isWithin(position, ends) ||
+  (parent !== undefined && ancestors.at(-1)?.history === parent.history && isWithin(parent, ancestors.slice(-1)));
+
+/**
+ * Whether all that a copy holds is in the source, or was waived on the way to it.
+ * @param as `acknowledged` writes are waived by no promotion that claimed to lose none
+ */
+export function isAccountedFor(
+  copy: Extent,
+  source: Extent,
+  promotions: readonly Promotion[],
+  as: 'acknowledged' | 'unknown' = 'unknown',
+): boolean {
+  // A waiver reaches back only to its fork, so it counts only if that is accounted for in turn.
+  const valid: Promotion[] = [];
+  for (const each of promotions.toReversed()) {
+    const { fork } = each;
+    if (fork && (reaches(source, fork) || valid.some((later) => isWithin(fork, later.waives ?? [])))) valid.push(each);
+  }
+  return (
+    reaches(source, copy.position) ||
+    valid.some((each) => waives(each, copy) && (as === 'unknown' || !LOSSLESS.includes(each.grounds)))
+  );
+}
+
+/** The copy left the source's line before positions were recorded, when every tail was given up. */
+export function predatesList(copy: Extent, source: Extent, promotions: readonly Promotion[]): boolean {
+  const [first, second] = promotions;
+  if (first?.grounds !== 'unrecorded') return false;
+  const { history } = second?.fork ?? source.position;
+  return endsOf(copy).every((end) => end.history !== history);
+}

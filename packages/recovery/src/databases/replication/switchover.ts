@@ -1,0 +1,127 @@
+// Hands the role over without loss: the primary ends its writes, the successor gets its final position, and then it is released.
+// An operator asks for that, or the primary does so itself when it cannot take writes.
+import type { Millis } from '@reknit/base';
+import type { Observation } from '../../model/replication-driver.js';
+import type { Outcome, Results, SwitchoverRequest } from './contract.js';
+import { inspectionOf } from './inspection.js';
+import { DISPLACED } from './own-copy.js';
+import { lagBehind, recentFailovers } from './record.js';
+import { NEVER, type Resignation, type Term } from './state.js';
+import { formatBytes, mayBePrimary, type Step } from './step.js';
+import { describeUnfit, successors } from './synchronous.js';
+import { dropTerm, endTerm } from './term.js';
+
+/** Writes wait for this long for a successor to catch up. */
+const CATCH_UP_MS: Millis = 4000;
+const SUCCESSOR_LAG_BYTES_MAX = 64_000_000;
+/** A disk that is full for a moment is no reason to change the primary. */
+const FAULT_LASTS_MS: Millis = 2000;
+/** Each attempt to hand over interrupts the clients. */
+const HAND_OVER_AGAIN_MS: Millis = 30_000;
+/** A request waits for this long for a new list of what does not replicate. Writes go on meanwhile. */
+const INSPECTION_MS: Millis = 1000;
+/** The synchronous replica is preferred unless it has more than this left to replay. */
+const PREFERRED_LAG_BYTES_MAX = 16_000_000;
+
+/** Returns true while a hand-over is under way. */
+export function handOver(step: Step, term: Term, current: Observation): boolean {
+  if (term.handOver === undefined) consider(step, term, current);
+  if (term.handOver === undefined) return false;
+  const { resignation, drained } = term.handOver;
+  step.hurry();
+  if (drained === undefined) step.call({ kind: 'drain' });
+  else if (current.role === 'replica' && current.upstream === undefined && current.staysReadOnly === true)
+    dropTerm(step, term, { ...resignation, last: { position: drained.position }, isFinal: true });
+  else if (step.now - drained.at > CATCH_UP_MS)
+    cancel(step, term, step.self.failure?.text ?? `${step.label(resignation.to ?? '')} did not catch up in time`);
+  else if (lagBehind(drained, step.freshObservation(resignation.to ?? '')?.position) === 0) step.call({ kind: 'detach' });
+  return true;
+}
+
+function consider(step: Step, term: Term, current: Observation): void {
+  const { self, view, now } = step;
+  const requests = [self.request, ...step.others.map(({ name }) => step.freshReport(name)?.request)];
+  const request = requests.find((each) => each?.epoch === term.record.epoch && !self.answered.has(each.id));
+  term.requestedAt = request && (term.requestedAt ?? now);
+  if (request !== undefined) return awaitsInspection(step, term) ? undefined : answer(step, term, current, request);
+  if (now - (term.faultSince ?? now) < FAULT_LASTS_MS || whyNoAutomaticFailover(step, term) !== undefined) return;
+  const successor = successorOf(step, term, current, undefined);
+  const text = `${step.label(view.self.name)} cannot take writes: ${current.fault ?? DISPLACED}`;
+  if ('to' in successor && step.freshReport(successor.to)?.restraint === undefined)
+    begin(step, term, { cause: 'fault', text, to: successor.to }, undefined);
+}
+
+const awaitsInspection = ({ self, now }: Step, { requestedAt = now }: Term): boolean =>
+  (self.inspected?.at ?? NEVER) < requestedAt && now - requestedAt < INSPECTION_MS;
+
+function answer(step: Step, term: Term, current: Observation, { id, to, by }: SwitchoverRequest): void {
+  const { restraint } = step.view;
+  const successor = restraint?.kind === 'off' ? { why: restraint.text } : successorOf(step, term, current, to);
+  step.self.answered.add(id);
+  if ('why' in successor) step.self.refusal = { id, text: successor.why };
+  else begin(step, term, { cause: 'switchover', text: `${by} asked for a switchover`, to: successor.to, by }, id);
+}
+
+function begin(step: Step, term: Term, resignation: Resignation, id: string | undefined): void {
+  term.handOver = { resignation, id };
+  step.self.failure = undefined;
+  step.tell(`hands over to ${step.label(resignation.to ?? '')}: ${resignation.text}`);
+  for (const text of inspectionOf(step)?.unreplicated ?? []) step.tell(`the next primary will not have ${text}`);
+}
+
+/** Returns why no other instance would be promoted without an operator. */
+export function whyNoAutomaticFailover({ view }: Step, { record }: Term): string | undefined {
+  const count = recentFailovers(record, view.wall).length;
+  return view.restraint?.text ?? (count >= view.settings.failoversMax ? spentBudget(count) : undefined);
+}
+
+export const spentBudget = (count: number): string => `replication.budget is spent, after ${count} failovers within ten minutes`;
+
+function successorOf(
+  step: Step,
+  term: Term,
+  current: Observation,
+  wanted: string | undefined,
+): { readonly to: string } | { readonly why: string } {
+  if (wanted === step.name) return { why: `${step.label(wanted)} is the primary already` };
+  if (wanted === undefined ? step.others.length > 0 && step.promotable.length === 0 : !mayBePrimary(step.view.settings, wanted))
+    return { why: `${wanted === undefined ? 'every replica' : step.label(wanted)} is listed in replication.neverPromote` };
+  if (term.hasLostStore || term.lease === undefined)
+    return { why: 'the store does not answer, so no other instance could be promoted' };
+  const all = successors(step, term, current).filter(
+    ({ name }) => (wanted ?? name) === name && step.freshReport(name)?.restraint?.kind !== 'off',
+  );
+  const ready = all.filter(({ isBlocked, replayLag }) => !isBlocked && replayLag <= PREFERRED_LAG_BYTES_MAX);
+  const best = ready.find(({ name }) => term.record.synchronous.some((copy) => copy.name === name)) ?? all[0];
+  if (best === undefined)
+    return {
+      why:
+        describeUnfit(step, current, wanted) ??
+        (wanted === undefined
+          ? 'no replica streams from the primary'
+          : `${step.label(wanted)} does not stream from the primary, or cannot be promoted`),
+    };
+  return best.replayLag > SUCCESSOR_LAG_BYTES_MAX
+    ? { why: `${step.label(best.name)} is ${formatBytes(best.replayLag)} behind` }
+    : { to: best.name };
+}
+
+export function drained(step: Step, term: Term, outcome: Outcome<Results['drain']>): void {
+  const { handOver } = term;
+  if (handOver === undefined) return;
+  const { resignation } = handOver;
+  if ('error' in outcome) cancel(step, term, `the primary could not end its writes: ${outcome.error}`);
+  else if (outcome.result === 'by-stopping') endTerm(step, term, 'stop', resignation);
+  else handOver.drained = { position: outcome.result, at: step.now };
+}
+
+/** Even a primary that cannot take writes goes on, because it may hold some that no replica has. */
+function cancel(step: Step, term: Term, why: string): void {
+  const { resignation, id } = term.handOver ?? {};
+  if (resignation?.cause === 'fault') term.faultSince = step.now + HAND_OVER_AGAIN_MS;
+  if (id !== undefined) step.self.refusal = { id, text: why };
+  step.tell(`stays the primary: ${why}`);
+  step.self.failure = undefined;
+  term.handOver = undefined;
+  term.isPromoted = false;
+}

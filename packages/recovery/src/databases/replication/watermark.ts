@@ -1,0 +1,66 @@
+// The watermark is the position up to which a primary is known to have acknowledged writes. Every agent keeps it on its own disk,
+// and the record has it as of its last change. A copy that should reach it and does not has lost writes.
+import type { Millis } from '@reknit/base';
+import type { Observation, Position } from '../../model/replication-driver.js';
+import { isWithin } from './extent.js';
+import type { Watermark } from './record.js';
+import type { Term } from './state.js';
+import type { Step } from './step.js';
+
+const SAVE_EVERY_MS: Millis = 1000;
+
+const isLater = (first: Watermark, second: Watermark): boolean =>
+  (first.epoch - second.epoch || first.position.offset - second.position.offset) > 0;
+
+/** Returns the highest that this agent knows of, from its memory, the record and all reports. */
+export function highestWatermark(step: Step, dataset: string | undefined): Watermark | undefined {
+  let highest: Watermark | undefined;
+  for (const each of [step.self.watermark, step.record?.watermark, ...step.view.reports.map(({ report }) => report.watermark)])
+    if (each !== undefined && each.dataset === dataset && (highest === undefined || isLater(each, highest))) highest = each;
+  return highest;
+}
+
+export function raiseWatermark({ self, view }: Step, term: Term, observation: Observation): void {
+  const { dataset, epoch, incarnation } = term.record;
+  const isServing = term.isPromoted && term.handOver === undefined && observation.role === 'primary';
+  const position = isServing && observation.incarnation === incarnation ? acknowledgedBy(term, observation) : undefined;
+  if (position === undefined || dataset === undefined) return;
+  const next: Watermark = { dataset, epoch, position, writtenAt: Math.round(view.wall) };
+  const { watermark } = self;
+  if (watermark?.epoch !== epoch || isLater(next, watermark)) self.watermark = next;
+}
+
+function acknowledgedBy({ record, joining }: Term, { extent, replicas, synchronous = [] }: Observation): Position | undefined {
+  const awaited = [...synchronous, ...[record.synchronous, joining ?? []].flat().map(({ name }) => name)];
+  if (extent === undefined || (awaited.length === 0 && record.mode === 'strict')) return undefined;
+  const confirmed = awaited.map((name) => {
+    const replica = replicas?.find((each) => each.name === name);
+    return replica === undefined || replica.mayEndInRecord === true ? -1 : replica.offset;
+  });
+  const offset = Math.min(extent.position.offset, ...confirmed);
+  return offset < (extent.ancestors.at(-1)?.offset ?? 0) ? undefined : { history: extent.position.history, offset };
+}
+
+/** The watermark may have moved on by the time that a late volume is judged. */
+function witnessPromotion(step: Step): void {
+  const { watermark, memory } = step.self;
+  const { epoch = 0, fork, needsWitness } = step.record?.promotions?.at(-1) ?? {};
+  if (needsWitness !== true || fork === undefined || watermark === undefined || memory.witnessed === epoch) return;
+  if (watermark.epoch < epoch && isWithin(watermark.position, [fork])) step.remember({ witnessed: epoch });
+}
+
+/** A replica keeps the watermark of an earlier epoch until it streams again, because its tail is judged by that. */
+export function hearWatermark(step: Step): void {
+  const { self, record, current, now } = step;
+  witnessPromotion(step);
+  const heard = record && step.heardFrom(record.primary)?.report.watermark;
+  if (heard !== undefined && heard.epoch === record?.epoch) {
+    const follows = current?.isStreaming === true && self.following?.epoch === heard.epoch;
+    // After the loss of the record, two primaries may have had the same epoch.
+    const own = self.watermark?.position.history === heard.position.history ? self.watermark : undefined;
+    if (own?.epoch === heard.epoch ? isLater(heard, own) : follows) self.watermark = heard;
+  }
+  if (self.watermark === self.memory.watermark || now - self.watermarkSavedAt < SAVE_EVERY_MS) return;
+  self.watermarkSavedAt = now;
+  step.remember({ watermark: self.watermark });
+}

@@ -1,0 +1,85 @@
+// The changes of a database that a rollout refuses, and the order in which its instances leave. Pure.
+import type { SubjectStatus } from '../../engine/status.js';
+import type { Peer } from '../../model/replication-driver.js';
+import type { Component, ComponentRules } from './components.js';
+import { type Change, componentOf, isRemoval, type Step } from './record.js';
+
+const WHILE_IT_RUNS = 'which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up';
+
+/** Returns the cause and the cure. */
+export function findDatabaseConflict(
+  rules: ComponentRules,
+  before: readonly Component[],
+  after: readonly Component[],
+): string | undefined {
+  for (const old of before) {
+    const next = after.find(({ name }) => name === old.name);
+    if (next === undefined || (old.replication ?? next.replication) === undefined) continue;
+    if (rules.changedFields(old, next).some(({ name }) => name === 'driver'))
+      return `the driver of ${old.name} would change, ${WHILE_IT_RUNS}`;
+    const conflict = whyMoved(old, next) ?? whyRenamed(old, next) ?? whyNoCopyStays(old, next);
+    if (conflict !== undefined) return conflict;
+  }
+  return undefined;
+}
+
+/** The instances of a database know each other's addresses, and only its role keeps a running primary from a second one. */
+function whyMoved(old: Component, next: Component): string | undefined {
+  const isMoved = ({ name, address, port }: Peer): boolean =>
+    next.replication?.peers.some((each) => each.name === name && (each.address !== address || each.port !== port)) === true;
+  const moved = old.replication?.peers.find(isMoved);
+  return moved && `the address of ${moved.subject} would change, ${WHILE_IT_RUNS}`;
+}
+
+/** An older `reknit` asks for this, and so may a rollback past the time at which a host left and came back. */
+function whyRenamed({ name, firstInstance: from }: Component, { firstInstance: to }: Component): string | undefined {
+  if (from === undefined || to === undefined || from === to) return undefined;
+  return `${name}-${from} would become ${name}-${to} and lose its data; write its  hosts:  in the file, and apply that with this version of Reknit`;
+}
+
+export function whyNoCopyStays({ name, replication }: Component, next: Component): string | undefined {
+  const { peers = [], neverPromote = [] } = replication ?? {};
+  const staying = peers.filter((peer) => next.replication?.peers.some((each) => each.name === peer.name));
+  if (staying.some((peer) => !neverPromote.includes(peer.name))) return undefined;
+  return staying.length === 0
+    ? `no instance of ${name} would stay, so its data would be left behind; add the new hosts first, and remove the old ones with a second apply`
+    : `no instance of ${name} that may be the primary would stay; change replication.neverPromote first, and remove the others with a second apply`;
+}
+
+export function whyErased(
+  after: readonly Component[],
+  changes: readonly Change[],
+  subjects: readonly SubjectStatus[],
+): string | undefined {
+  const alone = after.filter(({ replication, policy }) => replication?.peers.length === 1 && policy.state === 'volatile');
+  const subject = changes
+    .filter(({ kind, component }) => kind === 'restarted' && alone.some(({ name }) => name === component))
+    .flatMap((change) => change.subjects)
+    .find((name) => subjects.some((each) => each.subject === name && each.state === 'living'));
+  return (
+    subject &&
+    `${subject} would be restarted, and has its data only in its memory; add a second instance first, or give the data up with  reknit stop ${subject}  before this change`
+  );
+}
+
+/**
+ * Marks the removals from a database that stays. If its primary leaves, they come before the new declaration, in which the replicas and
+ * the proxies no longer know that primary. It goes last, so that its role passes to an instance that stays.
+ */
+export function withHandOvers(
+  steps: readonly Step[],
+  after: readonly Component[],
+  primaries: ReadonlySet<string>,
+): readonly Step[] {
+  const leaving = steps.filter(
+    (step) =>
+      isRemoval(step) &&
+      after.some(({ name, replication, instances }) => name === componentOf(step.subject) && replication && instances > 0),
+  );
+  const ofPrimaries = leaving.filter(({ subject }) => primaries.has(subject));
+  const marked = (step: Step): Step => {
+    const isEarly = ofPrimaries.some(({ subject }) => componentOf(subject) === componentOf(step.subject));
+    return leaving.includes(step) ? { ...step, action: isEarly ? 'make-room' : step.action, handsOver: true } : step;
+  };
+  return [...steps.filter((step) => !ofPrimaries.includes(step)), ...ofPrimaries].map(marked);
+}

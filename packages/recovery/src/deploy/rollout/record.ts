@@ -1,0 +1,185 @@
+// The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
+// with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
+
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { RootCause } from '../../model/root-cause.js';
+import type { Component, ComponentRules, Declaration } from './components.js';
+
+/** All that is durable. It is written as a whole, so its parts change together or not at all. */
+export interface RolloutRecord<Declared extends Declaration = Declaration> {
+  readonly declaration: Declared;
+  readonly revision: number;
+  readonly previous?: (Declared & { readonly revision: number }) | undefined;
+  /** The latest rollout. */
+  readonly rollout?: Rollout | undefined;
+  /** This host's copy of the record of its fleet. */
+  readonly fleet?: FleetRecord | undefined;
+}
+
+export interface FleetRecord extends Omit<RolloutRecord, 'fleet'> {
+  readonly rollout: Rollout;
+  readonly stamp: Stamp;
+  /** The hosts that were away at some point of the rollout. They catch up after its end. */
+  readonly missed: readonly string[];
+  /** The digests of the components of this revision and of those that it has replaced, the newest first. */
+  readonly digests: readonly string[];
+}
+
+/** Orders the records of a fleet. No part comes from the store, so the order holds when that is restored or emptied. */
+export interface Stamp {
+  readonly revision: number;
+  /** A wall-clock time. It decides only if hosts that knew nothing of each other have used one number twice. */
+  readonly madeAt: number;
+  /** It rises with each controller. */
+  readonly term: number;
+  readonly sequence: number;
+}
+
+export const NO_STAMP: Stamp = { revision: 0, madeAt: 0, term: 0, sequence: 0 };
+
+export const compareStamps = (a: Stamp, b: Stamp): number =>
+  a.revision - b.revision || a.madeAt - b.madeAt || a.term - b.term || a.sequence - b.sequence;
+
+export interface Change {
+  readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
+  /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
+  readonly component?: string;
+  /** The instances that it starts, stops or touches. */
+  readonly subjects: readonly string[];
+  /** Fields as reknit.yaml names them, and paths of `config` files. */
+  readonly causes: readonly string[];
+  /** The instance counts of a `scaled` change. */
+  readonly instances?: { readonly from: number; readonly to: number };
+}
+
+export interface Step {
+  /** `make-room` is a removal before the new declaration takes effect, for its port or its role. `probe` tries changed probes. */
+  readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
+  readonly subject: string;
+  /** In the rollout of a fleet, this is the host that has finished the step. */
+  readonly host?: string;
+  /** In a restart that changes nothing, this names the process that must end. It is empty if there was none, or `UNSEEN`. */
+  readonly replaces?: string;
+  /** It removes an instance of a database that stays, so a primary hands its role over first, and a last copy is left running. */
+  readonly handsOver?: true;
+  /** The step ends with a verified write on this dataset. A `probe` that has one does nothing else. */
+  readonly dataset?: string;
+  /** It leads back to the previous declaration. */
+  readonly isRestoring?: true;
+  /** This is absent while the step is under way or still to come. */
+  readonly outcome?: 'done' | 'skipped' | 'failed';
+  /** Why it was skipped, or how it failed. */
+  readonly detail?: string;
+  /** The program's last output, without secrets, if the step failed. */
+  readonly lastWords?: readonly string[];
+  readonly rootCause?: RootCause;
+  /** The step has ended while the instance was drained, and it has not been undrained since. */
+  readonly isDrained?: true;
+}
+
+export type RolloutPhase =
+  | 'applying'
+  | 'restoring'
+  | 'applied'
+  /** A step has failed, and the previous declaration runs again. */
+  | 'restored'
+  /** A step has failed, and there was nothing to go back to, or going back has failed too. */
+  | 'failed'
+  /** Everything was stopped meanwhile. */
+  | 'interrupted';
+
+export interface Rollout {
+  /** The revision that it applies. */
+  readonly revision: number;
+  readonly by: string;
+  readonly phase: RolloutPhase;
+  /** The reaction to a failed step. `reknit up` runs the file that it is given, so it never goes back to another. */
+  readonly onFailure: 'restore' | 'stop';
+  readonly changes: readonly Change[];
+  readonly cancelledBy?: string;
+  /** Its steps are those of all hosts, and the controller says when each is attempted. */
+  readonly isOfFleet?: true;
+  /** It takes this host alone to a revision of the fleet that it has missed. */
+  readonly isCatchUp?: true;
+  /** It records that the engine has taken the changed programs back to what ran before. It has no steps. */
+  readonly isFallBack?: true;
+  /** The instances that earlier rollouts have left drained. */
+  readonly drained?: readonly string[];
+  /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
+  readonly steps?: readonly Step[];
+}
+
+export const isUnderWay = (rollout: Rollout | undefined): boolean =>
+  rollout?.phase === 'applying' || rollout?.phase === 'restoring';
+
+export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const numberOf = (subject: string): number => Number(subject.slice(subject.lastIndexOf('-') + 1));
+
+export const componentOf = (subject: string): string => subject.replace(/-\d+$/, '');
+
+/** The declaration of a rollout that is still being applied was never verified, so it is nothing to go back to. */
+export const verifiedOf = ({ declaration, revision, previous, rollout }: RolloutRecord): NonNullable<RolloutRecord['previous']> =>
+  (rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous) || { revision, ...declaration };
+
+export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
+
+/** The instance's host did not answer when the restart was planned. The controller names the process before the step begins. */
+export const UNSEEN = '?';
+
+export const processToReplace = ({
+  state,
+  process,
+}: {
+  readonly state: string;
+  readonly process?: ProcessIdentity | undefined;
+}): string => (process !== undefined ? processName(process) : state === 'elsewhere' ? UNSEEN : '');
+
+/** Returns the instances that this rollout, or an earlier one, has left out of their proxy. */
+export function drainedSubjects({ drained = [], steps = [] }: Rollout): readonly string[] {
+  const subjects = new Set(drained);
+  for (const { action, subject, outcome, isDrained } of steps) {
+    if (isDrained === true) subjects.add(subject);
+    // A finished start has run the undrain command, and a removed instance needs none.
+    else if (outcome === 'done' && action !== 'probe' && action !== 'reload') subjects.delete(subject);
+  }
+  return [...subjects];
+}
+
+export const isWriteCheck = ({ action, dataset }: Step): boolean => action === 'probe' && dataset !== undefined;
+
+export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
+
+/** The instances that it has not stopped yet, though they are declared no more. */
+export const leavingSubjects = (rollout: Rollout | undefined): readonly string[] =>
+  (rollout?.steps ?? []).filter((step) => isRemoval(step) && step.outcome === undefined).map(({ subject }) => subject);
+
+/** Gives the current step its outcome. */
+export function withOutcome(rollout: Rollout, finished: Step): Rollout {
+  const { steps = [] } = rollout;
+  const at = steps.findIndex(({ outcome }) => outcome === undefined);
+  return { ...rollout, steps: at < 0 ? [...steps, finished] : steps.with(at, finished) };
+}
+
+/** Returns what a new rollout takes over from the latest one. Without an undrain command an instance is the operator's concern. */
+export function inheritedFrom(
+  latest: Rollout | undefined,
+  components: readonly Component[],
+  rules: Pick<ComponentRules, 'subjectsOf'>,
+): Pick<Rollout, 'drained'> {
+  const undrainable = components
+    .filter(({ rollout }) => rollout?.undrain !== undefined)
+    .flatMap((each) => rules.subjectsOf(each));
+  const drained = (latest === undefined ? [] : drainedSubjects(latest)).filter((subject) => undrainable.includes(subject));
+  return drained.length === 0 ? {} : { drained };
+}
+
+/** Returns the record of the next revision. */
+export function revised(
+  { declaration, revision, fleet }: RolloutRecord,
+  { components, pages, backup, shares }: Declaration,
+  rollout: Rollout,
+): RolloutRecord {
+  const next = { components, pages, ...(backup && { backup }), ...(shares && { shares }) };
+  return { declaration: next, revision: revision + 1, previous: { revision, ...declaration }, rollout, ...(fleet && { fleet }) };
+}

@@ -1,0 +1,171 @@
+// Causes in a database that answers its own probe, but does not serve this client.
+import type { Millis } from '@reknit/base';
+import { formatBytes } from '../../../databases/replication/step.js';
+import type { CauseEvidence } from '../../../model/root-cause.js';
+import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, isSilent, says } from '../cause-entry.js';
+import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';
+import { blameComponent, calleeOf, TIMEOUT } from './network.js';
+
+/** Shorter waits for a lock are a database's ordinary work. */
+const BLOCKED_MS_MIN: Millis = 1000;
+/** A client that is at work sends its next statement sooner. */
+const ABANDONED_MS_MIN: Millis = 5000;
+
+const seen = (text: string): CauseEvidence => ({ source: 'database', text });
+
+/** Follows the queue to the session that waits for nobody. */
+function headOfQueue(waiter: DatabaseSession, sessions: readonly DatabaseSession[]): DatabaseSession | undefined {
+  const queue = new Set([waiter]);
+  for (const { blockedBy } of queue) for (const each of sessions) if (blockedBy.includes(each.id)) queue.add(each);
+  return [...queue].find(({ blockedBy }) => blockedBy.length === 0);
+}
+
+function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undefined {
+  const { name, database, clientPorts, relation } = dependency;
+  const sessions = database?.sessions ?? [];
+  const isOwn = ({ clientPort }: DatabaseSession): boolean => clientPorts.includes(clientPort);
+  const waiters = sessions.filter(({ blockedBy }) => blockedBy.length > 0);
+  const waiter = waiters.find(isOwn) ?? waiters[0];
+  const holder = waiter && headOfQueue(waiter, sessions);
+  if (waiter === undefined || holder === undefined || Math.max(waiter.stateMs, holder.stateMs) < BLOCKED_MS_MIN) return undefined;
+  if (!isOwn(waiter) && sessions.some(isOwn)) return undefined;
+  const isWaiting = isSilent(facts) || facts.errors.some((error) => says(error, TIMEOUT));
+  // A proxy hides whose sessions they are, so there must be a waiter for each of its connections.
+  const isAffected = isOwn(waiter) || (isWaiting && clientPorts.length > 0 && waiters.length >= clientPorts.length);
+  const unproven = isWaiting ? 'observed' : 'guessed';
+  const isConfirmed = isAffected || (relation === 'self' && facts.state === 'well');
+  // A session that is at work may be a migration or a backup.
+  const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
+  return {
+    summary: `queries wait for a lock in ${name}, which ${isOwn(holder) ? 'its own ' : ''}session ${holder.id} holds`,
+    support: isConfirmed ? 'confirmed' : unproven,
+    ...(isOwn(holder) ? { location: 'process' } : { blamed: blameComponent(dependency) }),
+    evidence: [
+      seen(
+        `session ${holder.id} (${holder.client}) has been ${holder.state} for ${describeSpan(holder.stateMs)}: ${holder.statement}`,
+      ),
+      seen(`${waiters.length} blocked, such as session ${waiter.id}: ${waiter.statement}`),
+    ],
+    nextStep: isAbandoned
+      ? `finish that transaction, or roll it back with  select pg_terminate_backend(${holder.id})`
+      : `find out what that session does, with  select * from pg_stat_activity where pid = ${holder.id}`,
+  };
+}
+
+export const databaseLock: CauseEntry = {
+  name: 'database-lock',
+  location: 'dependency',
+  meaning: "The program's queries wait for a lock that another transaction holds.",
+  confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
+  nextStep: 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
+  clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
+  fromError(error, facts) {
+    const { words, blamed } = calleeOf(error, facts, ({ dependency }) => dependency?.database !== undefined);
+    return {
+      summary: `its queries fail on a ${says(error, /deadlock/i) ? 'deadlock' : 'lock'} in ${words}`,
+      support: 'said',
+      blamed,
+    };
+  },
+  fromState: (facts) => facts.dependencies.flatMap((dependency) => lockIn(dependency, facts) ?? [])[0],
+};
+
+const isAtLimit = ({ database }: DependencyFacts): boolean => isNearLimit(database?.connections);
+
+function withoutConnections(dependency: DependencyFacts, support: Finding['support']): Finding {
+  const { connections, sessions } = dependency.database!;
+  const counts = new Map<string, number>();
+  for (const { client } of sessions) counts.set(client, (counts.get(client) ?? 0) + 1);
+  const clients = [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, 3)
+    .map(([client, count]) => `; ${count} by ${client}`);
+  const { clientPorts, siblingConnections = [] } = dependency;
+  const held = siblingConnections.reduce((sum, count) => sum + count, clientPorts.length);
+  // The restart of an instance that holds far fewer than the others would free too little.
+  const isOwnLeak = held > connections.limit / 2 && 2 * clientPorts.length >= Math.max(...siblingConnections);
+  return {
+    summary: `${dependency.name} has reached its connection limit (${connections.setting})${isOwnLeak ? ', and this program holds most of them' : ''}`,
+    support,
+    ...(isOwnLeak ? { location: 'process' } : { blamed: blameComponent(dependency) }),
+    evidence: [
+      seen(`${connections.used} connections are in use, and ordinary clients may have ${connections.limit}${clients.join('')}`),
+    ],
+  };
+}
+
+export const databaseConnections: CauseEntry = {
+  name: 'database-connections',
+  location: 'dependency',
+  meaning: 'A database accepts no more connections.',
+  confirmedBy: 'a managed database counts as many connections as it allows',
+  nextStep: 'find out which clients hold the connections, and shrink their pools or raise the limit',
+  clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
+  fromError(error, facts) {
+    const full = facts.dependencies.find(isAtLimit);
+    if (full !== undefined) return withoutConnections(full, 'confirmed');
+    const { words, blamed } = calleeOf(error, facts);
+    return {
+      summary: `${isAboutItself(error.source, blamed) ? 'it' : words} has reached its connection limit`,
+      support: 'said',
+      blamed,
+    };
+  },
+  fromState({ dependencies }) {
+    const full = dependencies.find(isAtLimit);
+    return full && withoutConnections(full, 'guessed');
+  },
+};
+
+/** A server that calls nobody gives its probe its own errors. */
+const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
+
+const REFUSALS: readonly (readonly [clue: RegExp, reason: string, nextStep: string])[] = [
+  [
+    /OOM command not allowed/,
+    'it has reached its memory limit (maxmemory)',
+    'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
+  ],
+  [
+    /\bMISCONF\b/,
+    'it cannot save to its disk',
+    "check the space and the permissions of the database's directory; its log gives the reason",
+  ],
+  [
+    /READONLY You can't|in a read-only transaction|--(?:super-)?read-only option/,
+    'it is read-only, as a replica is',
+    'connect to the primary',
+  ],
+  [/\bNOREPLICAS\b/, 'it has too few replicas', 'bring its replicas back'],
+];
+
+export const writesRefused: CauseEntry = {
+  name: 'writes-refused',
+  location: 'dependency',
+  meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
+  confirmedBy: 'a managed Redis is at `maxmemory`',
+  nextStep: 'connect to the primary, or give the database the memory or disk that it lacks',
+  clue: anyOf(...REFUSALS.map(([clue]) => clue)),
+  fromError(error, facts) {
+    const { words, blamed, dependency } = calleeOf(error, facts, (each) => each.dependency?.database !== undefined);
+    const [, reason, nextStep = ''] = REFUSALS.find(([clue]) => says(error, clue)) ?? [];
+    const memory = says(error, /OOM/) ? dependency?.database?.memory : undefined;
+    if (reason === undefined) return undefined;
+    return {
+      summary: `${isAboutItself(error.source, blamed) ? 'it' : words} refuses writes, because ${reason}`,
+      support: confirmedIf(isNearLimit(memory)),
+      nextStep,
+      blamed,
+      evidence: [memory && seen(`it uses ${formatBytes(memory.used)} of ${formatBytes(memory.limit)}`)],
+    };
+  },
+};
+
+export const schemaMismatch: CauseEntry = {
+  name: 'schema-mismatch',
+  location: 'deployment',
+  meaning: 'A database, table or column that the program uses does not exist.',
+  nextStep: 'run the missing migration, or deploy the version that fits the schema',
+  clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database)|\b42P01\b/i,
+  fromError: () => ({ summary: "the database's schema lacks a table or column that it uses", support: 'said' }),
+};

@@ -1,0 +1,71 @@
+// The shape of one entry of the catalogue, and the helpers that entries share.
+import type { Millis } from '@reknit/base';
+import type { CauseEvidence, CauseLocation, RootCause } from '../../model/root-cause.js';
+import type { CauseFacts, LoggedError, OtherProcess, PathFacts, UsedOfLimit } from './facts.js';
+import { pathsIn } from './log/mentions.js';
+
+export interface Finding extends Pick<RootCause, 'summary'>, Partial<Pick<RootCause, 'location' | 'nextStep'>> {
+  /** `observed` and `guessed` are both shown as likely. The first outranks what the log only `said`, and the second yields to it. */
+  readonly support: 'confirmed' | 'observed' | 'said' | 'guessed';
+  readonly blamed?: RootCause['blamed'] | undefined;
+  readonly evidence?: readonly (CauseEvidence | undefined)[];
+}
+
+export interface CauseEntry {
+  readonly name: string;
+  /** A restart is known to cure only the causes that lie in the process. */
+  readonly location: CauseLocation;
+  /** These three are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
+  readonly meaning: string;
+  readonly confirmedBy?: string;
+  /** It only looks. A finding may advise to delete or to kill only if it is confirmed, and has positive proof that this is safe. */
+  readonly nextStep: string;
+  /** The words of the operating system, a protocol or a runtime that suggest it. */
+  readonly clue?: RegExp;
+  /** Judges a new error that has the clue. It returns undefined if the facts refute it. */
+  fromError?(error: LoggedError, facts: CauseFacts): Finding | undefined;
+  /** Judges a failing subject without the help of its log. */
+  fromState?(facts: CauseFacts): Finding | undefined;
+}
+
+/** Joins patterns into one that ignores case. */
+export const anyOf = (...patterns: readonly RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'), 'i');
+
+export const says = ({ lines }: LoggedError, pattern: RegExp): boolean => lines.some((line) => pattern.test(line));
+
+/** Returns the first group that has matched. */
+export const captured = ({ lines }: LoggedError, pattern: RegExp): string | undefined =>
+  lines.flatMap((line) => pattern.exec(line)?.slice(1) ?? []).find((group) => group !== undefined);
+
+export const pathsOf = (error: LoggedError, { paths }: CauseFacts): readonly PathFacts[] =>
+  pathsIn(error).flatMap((named) => paths.find((path) => path.named === named) ?? []);
+
+/** Most programs retry, and most probes are repeated, within this time. */
+export const CURRENT_MS: Millis = 15_000;
+
+export const isCurrent = ({ lastAt }: LoggedError, { at }: CauseFacts): boolean => at - lastAt <= CURRENT_MS;
+
+/** True if the program ended with this error, or could not start because of it. A client cannot bring that about with a URL. */
+export const isFatal = (error: LoggedError, { state, exit }: CauseFacts): boolean =>
+  error.source === 'system' ||
+  (state === 'exited' && (exit?.code ?? 0) !== 0 && error.linesAfter <= 1 && error.request === undefined);
+
+export const isSilent = ({ probe, state }: CauseFacts): boolean => state !== 'exited' && probe?.outcome === 'silent';
+export const isNearLimit = (usage: UsedOfLimit | undefined): boolean => usage !== undefined && usage.used >= 0.9 * usage.limit;
+export const confirmedIf = (isConfirmed: boolean | undefined): Finding['support'] => (isConfirmed ? 'confirmed' : 'said');
+export const system = (text: string): CauseEvidence => ({ source: 'system', text });
+export const describeProcess = ({ pid, name }: OtherProcess): string => `pid ${pid} (${name})`;
+export const blameProcess = (holder: OtherProcess | undefined): Finding['blamed'] =>
+  holder && { kind: 'process', name: describeProcess(holder) };
+
+export function describeSpan(ms: Millis): string {
+  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
+  if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+}
+
+export function quote({ source, count, countBefore, firstAt }: LoggedError, line: string, now: number): CauseEvidence {
+  const before = countBefore === 0 ? 'not while it was healthy' : 'seldom before';
+  const frequency = count > 1 ? ` (${count} times in ${describeSpan(Math.max(1000, now - firstAt))}, ${before})` : '';
+  return { source, text: `${line}${frequency}` };
+}

@@ -1,0 +1,181 @@
+// All that the catalogue of causes may rest on, as JSON, so that an examination can be recorded and replayed.
+import type { Millis } from '@reknit/base';
+import type { ExitStatus } from '../../model/facts.js';
+import type { HistorySample, ReportedCause } from '../../model/root-cause.js';
+import type { ProbeOutcome } from '../../model/signal.js';
+import type { ErrorBlock } from './log/error-blocks.js';
+
+export interface LoggedError extends ErrorBlock {
+  /** `system` is the reason why the program could not be started. */
+  readonly source: 'log' | 'probe' | 'system';
+  readonly count: number;
+  /** How often it was written in the last half hour while the program was well. */
+  readonly countBefore: number;
+  /** The program went on being well for a while after this error had begun. */
+  readonly wasTolerated?: boolean;
+  readonly firstAt: number;
+  readonly lastAt: number;
+}
+
+export interface OtherProcess {
+  readonly pid: number;
+  readonly name: string;
+}
+
+export interface UsedOfLimit {
+  readonly used: number;
+  readonly limit: number;
+}
+
+/** `events` is the idle state of a server, and `lock` a futex without a timeout. */
+export type ThreadWait = 'running' | 'stopped' | 'lock' | 'events' | 'timer' | 'socket' | 'pipe' | 'child' | 'disk' | 'other';
+export type ThreadWaits = Readonly<Partial<Record<ThreadWait, number>>>;
+
+/** The living processes of the subject. */
+export interface ProcessFacts {
+  /** This describes the process that is nearest to its limit. `commonest` is what most of its descriptors lead to. */
+  readonly descriptors?: (UsedOfLimit & { readonly commonest: string }) | undefined;
+  /** These are the limits of its cgroup. Memory is counted without the page cache. */
+  readonly memory?: UsedOfLimit | undefined;
+  readonly tasks?: UsedOfLimit | undefined;
+  /** The shares of a short while in which it ran, and in which it ran or was ready to. */
+  readonly runningShare: number;
+  readonly runnableShare: number;
+  readonly isThrottled: boolean;
+  readonly waits: ThreadWaits;
+  readonly usualWaits?: ThreadWaits | undefined;
+  readonly usualCpuPercent?: number | undefined;
+  /** A file lock for which it waits. */
+  readonly awaitedLock?: { readonly path: string; readonly holder: OtherProcess } | undefined;
+}
+
+export interface DiskFacts {
+  readonly mount: string;
+  /** `own`: one of its directories is there. `named`: only the log says so. */
+  readonly use: 'own' | 'named';
+  readonly state: 'writable' | 'read-only' | 'unresponsive' | 'unmounted';
+  /** It was nearly full already while the program was well. */
+  readonly wasFull?: boolean;
+  readonly bytes?: UsedOfLimit | undefined;
+  readonly inodes?: UsedOfLimit | undefined;
+  /** The largest file there that some process holds open. */
+  readonly largestOpen?:
+    | { readonly path: string; readonly bytes: number; readonly holder: OtherProcess; readonly isOwn: boolean }
+    | undefined;
+}
+
+export interface PathFacts {
+  /** As the error spells it. */
+  readonly named: string;
+  readonly path: string;
+  /** It lies in the program's directories, is declared, or was seen among its open files. */
+  readonly isOwn: boolean;
+  readonly exists: boolean;
+  readonly mount: string;
+  /** The entry on the way to it whose mode keeps the program's user out. */
+  readonly denied?: Denial | undefined;
+  /** The process that has locked it, or that it names as a pid file. */
+  readonly holder?: OtherProcess | undefined;
+  /** It is locked, or a socket is bound to it, even if the kernel does not say by whom. */
+  readonly isInUse?: boolean;
+  /** It is too large for a pid file. */
+  readonly holdsData?: boolean;
+  /** The pid in it, if no such process exists. */
+  readonly deadPid?: number | undefined;
+}
+
+export interface Denial {
+  readonly path: string;
+  readonly to: 'enter' | 'read' | 'write' | 'execute';
+  readonly user: number;
+  readonly owner: number;
+  readonly mode: string;
+  readonly changedAt: number;
+}
+
+/** An address that is declared for the subject, or that it was seen connected to. Only such addresses are contacted. */
+export interface PeerFacts {
+  readonly address: string;
+  readonly connections: number;
+  readonly usualConnections: number;
+  /** The connections that the peer has not accepted yet. */
+  readonly connecting: number;
+  readonly reach?: 'accepted' | 'refused' | 'silent' | 'unresolved' | undefined;
+  readonly certificate?: { readonly validTo: string; readonly isExpired: boolean } | undefined;
+}
+
+export interface DatabaseSession {
+  readonly id: number;
+  /** Its user, application and address. */
+  readonly client: string;
+  readonly clientPort: number;
+  readonly state: string;
+  readonly stateMs: Millis;
+  readonly blockedBy: readonly number[];
+  /** The beginning of its last statement, up to the first literal. */
+  readonly statement: string;
+}
+
+/** What the driver of a database sees of its clients. */
+export interface DatabaseActivity {
+  readonly connections: UsedOfLimit & { readonly setting: string };
+  /** This is present if it refuses writes at the limit. */
+  readonly memory?: UsedOfLimit | undefined;
+  readonly sessions: readonly DatabaseSession[];
+}
+
+/** A component that the subject depends on, or that it calls without saying so. A database is also its own dependency. */
+export interface DependencyFacts {
+  readonly name: string;
+  readonly relation: 'declared' | 'called' | 'self';
+  readonly addresses: readonly string[];
+  readonly state: 'up' | 'failing' | 'down' | 'unknown';
+  /** The latency of the probe of its fastest instance. */
+  readonly probeMs?: Millis | undefined;
+  readonly usualProbeMs?: Millis | undefined;
+  /** The headlines of its own errors of the last seconds. */
+  readonly errors: readonly string[];
+  readonly database?: DatabaseActivity | undefined;
+  /** The local ports of the subject's connections to it. */
+  readonly clientPorts: readonly number[];
+  /** How many connections each other instance of the subject's program has to it. They are counted only near its limit. */
+  readonly siblingConnections?: readonly number[];
+}
+
+export interface CauseFacts {
+  readonly subject: string;
+  readonly at: number;
+  /** `starting`: its present process has never been well. */
+  readonly state: 'well' | 'failing' | 'starting' | 'exited';
+  /** What happened after this moment may belong to the failure. */
+  readonly since: number;
+  readonly exit?: ExitStatus | undefined;
+  /** It exited with code 0, and left processes behind. */
+  readonly hasDaemonised?: boolean;
+  /** It exited with code 0, but its output ends with a stack trace or a fatal error. */
+  readonly hidesCrash?: boolean;
+  /** It is a plain program that is started again even after exit code 0. */
+  readonly isService?: boolean;
+  /** The process in question has never been well. */
+  readonly failedAtStart: boolean;
+  readonly probe?: { readonly outcome: ProbeOutcome; readonly detail: string; readonly path?: string | undefined } | undefined;
+  readonly reported?: ReportedCause | undefined;
+  /** Only new errors, the latest first. */
+  readonly errors: readonly LoggedError[];
+  readonly process?: ProcessFacts | undefined;
+  readonly disks: readonly DiskFacts[];
+  readonly paths: readonly PathFacts[];
+  /** The declared or mentioned ports on which another process listens. */
+  readonly takenPorts: readonly { readonly port: number; readonly isOwn: boolean; readonly holder?: OtherProcess | undefined }[];
+  /** The port that its probe asks, and those on which it listens. */
+  readonly ports?: { readonly probed: number; readonly listening: readonly number[] } | undefined;
+  readonly peers: readonly PeerFacts[];
+  readonly dependencies: readonly DependencyFacts[];
+  /** The variables that errors mention and that are set for it. */
+  readonly setVariables: readonly string[];
+  /** Its declaration and its files, if they were changed shortly before. The latest comes first. */
+  readonly changes: readonly { readonly what: string; readonly at: number }[];
+  /** An env or config file was changed after its living process had started. */
+  readonly hasNewSettings?: boolean;
+  readonly history: readonly HistorySample[];
+}

@@ -1,0 +1,212 @@
+// Asks every entry of the catalogue, and chooses the finding with the best support.
+import { printable } from '@reknit/base';
+import { describeExit } from '../../model/facts.js';
+import type { CauseEvidence, ReportedCause, RootCause } from '../../model/root-cause.js';
+import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
+import {
+  badConfiguration,
+  earlyExit,
+  isBug,
+  missingFile,
+  missingLibrary,
+  missingModule,
+  missingProgram,
+  missingVariable,
+  newError,
+  notListening,
+  portInUse,
+  wrongRuntime,
+} from './catalogue/deployment.js';
+import { blockedCall, busyLoop, cpuStarved, deadlock, nativeCrash, signalled, wasKilled } from './catalogue/execution.js';
+import {
+  certificateExpired,
+  credentialsRejected,
+  dependencyDown,
+  dependencySlow,
+  nameNotResolved,
+  tlsFailure,
+} from './catalogue/network.js';
+import { descriptorsExhausted, limitReached, outOfMemory, poolExhausted, threadsExhausted } from './catalogue/resources.js';
+import {
+  corruptData,
+  diskFull,
+  inodesExhausted,
+  lockHeld,
+  mountLost,
+  permissionDenied,
+  readOnlyMount,
+  staleLockFile,
+} from './catalogue/storage.js';
+import { type CauseEntry, CURRENT_MS, describeSpan, type Finding, quote, says, system } from './cause-entry.js';
+import type { CauseFacts, LoggedError } from './facts.js';
+
+/** Of two findings with equal support the earlier one wins, so a cause stands before those that it brings about. */
+export const CAUSES: readonly CauseEntry[] = [
+  threadsExhausted,
+  outOfMemory,
+  descriptorsExhausted,
+  limitReached,
+  signalled,
+  diskFull,
+  inodesExhausted,
+  readOnlyMount,
+  mountLost,
+  portInUse,
+  missingLibrary,
+  wrongRuntime,
+  missingModule,
+  missingProgram,
+  permissionDenied,
+  databaseLock,
+  lockHeld,
+  staleLockFile,
+  nameNotResolved,
+  certificateExpired,
+  tlsFailure,
+  databaseConnections,
+  credentialsRejected,
+  writesRefused,
+  schemaMismatch,
+  dependencyDown,
+  missingFile,
+  missingVariable,
+  corruptData,
+  badConfiguration,
+  nativeCrash,
+  cpuStarved,
+  busyLoop,
+  blockedCall,
+  poolExhausted,
+  dependencySlow,
+  deadlock,
+  newError,
+  notListening,
+  earlyExit,
+];
+
+const RANKS: Readonly<Record<Finding['support'], number>> = { confirmed: 30, observed: 20, said: 10, guessed: 0 };
+const TEXT_CHARACTERS_MAX = 300;
+
+interface Candidate {
+  readonly entry: CauseEntry;
+  readonly finding: Finding;
+  readonly error?: LoggedError;
+}
+
+/** Returns undefined if the cause is unknown. */
+export function findRootCause(facts: CauseFacts): RootCause | undefined {
+  const all = CAUSES.flatMap((entry) => candidatesOf(entry, facts));
+  const [best] = all.map((each) => inViewOf(all, each, facts)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts));
+  const { reported } = facts;
+  if (reported !== undefined && (reported.confidence === 'confirmed' || best?.finding.support !== 'confirmed'))
+    return fromDriver(reported);
+  return best && describe(best, facts);
+}
+
+function candidatesOf(entry: CauseEntry, facts: CauseFacts): readonly Candidate[] {
+  const { clue } = entry;
+  const errors = clue === undefined || wasKilled(facts) ? [] : facts.errors.filter((error) => says(error, clue));
+  // Of several plain errors the first gives the reason, and the others its consequences.
+  const ordered =
+    entry === newError ? [...errors.filter(({ severity }) => severity === 'trace'), ...[...errors].reverse()] : errors;
+  const candidates = [
+    ...ordered.map((error) => ({ entry, error, finding: entry.fromError?.(error, facts) })),
+    { entry, finding: entry.fromState?.(facts) },
+  ].filter((each): each is Candidate => each.finding !== undefined);
+  return facts.state === 'well' ? candidates.filter(({ finding }) => finding.support === 'confirmed') : candidates;
+}
+
+/** The probe passed in spite of this error, so it probably fails for another reason. */
+const wasTolerated = (error: LoggedError | undefined, { probe }: CauseFacts): boolean =>
+  error?.wasTolerated === true && probe !== undefined && probe.outcome !== 'good';
+
+/** That something outside is broken does not prove that the program fails because of it. */
+function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
+  const { entry, finding, error } = candidate;
+  if (finding.support !== 'confirmed' || (finding.location ?? entry.location) === 'process') return candidate;
+  const hangs = all.some((each) => (each.entry === busyLoop || each.entry === deadlock) && each.finding.support === 'observed');
+  // A dependency that merely fails at the same time proves nothing if the program gives another reason.
+  const isCoincidence =
+    error === undefined &&
+    (entry === dependencyDown || entry === dependencySlow) &&
+    all.some((each) => each.finding.support === 'said' && each.entry.location !== 'dependency' && each.entry !== poolExhausted);
+  if (isCoincidence) return { ...candidate, finding: { ...finding, support: 'guessed' } };
+  const hasBug = entry.location === 'dependency' && facts.errors.some((each) => each !== error && isBug(each));
+  return hangs || hasBug || wasTolerated(error, facts) ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
+}
+
+/** An error counts for less if it is a warning, if it has ceased while others go on, or if the program ended with another one. */
+function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number {
+  const { errors, state } = facts;
+  const rank = RANKS[finding.support];
+  if (error === undefined || finding.support === 'confirmed') return rank;
+  if (wasTolerated(error, facts)) return RANKS.guessed - (entry === newError ? 2 : 1);
+  const isOutlived = errors.some((other) =>
+    state === 'exited'
+      ? other.severity === 'trace' && other.linesAfter < error.linesAfter
+      : other.source === 'log' && other.lastAt > error.lastAt + CURRENT_MS,
+  );
+  return rank - (isOutlived ? 2 : 0) - (/\b(?:warn|warning|info|debug|notice)\b/i.test(error.headline) ? 1 : 0);
+}
+
+function describe({ entry, finding, error }: Candidate, facts: CauseFacts): RootCause {
+  const { summary, blamed, location = entry.location, nextStep = entry.nextStep } = finding;
+  const line = error && [error.headline, ...error.lines].find((each) => entry.clue?.test(each));
+  const changes = [newError, badConfiguration, missingVariable, wrongRuntime].includes(entry) ? facts.changes.slice(0, 2) : [];
+  // A banner such as "FATAL CONFIG FILE ERROR" leaves the detail to the last line.
+  const last =
+    entry === badConfiguration && facts.state === 'exited'
+      ? facts.errors.filter((each) => each !== error && each.severity !== 'trace').slice(0, 2)
+      : [];
+  const evidence: readonly (CauseEvidence | undefined)[] = [
+    error && quote(error, line === undefined || /^code: /.test(line) ? error.headline : line, facts.at),
+    ...last.map((each) => quote(each, each.lines.join(' '), facts.at)),
+    ...(finding.evidence ?? []),
+    ...changes.map(
+      ({ what, at }): CauseEvidence => ({ source: 'history', text: `${what} was changed ${describeSpan(facts.at - at)} ago` }),
+    ),
+    error === undefined ? symptomOf(facts) : undefined,
+  ];
+  return {
+    name: entry.name,
+    summary,
+    confidence: finding.support === 'confirmed' ? 'confirmed' : 'likely',
+    location,
+    ...(blamed && { blamed }),
+    restartCures: location === 'process',
+    evidence: evidence.filter((each) => each !== undefined),
+    nextStep,
+  };
+}
+
+function symptomOf({ exit, probe }: CauseFacts): CauseEvidence | undefined {
+  if (exit !== undefined) return system(describeExit(exit));
+  return probe === undefined || probe.outcome === 'good' ? undefined : { source: 'probe', text: probe.detail };
+}
+
+function fromDriver({ confidence = 'likely', location = 'process', evidence = [], ...cause }: ReportedCause): RootCause {
+  const restartCures = location === 'process';
+  return { ...cause, confidence, location, restartCures, evidence: evidence.map((text) => ({ source: 'driver', text })) };
+}
+
+/** The text is shortened last, because half a secret would not be recognised. */
+export function presentableLine(text: string, redact: (text: string) => string): string {
+  const line = printable(redact(text).replace(/[\n\t]/g, ' '));
+  return line.length > TEXT_CHARACTERS_MAX ? `${line.slice(0, TEXT_CHARACTERS_MAX - 1)}…` : line;
+}
+
+/** Makes the texts of a cause or notice fit to be shown. */
+export function presentable<Told extends Pick<RootCause, 'summary' | 'evidence' | 'nextStep' | 'blamed'>>(
+  told: Told,
+  redact: (text: string) => string,
+): Told {
+  const clean = (text: string): string => presentableLine(text, redact);
+  const { summary, nextStep, evidence, blamed } = told;
+  return {
+    ...told,
+    summary: clean(summary),
+    nextStep: clean(nextStep),
+    evidence: evidence.map(({ source, text }) => ({ source, text: clean(text) })),
+    ...(blamed !== undefined && blamed.kind !== 'component' && { blamed: { ...blamed, name: clean(blamed.name) } }),
+  };
+}

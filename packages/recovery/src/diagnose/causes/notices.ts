@@ -1,0 +1,109 @@
+// Derives the notices of a subject from its trends and its log.
+import { type Millis, shellWord } from '@reknit/base';
+import { formatBytes } from '../../databases/replication/step.js';
+import type { SubjectNotice } from '../../model/root-cause.js';
+import { nameOfError } from './catalogue/deployment.js';
+import { describeSpan, quote } from './cause-entry.js';
+import type { LoggedError } from './facts.js';
+import type { Rhythm } from './log/rhythms.js';
+import type { Growth } from './trend.js';
+
+export interface Gauge {
+  readonly growths: readonly Growth[];
+  readonly limit: number | undefined;
+}
+
+export interface NoticeFacts {
+  readonly subject: string;
+  readonly at: number;
+  readonly memory: Gauge;
+  readonly descriptors: Gauge;
+  readonly disks: readonly (Gauge & {
+    readonly mount: string;
+    readonly unit: 'bytes' | 'inodes';
+    readonly fullSince?: number | undefined;
+  })[];
+  readonly surges: readonly LoggedError[];
+  readonly stalled: Rhythm | undefined;
+}
+
+type Notice = Omit<SubjectNotice, 'subject'>;
+
+/** A trend is extrapolated to this many times the span over which it was seen. */
+const HORIZON = 20;
+/** Far from any limit, growth counts if it is by a quarter and by this much. Runtimes grow by less while they warm up. */
+const MEMORY_GROWTH_MIN: number = 64 * 2 ** 20;
+const DESCRIPTOR_GROWTH_MIN = 100;
+
+function describeGrowth(
+  { growths, limit = Number.POSITIVE_INFINITY }: Gauge,
+  growthMin: number,
+  show: (value: number) => string,
+): (Pick<Notice, 'since' | 'evidence'> & { readonly outlook: string }) | undefined {
+  for (const { since, spanMs, from, to } of growths) {
+    const leftMs: Millis = (Math.max(0, limit - to) / (to - from)) * spanMs;
+    const isNear = leftMs < HORIZON * spanMs;
+    if (!isNear && to - from < Math.max(growthMin, from / 4)) continue;
+    return {
+      since,
+      outlook: isNear ? `; at this rate the limit of ${show(limit)} is reached in ${describeSpan(leftMs)}` : '',
+      evidence: [{ source: 'history', text: `from ${show(from)} to ${show(to)} in ${describeSpan(spanMs)}` }],
+    };
+  }
+  return undefined;
+}
+
+function growthNotice(
+  growth: ReturnType<typeof describeGrowth>,
+  told: Pick<Notice, 'kind' | 'summary' | 'nextStep'>,
+): Notice | undefined {
+  return growth && { ...told, since: growth.since, evidence: growth.evidence, summary: `${told.summary}${growth.outlook}` };
+}
+
+function diskNotice(disk: NoticeFacts['disks'][number]): Notice | undefined {
+  const { mount, unit, fullSince } = disk;
+  const nextStep = `free space; to see what uses it, run  du -x ${unit === 'bytes' ? '-h' : '--inodes'} -d 2 ${shellWord(mount)}`;
+  if (fullSince !== undefined)
+    return {
+      kind: 'disk-filling',
+      since: fullSince,
+      summary: `the disk of ${mount} is nearly full: few ${unit} are free`,
+      evidence: [],
+      nextStep,
+    };
+  const growth = describeGrowth(disk, Number.POSITIVE_INFINITY, unit === 'bytes' ? formatBytes : (count) => `${count} inodes`);
+  return growthNotice(growth, { kind: 'disk-filling', summary: `the disk of ${mount} is filling up`, nextStep });
+}
+
+/** Returns at most one notice of each kind. */
+export function noticesOf({ subject, at, memory, descriptors, disks, surges, stalled }: NoticeFacts): readonly SubjectNotice[] {
+  const surge = surges.find(({ severity }) => severity === 'trace') ?? surges[0];
+  const notices: readonly (Notice | undefined)[] = [
+    growthNotice(describeGrowth(memory, MEMORY_GROWTH_MIN, formatBytes), {
+      kind: 'memory-growth',
+      summary: 'its memory grows steadily, as with a leak',
+      nextStep: 'take a heap profile while it still runs',
+    }),
+    growthNotice(describeGrowth(descriptors, DESCRIPTOR_GROWTH_MIN, String), {
+      kind: 'descriptor-growth',
+      summary: 'its open file descriptors grow steadily, as with a leak',
+      nextStep: 'look for files or connections that it does not close',
+    }),
+    disks.flatMap((disk) => diskNotice(disk) ?? [])[0],
+    surge && {
+      kind: 'error-surge',
+      since: surge.firstAt,
+      summary: `its error rate has risen: ${nameOfError(surge)}`,
+      evidence: [quote(surge, surge.headline, at)],
+      nextStep: `read the errors with  reknit logs ${subject}`,
+    },
+    stalled && {
+      kind: 'output-stalled',
+      since: stalled.lastAt,
+      summary: `it stopped logging a regular message ${describeSpan(at - stalled.lastAt)} ago, so a worker may be stuck`,
+      evidence: [{ source: 'log', text: `${stalled.line} (the last of ${stalled.count})` }],
+      nextStep: `check whether it has work to do, and read  reknit logs ${subject}`,
+    },
+  ];
+  return notices.flatMap((notice) => (notice === undefined ? [] : [{ subject, ...notice }]));
+}

@@ -1,0 +1,28 @@
+// A known member has an empty data directory, or somebody else's, because a disk was swapped, not mounted, or wiped. It
+// is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
+
+import { FULL_VERIFICATION } from '../../model/check.js';
+import type { FaultDefinition } from './fault-class.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+
+const FOREIGN =
+  /"code":"(data-directory-foreign|cluster-already-initialised|not-admitted)"|data directory .+ (belongs to (cluster|member)|holds .+ but no identity)|already initialised with other data/;
+
+export const DISK_LOST: FaultDefinition = {
+  name: 'disk-lost',
+  title: 'its data directory is empty, or is not its own',
+  severity: 59,
+  scope: 'host',
+  evidence: [
+    alarmed(7, 'the identity in its data directory has changed', 'wrong-directory'),
+    lastWordsAbout(4, 'it exited with a message that its data directory is not its own', FOREIGN),
+  ],
+  experiments: ['read-exit-journal', 'read-log'],
+  ladder: [['replace'], ['page']],
+  cooldownMs: 600_000,
+  verification: FULL_VERIFICATION,
+  neighbours: ['crash-loop', 'lost-write'],
+  suppresses: ['crash', 'crash-loop', 'torn-tail', 'lost-write', 'lagging', 'unhealthy'],
+  waitsFor: ['quorum-lost'],
+  follows: ['sameHost'],
+};

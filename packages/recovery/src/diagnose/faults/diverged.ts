@@ -1,0 +1,41 @@
+// Two replicas hold different states at the same index, because of a bug, flipped memory, or a write that bypassed the
+// log. The majority's state counts. The differing copy is kept for finding the cause.
+
+import { FULL_VERIFICATION } from '../../model/check.js';
+import type { FaultDefinition } from './fault-class.js';
+import { alarmed } from './shared/member-reports.js';
+
+export const DIVERGED: FaultDefinition = {
+  name: 'diverged',
+  title: 'its state differs from the majority at the same index',
+  severity: 65,
+  scope: 'process',
+  evidence: [
+    alarmed(7, 'its state hash differs from that of the majority at one revision', 'diverged'),
+    {
+      id: 'damaged',
+      from: 'store alarms',
+      means: 'a checksum failed as well, so disk damage explains the difference',
+      weight: -5,
+      finding: (f) => alarmed(0, '', 'rot', 'corrupt').finding(f),
+    },
+    {
+      id: 'others-differ-too',
+      from: 'neighbours',
+      means: 'another member differs too, so the correct state is unknown',
+      weight: -5,
+      finding: ({ neighbours }) => {
+        const others = neighbours.filter(({ sameGroup, verdict }) => sameGroup === true && verdict === 'diverged');
+        return others.length === 0 ? undefined : `${others.map(({ subject }) => subject).join(', ')} is reported to differ too`;
+      },
+    },
+  ],
+  experiments: [],
+  ladder: [['rebuild'], ['replace'], ['page']],
+  cooldownMs: 600_000,
+  verification: FULL_VERIFICATION,
+  neighbours: ['corruption', 'correlated'],
+  suppresses: ['lagging', 'unhealthy'],
+  waitsFor: ['quorum-lost'],
+  follows: [],
+};

@@ -1,0 +1,78 @@
+// The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
+import { describeExit, endedInOrder, type Facts } from '../../../model/facts.js';
+import type { EvidenceRule } from '../fault-class.js';
+import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
+
+export const PROCESS_GONE: EvidenceRule = {
+  id: 'process-gone',
+  from: 'kernel',
+  means: 'its process is gone or a zombie',
+  weight: 'rules-out',
+  finding: (f) => (f.processState === 'gone' ? `process ${f.process?.pid ?? '?'} is gone (kernel)` : undefined),
+};
+
+export const PROCESS_LIVES: EvidenceRule = {
+  id: 'process-lives',
+  from: 'kernel',
+  means: 'its process still exists',
+  weight: 'rules-out',
+  finding: (f) => (isAlive(f) ? `the kernel says that the process is ${f.processState}` : undefined),
+};
+
+export const STOPPED: EvidenceRule = {
+  id: 'stopped',
+  from: 'kernel',
+  means: 'its process is stopped (state T), which explains the symptoms',
+  weight: 'rules-out',
+  finding: (f) => (f.processState === 'stopped' ? 'it is stopped (state T) and runs nothing' : undefined),
+};
+
+/** Nothing is done to a process while it is unknown whether it is alive. */
+export const KERNEL_NOT_ASKED: EvidenceRule = {
+  id: 'kernel-not-asked',
+  from: 'kernel',
+  means: 'its process is unknown, so the kernel cannot be asked about it',
+  weight: 'rules-out',
+  finding: (f) => (f.processState === 'unknown' ? 'no process is known that the kernel could be asked about' : undefined),
+};
+
+/** A dead process is started. Only a fault that makes every start futile comes before that. */
+export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
+  id: 'dead-and-not-looping',
+  from: 'kernel',
+  means: 'its process is gone and not in a crash loop, so a restart is tried first',
+  weight: 'rules-out',
+  finding: (f) =>
+    f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS
+      ? 'its process is gone, and a restart may be enough'
+      : undefined,
+};
+
+export const ANNOUNCED: EvidenceRule = {
+  id: 'announced',
+  from: 'marks',
+  means: 'a planned stop is in force',
+  weight: -8,
+  finding: (f) => (f.plannedStop === undefined ? undefined : `a planned stop by ${f.plannedStop.by} is in force`),
+};
+
+export const FATAL_MARK: EvidenceRule = {
+  id: 'fatal-mark',
+  from: 'exit journal',
+  means: 'its exit journal names a fatal cause',
+  weight: 2,
+  finding: (f) => (f.exitMark?.reason.startsWith('fatal') ? `its exit journal says "${f.exitMark.reason}"` : undefined),
+};
+
+export const ORDERLY_EXIT: EvidenceRule = {
+  id: 'orderly-exit',
+  from: 'exit journal',
+  means: 'it shut down gracefully after a signal',
+  weight: -2,
+  finding: (f) => (endedInOrder(f) ? `it exited gracefully (${f.exitMark?.reason})` : undefined),
+};
+
+export const isAlive = ({ processState }: Facts): boolean =>
+  processState === 'running' || processState === 'stopped' || processState === 'blocked';
+
+export const lastEnd = ({ exits, exit }: Facts): string => describeExit(exits.at(-1)?.exit ?? exit);

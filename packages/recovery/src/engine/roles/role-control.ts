@@ -1,0 +1,27 @@
+// The engine asks this interface before it starts an instance of a database. Other subjects need no answer.
+
+import type { RoleReport } from '../../databases/replication/contract.js';
+import type { SubjectReport } from '../../report/health/evidence.js';
+
+export interface RoleControl {
+  /** Returns why it must not be started now. */
+  objectionTo(subject: string): string | undefined;
+  /** Describes an instance that is not started for that reason. */
+  describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined;
+  /** Its process was ended for the sake of its role, so a pause does not keep it down. */
+  isOwedStart(subject: string): boolean;
+  /** Ending its process would lose data that no other instance has. */
+  isLastCopy(subject: string): boolean;
+  /** Rejects unless its next process will take no write before its promotion. */
+  prepareStart(subject: string): Promise<void>;
+  reports(): readonly RoleReport[];
+}
+
+export const NO_ROLES: RoleControl = {
+  objectionTo: () => undefined,
+  describeHold: () => undefined,
+  isOwedStart: () => false,
+  isLastCopy: () => false,
+  prepareStart: () => Promise.reject(new Error('this agent cannot run a database with replicas')),
+  reports: () => [],
+};

@@ -1,0 +1,123 @@
+// Gathers this host's evidence, joins it with the reports of the other hosts, and has the conditions reviewed for pages every second.
+// It needs no quorum, and it repairs nothing.
+import type { Millis } from '@reknit/base';
+import { sleep, type Timer } from '@reknit/runtime';
+import type { HealthEvidence, HostReport } from '../../report/health/evidence.js';
+import { EVERYTHING } from '../../state/journal/entries.js';
+import type { Executor } from '../executor.js';
+import type { HostContext } from '../host-context.js';
+import type { ProblemIncidents } from '../problem-incidents.js';
+import type { Reporter } from '../reporter.js';
+import { Alarms } from './alarms.js';
+import type { HealthOptions } from './options.js';
+import { ShardWatch } from './shard-watch.js';
+import { StoreProbe } from './store-probe.js';
+import { maintenanceLeft, subjectReport } from './subject-report.js';
+
+const REVIEW_EVERY_MS: Millis = 1000;
+/** While something is wrong, each review adds to the time until its page. */
+const URGENT_EVERY_MS: Millis = 500;
+/** `reknit status` waits a second for the agent, and a store that serves answers at once. */
+const REFRESH_WITHIN_MS: Millis = 300;
+
+export interface HealthWatchOptions extends HealthOptions {
+  readonly host: HostContext;
+  readonly name: string;
+  readonly executor: Executor;
+  readonly reporter: Reporter;
+  readonly incidents: ProblemIncidents;
+}
+
+export class HealthWatch {
+  readonly #options: HealthWatchOptions;
+  readonly #probe: StoreProbe;
+  readonly #shards: ShardWatch | undefined;
+  readonly #alarms: Alarms;
+  readonly #beganAt: Millis;
+  #timer: Timer | undefined;
+  /** The report from before the supervisors were released. The other hosts get it when this agent leaves. */
+  #last: HostReport | undefined;
+
+  constructor(options: HealthWatchOptions) {
+    const { host, externalStore, shards, name, reporter, fleet } = options;
+    this.#options = options;
+    this.#probe = new StoreProbe(host, externalStore);
+    this.#shards = shards && new ShardWatch({ ...shards, host, name, reporter, fleet });
+    this.#alarms = new Alarms({ ...options, evidence: () => this.evidence() });
+    this.#beganAt = host.runtime.clock.now();
+  }
+
+  begin(): void {
+    this.#probe.readIfDue();
+    this.#shards?.lookIfDue();
+    const isWell = this.#alarms.review().every(({ state }) => state === 'ok');
+    this.#timer = this.#options.host.runtime.clock.after(isWell ? REVIEW_EVERY_MS : URGENT_EVERY_MS, () => this.begin());
+  }
+
+  /** Sends what is due without waiting for the other hosts to agree, because this agent is about to stop. */
+  reviewAlone(): void {
+    if (this.#last === undefined) this.#alarms.review('alone');
+  }
+
+  /** Tells the other hosts at once. If this one is lost a moment later, they go by that report. */
+  announce(): void {
+    this.#options.fleet?.announce();
+  }
+
+  end(): void {
+    this.#last ??= this.report();
+    this.#timer?.cancel();
+  }
+
+  /** Reads from the store once more, so that an answer to an operator is as fresh as it can be. Never rejects. */
+  async refresh(): Promise<void> {
+    await Promise.race([this.#probe.readNow(), sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
+  }
+
+  lastingMs(conditionId: string): Millis | undefined {
+    return this.#alarms.lastingMs(conditionId);
+  }
+
+  evidence(): HealthEvidence {
+    const { host, name, fleet } = this.#options;
+    const { clock } = host.runtime;
+    const hosts = [{ name, isLocal: true, ageMs: 0, report: this.report() }, ...(fleet?.hosts() ?? [])];
+    return {
+      now: clock.wall(),
+      isStarting: clock.now() - this.#beganAt < host.settings.readyTimeoutMs,
+      // Every host lists them alike, and so names the same cause first.
+      hosts: hosts.sort((left, right) => Number(left.name > right.name) - Number(left.name < right.name)),
+    };
+  }
+
+  report(): HostReport {
+    return this.#last ?? this.#options.host.readOnly(() => this.#gather());
+  }
+
+  #gather(): HostReport {
+    const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
+    const supervisors = [...host.supervisors.values()];
+    const replicas = host.roles.reports();
+    const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
+    return {
+      subjects: supervisors.flatMap(
+        (supervisor) =>
+          subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe, isDrained }) ?? [],
+      ),
+      declaration: this.#options.declaration?.(),
+      fallBacks: this.#options.fallBacks?.(),
+      store: this.#probe.report(),
+      shards: this.#shards?.report(),
+      replicas: replicas.length === 0 ? undefined : replicas,
+      agent: this.#options.agent?.(),
+      backup: backup?.(),
+      certificates: certificates?.(),
+      maintenanceMs: maintenanceLeft(host, [EVERYTHING]),
+      isStopping: supervisors.length > 0 && supervisors.every(({ subject }) => isStopped(subject)) ? true : undefined,
+      upstreams: host.upstreams?.report(),
+      hold: host.places.promises?.report(),
+      canPage: reporter.pager.hasChannels,
+      alarms: this.#alarms.shared,
+    };
+  }
+}

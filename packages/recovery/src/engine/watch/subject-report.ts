@@ -1,0 +1,255 @@
+// Describes one supervised subject for the model of health. A living process is not enough: it serves only while its probes pass.
+
+import type { Millis } from '@reknit/base';
+import { classOf } from '../../diagnose/faults/catalogue.js';
+import { breached } from '../../diagnose/faults/shared/current-signals.js';
+import { lastWordsOf } from '../../model/advice.js';
+import { formatSeconds, withLastWords } from '../../model/format.js';
+import { type Incident, isFence } from '../../model/incident.js';
+import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal } from '../../model/signal.js';
+import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
+import type { Problem, SubjectReport } from '../../report/health/evidence.js';
+import { EVERYTHING } from '../../state/journal/entries.js';
+import { DEFECT_NEXT } from '../defects.js';
+import type { HostContext } from '../host-context.js';
+import { subjectStatus } from '../status.js';
+import { type Living, processOf, type SubjectView } from '../supervisor/contract.js';
+import type { Supervisor } from '../supervisor.js';
+import type { HealthOptions } from './options.js';
+import { recurringCrashes } from './recurring-crashes.js';
+import type { StoreProbe } from './store-probe.js';
+
+/** A report goes to every host each second, so a long error is cut. The incident has all of it. */
+const TEXT_MAX = 600;
+
+export interface SubjectSources {
+  readonly host: HostContext;
+  readonly supervisor: Supervisor;
+  readonly view: SubjectView;
+  readonly probe: StoreProbe;
+  readonly isDrained: HealthOptions['isDrained'];
+}
+
+type Finding = Pick<
+  SubjectReport,
+  'activity' | 'problem' | 'needs' | 'placedOn' | 'isStranded' | 'refusesWrites' | 'fullKeyspaces' | 'rootCause' | 'keepsCrashing'
+>;
+
+/** Returns undefined for a subject that no longer counts, such as a removed member. */
+export function subjectReport(sources: SubjectSources): SubjectReport | undefined {
+  const { host, supervisor, view } = sources;
+  const { subject } = supervisor;
+  const report = host.defects.guard(subject, () => describeSubject(sources));
+  const text = host.defects.describe(subject)?.slice(0, TEXT_MAX);
+  if (text === undefined) return report;
+  const component = view.role.condition === 'member' ? undefined : view.policy.group;
+  const activity = report?.activity === 'failing' ? 'failing' : 'impaired';
+  return { subject, component, ...report, activity, problem: { text, next: DEFECT_NEXT } };
+}
+
+function describeSubject(sources: SubjectSources): SubjectReport | undefined {
+  const { host, supervisor, view } = sources;
+  const { subject, state } = supervisor;
+  if (state.kind === 'retired' || state.kind === 'released') return undefined;
+  // A stop of everything also parks what was not going to run here.
+  if (state.kind === 'parked' && view.retired() !== undefined) return undefined;
+  const { problem, ...finding } = state.kind === 'living' ? whileLiving(sources, state) : whileNotLiving(sources);
+  // The maintenance of this host does not excuse what runs on another.
+  const scopes = finding.activity === 'elsewhere' ? [subject] : [subject, EVERYTHING];
+  return {
+    subject,
+    component: view.role.condition === 'member' ? undefined : view.policy.group,
+    isJob: view.policy.oneShot,
+    ...(isAwaitedJob(view, finding) && host.jobs.spent(subject) === undefined && { isAwaited: true }),
+    ...finding,
+    ...examined(host, subject, finding),
+    ...(processOf(state) === undefined && finding.activity !== 'elsewhere' && whileUnconfirmed(sources)),
+    problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
+    maintenanceMs: maintenanceLeft(host, scopes),
+  };
+}
+
+function examined(host: HostContext, subject: string, finding: Finding): Pick<SubjectReport, 'rootCause' | 'notices'> {
+  const { activity } = finding;
+  const rootCause =
+    finding.rootCause ?? (activity === 'failing' || activity === 'impaired' ? host.examinations?.causeOf(subject) : undefined);
+  const notices = activity === 'serving' || activity === 'impaired' ? host.driver.notices(subject) : [];
+  return {
+    ...(rootCause && { rootCause }),
+    ...(notices.length > 0 && { notices: notices.map((notice) => ({ ...notice, since: notice.since + host.skewMs() })) }),
+  };
+}
+
+/** An operator who stops a job does not want anything to wait for it. */
+const isAwaitedJob = ({ policy, memory }: SubjectView, { activity }: Finding): boolean =>
+  policy.oneShot === true && !memory.hasFinished && activity !== 'elsewhere' && activity !== 'stopped';
+
+function whileUnconfirmed({ host, supervisor: { subject, state, incident }, view }: SubjectSources): Partial<SubjectReport> {
+  if (host.places.objectionTo(subject) === undefined) return {};
+  if (state.kind !== 'held') return { isUnconfirmed: true };
+  if (view.memory.isHere !== true) return { isUnconfirmed: true, isUnplaced: true };
+  return { isUnconfirmed: true, ...(incident !== undefined && isFence(incident) && { isFenced: true }) };
+}
+
+export function maintenanceLeft(host: HostContext, scopes: readonly string[]): Millis | undefined {
+  const ends = host.restraints
+    .inForce()
+    .flatMap(({ scope, mode, until }) => (mode === 'maintenance' && scopes.includes(scope) ? (until ?? []) : []));
+  return ends.length === 0 ? undefined : Math.round(Math.max(...ends) - host.stamp());
+}
+
+function whileLiving(sources: SubjectSources, state: Living): Finding {
+  const { boot, since } = state;
+  const { host, supervisor, view, probe } = sources;
+  const { subject, incident, handedOver } = supervisor;
+  const signals = host.signals(subject).filter(({ at }) => at >= since);
+  const needs = view.policy.dependsOn;
+  const failing = signals.find(isFailingProbe);
+  if (failing !== undefined)
+    return { activity: 'failing', problem: advised(sources, `${describeSignal(failing)}${whyLeftRunning(sources)}`), needs };
+  const silence = view.silence();
+  if (silence !== undefined)
+    return { activity: 'failing', problem: advised(sources, `it has not answered for ${formatSeconds(silence.ms)}`), needs };
+  if (view.role.servesStore) {
+    const read = probe.ofMember(subject, boot.bootId);
+    if (read === undefined) return { activity: 'starting', problem: { text: 'it has not served a read yet' } };
+    if (read.failure !== undefined)
+      return { activity: 'failing', problem: advised(sources, `it serves no reads (${read.failure})`), needs: ['store'] };
+    const refusal = whileRefusingWrites(signals, sources);
+    if (refusal !== undefined) return refusal;
+  }
+  const record = incident ?? handedOver;
+  // Without a probe, a program in a crash loop looks well for a moment after each start.
+  const isRetry = record !== undefined && record.attempt > 1 && record.phase.kind === 'verifying';
+  if (isRetry && view.checks()?.has('probe') === false)
+    return { activity: 'failing', problem: advised(sources, describeIncident(record)), needs };
+  return whileAnswering(sources, state, signals);
+}
+
+function whileAnswering(sources: SubjectSources, { since, isUnwell }: Living, signals: readonly Signal[]): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject } = supervisor;
+  const record = supervisor.incident ?? supervisor.handedOver;
+  const needs = view.policy.dependsOn;
+  const crashes = view.role.servesStore ? undefined : recurringCrashes(host, subject, since);
+  if (crashes !== undefined) return { activity: 'impaired', ...crashes, keepsCrashing: true, needs };
+  if (sources.isDrained?.(subject) === true)
+    return {
+      activity: 'impaired',
+      problem: { text: 'it is still drained, so its proxy sends it nothing', next: 'reknit logs agent' },
+    };
+  const doubt = whyInDoubt(host, subject);
+  if (doubt !== undefined) return { activity: 'impaired', problem: advised(sources, doubt) };
+  const [complaint] = badAmong(signals);
+  if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
+  const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
+  return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
+}
+
+function whyLeftRunning({ supervisor, view }: SubjectSources): string {
+  const reason = supervisor.incident?.rootCause && reasonOf(supervisor.heldBy(view), 'outside-cause');
+  return reason === undefined ? '' : `; ${reason.text}`;
+}
+
+const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string | undefined =>
+  driver.whyUnchecked(subject) ?? upstreams?.whyNotAdmitted(subject) ?? driver.whyImpaired(subject);
+
+/** Full shards do not make the store as a whole refuse writes. The condition of their keyspace says what does. */
+function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources): Finding | undefined {
+  const alarms = signals.filter((signal) => signal.kind === 'store');
+  const refusal = alarms.find(({ refusesWrites }) => refusesWrites === true);
+  if (refusal !== undefined) return { activity: 'impaired', problem: whyWritesAreRefused(refusal, sources), refusesWrites: true };
+  const shards = alarms.flatMap((alarm) => alarm.shards ?? []);
+  if (shards.length === 0) return undefined;
+  const fullKeyspaces = [...new Set(shards.map((shard) => shard.split('/')[0]!))];
+  const text = `its quota or its disk is full, so writes are refused in ${shards.join(', ')}; delete keys, raise cluster.quota or free space, and then disarm the alarm`;
+  return { activity: 'impaired', problem: { text, next: `reknit keyspace disarm ${fullKeyspaces[0]} --compact` }, fullKeyspaces };
+}
+
+function whyWritesAreRefused({ alarm }: StoreSignal, { host, supervisor: { subject } }: SubjectSources): Problem {
+  if (alarm !== 'nospace')
+    return { text: 'its data differ from those of the others, so the store refuses writes', next: 'reknit check' };
+  return {
+    text: 'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space, and then disarm the alarm',
+    next: `etcdctl --endpoints ${host.driver.endpoint(subject)} alarm disarm`,
+  };
+}
+
+function whileNotLiving(sources: SubjectSources): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject, state } = supervisor;
+  if (state.kind === 'finished') return { activity: 'finished' };
+  const where = state.kind === 'parked' && view.memory.mark?.endsWithAgent === true ? view.elsewhere() : undefined;
+  if (where !== undefined)
+    return { activity: 'elsewhere', problem: { text: `it ${where}` }, placedOn: host.places.hostOf?.(subject) };
+  if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) return whileStopped(sources);
+  const { reason, heldBy, next } = subjectStatus(host, supervisor, view);
+  if (state.kind === 'elsewhere') {
+    const text = [`it ${reason}`, ...(heldBy ?? [])].join('; ');
+    const problem = { text, next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`) };
+    return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
+  }
+  if (host.places.planned?.isEndingInOrder(subject)) return { activity: 'starting', problem: { text: 'it is moving' } };
+  const hold = state.kind === 'held' ? describeHold(host, subject) : undefined;
+  if (hold !== undefined) return hold;
+  if (isOrderlyStart(sources)) {
+    const doing = view.policy.oneShot === true ? 'it is running' : 'it is starting';
+    return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };
+  }
+  return afterFailure(sources, { reason, next });
+}
+
+function describeHold({ roles, remoteJobs }: HostContext, subject: string): Finding | undefined {
+  const [job] = remoteJobs?.unheardBy(subject) ?? [];
+  if (job === undefined) return roles.describeHold(subject);
+  return { activity: 'starting', problem: { text: `it waits for the host of the job ${job}` } };
+}
+
+function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSources): Finding {
+  const stranded = host.places.planned?.handover.whyStranded(subject);
+  if (stranded !== undefined)
+    return {
+      activity: 'stopped',
+      isStranded: true,
+      problem: { text: `its host was stopped, and it could not move: ${stranded}` },
+    };
+  const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
+  return { activity: 'stopped', problem: { text, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
+}
+
+function afterFailure(sources: SubjectSources, { reason, next }: Record<'reason' | 'next', string | undefined>): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject, state, incident, handedOver } = supervisor;
+  const record = incident ?? handedOver;
+  const unconfirmed = host.places.objectionTo(subject);
+  const cause = state.kind === 'starting' && reason !== undefined ? `it is not ready after its start (${reason})` : reason;
+  const text = cause ?? (record === undefined ? (unconfirmed ?? `it is ${state.kind}`) : describeIncident(record));
+  const needs = [...(unconfirmed === undefined ? [] : ['store']), ...view.policy.dependsOn];
+  return { activity: 'failing', problem: advised(sources, text, next), needs };
+}
+
+/** A start that repairs nothing, or the first try of an operator's order, while it is within its limit. */
+function isOrderlyStart({ supervisor: { state, incident, handedOver, refusal }, view }: SubjectSources): boolean {
+  if (state.kind === 'new' || state.kind === 'looking') return true;
+  if (incident === undefined && refusal !== undefined) return false;
+  if (handedOver !== undefined || (state.kind === 'starting' && state.overdue !== undefined)) return false;
+  if (incident === undefined) return view.memory.halt === undefined && (state.kind === 'launching' || state.kind === 'starting');
+  const hasFailed = incident.runs.some(({ outcome }) => outcome === 'failed');
+  return incident.request !== undefined && !hasFailed && state.kind !== 'held' && state.kind !== 'halted';
+}
+
+function describeIncident(incident: Incident): string {
+  const { phase, diagnosis, request, cause, subject } = incident;
+  if ('reason' in phase) return phase.reason;
+  const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : 'it has failed';
+  const [limit] = diagnosis?.verdict === 'unhealthy' ? breached(diagnosis.facts) : [];
+  const title = limit === undefined ? classOf(diagnosis?.verdict)?.title : describeSignal(limit);
+  const fault = request === undefined ? (title ?? evidence) : `${request.action} by ${request.by}`;
+  const text = `${fault} (${phase.kind})`;
+  return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));
+}
+
+function advised({ supervisor: { subject, incident, handedOver } }: SubjectSources, text: string, next?: string): Problem {
+  const record = incident ?? handedOver;
+  return { text, next: next ?? (record === undefined ? `reknit why ${subject}` : `reknit incident ${record.id}`) };
+}

@@ -1,0 +1,88 @@
+import { DEFAULT_POLICY } from '../../recover/brakes.js';
+import type { SwitchReading } from '../../recover/kill-switch.js';
+import type { Restraint } from '../../recover/restraint.js';
+import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../../recover/why-not.js';
+import { EVERYTHING } from '../../state/journal/entries.js';
+import { type Declarations, mismatchOf } from './declarations.js';
+import { PLACEMENT_PREFIX, type Place } from './place.js';
+
+/** Exactly one of `restraint`, `killSwitch`, `plannedStop` and `closure` is there. */
+export interface HostRestraint {
+  readonly host: string;
+  readonly scope: string;
+  /** The end is in the stamp of its host, so only that host may read it. */
+  readonly until?: number | undefined;
+  readonly restraint?: Omit<Restraint, 'scope' | 'until'>;
+  readonly killSwitch?: SwitchReading;
+  readonly plannedStop?: { readonly by: string };
+  /** The host takes no instances. This comes from a record of another kind. */
+  readonly closure?: Readonly<Record<'host' | 'text' | 'next', string>>;
+}
+
+/** Agents of version 0.1 list these keys too, find no place in them, and pass over them. */
+export const RESTRAINTS_PREFIX: string = `${PLACEMENT_PREFIX}restraints/`;
+
+export function restraintKey({ host, scope, restraint, killSwitch }: HostRestraint): string {
+  const kind = restraint?.command ?? (killSwitch === undefined ? 'planned-stop' : 'kill-switch');
+  return `${RESTRAINTS_PREFIX}${host}/${kind}/${scope}`;
+}
+
+interface Question {
+  readonly subject: string;
+  readonly asker: Asker;
+  readonly host: string;
+  /** The facts that the placement record and the host's declaration add to its restraints. */
+  readonly facts?: Pick<HostView, 'mismatch' | 'movesOnlyWhenAsked'>;
+}
+
+/** The store's records about all hosts. */
+export interface Hosts {
+  readonly restraints: readonly HostRestraint[];
+  readonly declarations: Declarations;
+}
+
+/** Returns what the agent of that host would answer, as far as the store knows. */
+function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all: readonly HostRestraint[]): readonly Reason[] {
+  const records = all.filter((each) => each.host === host && (each.scope === subject || each.scope === EVERYTHING));
+  const view: HostView = {
+    ...facts,
+    at: 0,
+    policy: DEFAULT_POLICY,
+    condition: 'down',
+    restraints: records.flatMap(({ scope, restraint }) => (restraint === undefined ? [] : [{ ...restraint, scope }])),
+    killSwitch: records.find(({ killSwitch }) => killSwitch !== undefined)?.killSwitch,
+    plannedStop: records.find(({ plannedStop }) => plannedStop !== undefined)?.plannedStop,
+  };
+  return whyNot(action, { subject, asker, view }).map((reason) => ({ ...reason, text: `on host ${host}: ${reason.text}` }));
+}
+
+/**
+ * Returns why this host would not start the instance. The controller asks before it orders, and the host before it takes
+ * the order.
+ */
+export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' | 'asker'>, hosts: Hosts): readonly Reason[] {
+  const facts = { mismatch: mismatchOf(place, hosts.declarations.get(host)) };
+  const closures = hosts.restraints.flatMap(({ closure }): readonly Reason[] =>
+    closure?.host === host ? [{ kind: 'place', text: closure.text, next: closure.next }] : [],
+  );
+  return [...closures, ...whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints)];
+}
+
+/**
+ * Returns why the controller must not take an instance from its lost host. One that is on its way already is down, and
+ * must arrive.
+ */
+export function whyNotLeave({ subject, where, moves }: Place, all: readonly HostRestraint[]): readonly Reason[] {
+  if (where.kind !== 'at' || where.resumedBy !== undefined) return [];
+  const binding = all.filter(({ host, scope }) => host === where.host || scope === subject);
+  const factsOf = (host: string): Pick<HostView, 'movesOnlyWhenAsked'> => ({
+    movesOnlyWhenAsked: host === where.host && moves === 'when asked',
+  });
+  return [...new Set([where.host, ...binding.map(({ host }) => host)])]
+    .flatMap((host) => whyNotOn('relocate', { subject, asker: 'controller', host, facts: factsOf(host) }, binding))
+    .map((reason) => ({ ...reason, next: `reknit resume ${subject}` }));
+}
+
+/** Returns on whose behalf this instance moves next. */
+export const askerOf = ({ where, order }: Place): Asker =>
+  where.kind !== 'at' && order?.isRequested === true ? 'operator' : 'controller';

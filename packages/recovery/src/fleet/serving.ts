@@ -1,0 +1,46 @@
+// What it means that an instance serves, and the guard that rollouts and moves ask before they stop one that does.
+import { type HostEvidence, isFresh, isReporting, type SubjectReport } from '../report/health/evidence.js';
+
+/** This is the word of its host. An instance that has just begun to hang still counts, so the guard also probes it. */
+export const isServing = (report: SubjectReport | undefined): boolean =>
+  report?.activity === 'serving' || report?.activity === 'impaired';
+
+/** Nothing waits for an instance that is not meant to run. */
+export const isKeptDown = (report: SubjectReport | undefined): boolean =>
+  report?.activity === 'finished' || (report?.activity === 'stopped' && report.isStranded !== true);
+
+export interface PlannedStop {
+  readonly subject: string;
+  /** The default is this host. */
+  readonly host?: string;
+  /** The instances that may serve in its place. Its own name stands for its copy on another host. */
+  readonly others: readonly string[];
+  /** Instances that no host reports are not waited for. */
+  readonly ignoresUnheard?: boolean;
+}
+
+/** Has the host probe its instance now. Resolves with undefined if it takes no such request, and then its report counts. */
+type Confirm = (host: HostEvidence, subject: string) => Promise<boolean | undefined>;
+
+/** Returns the instances of which one has to serve before the stop. If there are none, the stop may begin. */
+export async function awaitedBy(stop: PlannedStop, hosts: readonly HostEvidence[], confirm: Confirm): Promise<readonly string[]> {
+  const copies = hosts
+    .filter(isReporting)
+    .flatMap((host) => host.report.subjects.map((report) => ({ host, report })))
+    .filter(({ report }) => report.activity !== 'elsewhere');
+  const own = copies.find(
+    ({ host, report }) => report.subject === stop.subject && (stop.host === undefined ? host.isLocal : host.name === stop.host),
+  );
+  const copiesOf = (subject: string): typeof copies => copies.filter((each) => each !== own && each.report.subject === subject);
+  const serves = async ({ host, report }: (typeof copies)[number]): Promise<boolean> =>
+    (await confirm(host, report.subject).catch(() => false)) ?? isServing(report);
+  // The agents of the first release send no reports.
+  const ignoresUnheard = stop.ignoresUnheard === true || hosts.some((host) => isFresh(host) && host.report === undefined);
+  const awaited = stop.others.filter((subject) =>
+    copiesOf(subject).length === 0 ? !ignoresUnheard : !copiesOf(subject).every(({ report }) => isKeptDown(report)),
+  );
+  if (own === undefined || awaited.length === 0) return [];
+  for (const copy of awaited.flatMap(copiesOf)) if (await serves(copy)) return [];
+  // An instance that fails too has nothing to lose, and the probes may be those of a version that none runs yet.
+  return (await serves(own)) ? awaited : [];
+}

@@ -1,0 +1,56 @@
+// Extracts the most useful parts of an incident, for pages and for `reknit incident`.
+
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
+import type { RootCause } from './root-cause.js';
+
+/** The command that takes the incident further, as far as its record tells; undefined once it is over. */
+export function nextCommand(incident: Incident): string | undefined {
+  const { id, subject, phase } = incident;
+  if (phase.kind === 'resolved' || phase.kind === 'expired') return undefined;
+  if (subject === SHARDS_SUBJECT) return phase.kind === 'verifying' ? 'reknit check' : 'reknit status';
+  if (phase.kind === 'awaiting-approval') return `reknit approve ${id} --plan ${phase.fingerprint}`;
+  if (phase.kind === 'escalated') return commandByHand(incident, phase.reason);
+  return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
+}
+
+export const describeRootCause = ({ summary, confidence }: RootCause): string => `${summary} (${confidence})`;
+
+export const DISK_IS_FULL = 'disk full';
+export const JOB_NOT_RETRIED = 'job is not retried; correct it, and apply the file again';
+export const JOB_ADVICE: string = `a later run of a ${JOB_NOT_RETRIED}, or apply the previous version, which then runs again`;
+
+/** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
+const commandAfter = (reason: string, subject: string): string =>
+  reason.includes(JOB_NOT_RETRIED) ? `reknit logs ${subject}` : `reknit restart ${subject}`;
+
+/** Where the runbook says to look before acting, the command only looks. */
+export function commandByHand(incident: Incident, reason: string): string {
+  const { subject, diagnosis } = incident;
+  if (isAboutCondition(incident) || isFailover(incident)) return 'reknit status';
+  if (subject === BACKUP_SUBJECT) return 'reknit backup verify';
+  if (diagnosis?.cause?.kind === 'incident') return `reknit incident ${diagnosis.cause.id}`;
+  const verdict = diagnosis?.verdict;
+  if (DAMAGED_DATA.has(verdict)) return 'reknit check';
+  return NOT_CURED_BY_RESTART.has(verdict) ? 'reknit status' : commandAfter(reason, subject);
+}
+
+/** The most telling line that the subject logged before it was last diagnosed. */
+export const lastWordsOf = ({ diagnosis, kept = [] }: Incident): string | undefined =>
+  diagnosis?.facts.lastWords ?? kept.findLast(({ source }) => source === 'log')?.text;
+
+type Verdict = NonNullable<Incident['diagnosis']>['verdict'] | undefined;
+
+const DAMAGED_DATA: ReadonlySet<Verdict> = new Set<Verdict>(['corruption', 'diverged', 'lost-write']);
+const NOT_CURED_BY_RESTART: ReadonlySet<Verdict> = new Set<Verdict>([
+  'clock-jump',
+  'correlated',
+  'disk-full',
+  'full-partition',
+  'leaked-lock',
+  'observer-fault',
+  'overload',
+  'partial-partition',
+  'quorum-lost',
+  'slow-disk',
+  'split-brain',
+]);

@@ -1,0 +1,20 @@
+import type { Incident } from './incident.js';
+
+const spokenMs = (value: number): string => (value < 10_000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(1)} s`);
+
+/** Describes those of the four times that exist. A component, for example, has no redundancy to restore. */
+export function describeMoments({ times }: Incident): string {
+  const { mttd, mtta, mttm, mttr } = times;
+  const moments = [
+    ['detected', mttd],
+    ['acted', mtta],
+    ['clients served', mttm],
+    ['redundancy back', mttr],
+  ] as const;
+  return moments.flatMap(([what, ms]) => (ms === undefined ? [] : [`${what} after ${spokenMs(ms)}`])).join(', ');
+}
+
+export const formatSeconds = (ms: number): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`;
+
+export const withLastWords = (text: string, lastWords: string | undefined): string =>
+  lastWords === undefined ? text : `${text}; last log line: ${lastWords}`;

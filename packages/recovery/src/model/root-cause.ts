@@ -1,0 +1,96 @@
+// The result of examining a subject, as plain data. A fault class says how a subject fails; a root cause says why.
+// All texts are single lines without secrets, and all times are the agent's stamps.
+import type { ExitStatus } from './facts.js';
+
+/**
+ * `confirmed`: the state of the system agrees. `likely`: the program says so, and nothing refutes it. Anybody can write
+ * into a log, so only a confirmed cause may withhold a repair.
+ */
+export type Confidence = 'confirmed' | 'likely';
+
+/**
+ * `process`: in the state of the running process. `deployment`: in its code, files, settings or credentials.
+ * `host`: in this machine, so that it could run on another one. `dependency`: in a service that it calls.
+ */
+export type CauseLocation = 'process' | 'deployment' | 'host' | 'dependency';
+
+export interface CauseEvidence {
+  readonly source: 'log' | 'probe' | 'system' | 'history' | 'database' | 'driver';
+  readonly text: string;
+}
+
+export interface RootCause {
+  /** A name of the catalogue, such as `disk-full`, or one of a custom driver. */
+  readonly name: string;
+  /** It completes "web is down: ", as in "the disk of /srv/files is full". */
+  readonly summary: string;
+  readonly confidence: Confidence;
+  readonly location: CauseLocation;
+  /** Who is at fault, if not the subject: a declared component, the address of another service, or a foreign process. */
+  readonly blamed?: { readonly kind: 'component' | 'address' | 'process'; readonly name: string };
+  /** Whether a restart of the subject is known to remove the cause, at least for a while. */
+  readonly restartCures: boolean;
+  readonly evidence: readonly CauseEvidence[];
+  /** What a person should do, in the imperative. */
+  readonly nextStep: string;
+}
+
+/** One point of a subject's recent history. A value that could not be measured is absent. */
+export interface HistorySample {
+  readonly at: number;
+  readonly memoryBytes?: number;
+  readonly descriptors?: number;
+  /** 100 is one busy processor. */
+  readonly cpuPercent?: number;
+  readonly probeMs?: number;
+  readonly errorsPerMinute?: number;
+}
+
+export const NOTICE_KINDS = ['memory-growth', 'descriptor-growth', 'disk-filling', 'error-surge', 'output-stalled'] as const;
+
+/** Something that deserves a look while the probes still pass. It pages nobody and restarts nothing. */
+export interface SubjectNotice {
+  readonly subject: string;
+  readonly kind: (typeof NOTICE_KINDS)[number];
+  readonly since: number;
+  /** It completes "web-1: ". */
+  readonly summary: string;
+  readonly evidence: readonly CauseEvidence[];
+  readonly nextStep: string;
+}
+
+export interface ExaminationRequest {
+  /** When the failure began. Without it the subject is examined on demand, and may be well. */
+  readonly onset?: number | undefined;
+  /** How its last process ended, if that is the failure in question. It is empty if the status is unknown. */
+  readonly exit?: ExitStatus | undefined;
+  /** Why it could not be started at all. */
+  readonly startError?: string | undefined;
+  /** The entries of its `dependsOn` that the engine knows to be down or failing. */
+  readonly failingDependencies?: readonly string[] | undefined;
+}
+
+export interface Examination {
+  readonly at: number;
+  /** This is absent if the cause is unknown. */
+  readonly rootCause?: RootCause;
+  /** The new errors that a subject has logged lately although it is well, oldest first. */
+  readonly newErrors?: readonly string[];
+  /** An env or config file was changed after its present process had started. */
+  readonly hasNewSettings?: true;
+  /** It has crashed, although its exit code is 0. */
+  readonly hidesCrash?: true;
+  /** Its process answers the probe with an error. */
+  readonly answersBadly?: true;
+  /** The facts that could not be collected, each with the reason. */
+  readonly unavailable: readonly string[];
+  /** At most 60 samples of the last minutes, oldest first. They span restarts. */
+  readonly history: readonly HistorySample[];
+}
+
+/** A cause that the probe of a custom driver reports. By default it is `likely`, and lies in the `process`. */
+export interface ReportedCause
+  extends Pick<RootCause, 'name' | 'summary' | 'nextStep'>,
+    Partial<Pick<RootCause, 'confidence' | 'location'>> {
+  readonly evidence?: readonly string[];
+}

@@ -1,0 +1,259 @@
+// The input of the model of health, as plain data. Each agent describes its own host in a `HostReport`, and gossip carries it to the
+// others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
+
+import type { Millis } from '@reknit/base';
+import type { RoleReport } from '../../databases/replication/contract.js';
+import type { UpstreamsReport } from '../../fleet/upstreams/contract.js';
+import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
+import type { Ask } from '../../state/promises.js';
+
+/** A report comes every second, and each probe of the store every two. Older evidence proves nothing. */
+export const FRESH_MS: Millis = 5000;
+
+/** Something that is wrong, with its remedy. */
+export interface Problem {
+  readonly text: string;
+  readonly next?: string | undefined;
+}
+
+export const ACTIVITIES = [
+  'serving',
+  /** It serves, but it has an open incident or a detector complains. */
+  'impaired',
+  /** It should serve and does not. */
+  'failing',
+  /** It is within the limit of a first or an ordered start, or it is a job that runs. */
+  'starting',
+  /** An operator has stopped it. */
+  'stopped',
+  'finished',
+  'elsewhere',
+] as const;
+export type Activity = (typeof ACTIVITIES)[number];
+
+export interface SubjectReport {
+  readonly subject: string;
+  /** It is absent for a member of the store. */
+  readonly component?: string | undefined;
+  readonly activity: Activity;
+  /** Why it is not simply serving. */
+  readonly problem?: Problem | undefined;
+  readonly rootCause?: RootCause | undefined;
+  readonly notices?: readonly SubjectNotice[] | undefined;
+  /** It serves now, but crashes again and again. */
+  readonly keepsCrashing?: boolean | undefined;
+  /** It has no process, and this host starts none until its place is confirmed. */
+  readonly isUnconfirmed?: boolean | undefined;
+  /** It was killed because another host might start it, and has not been started since. */
+  readonly isFenced?: boolean | undefined;
+  /** This host did not have it last, and cannot ask the store who does. */
+  readonly isUnplaced?: boolean | undefined;
+  /** It runs to its end instead of serving. */
+  readonly isJob?: boolean | undefined;
+  /** It is a job that has not finished since its host was started, so its dependants must not start yet. */
+  readonly isAwaited?: boolean | undefined;
+  /** An alarm about this member makes the whole store refuse writes. */
+  readonly refusesWrites?: boolean | undefined;
+  /** An alarm about this member makes shards of these keyspaces refuse writes. */
+  readonly fullKeyspaces?: readonly string[] | undefined;
+  /** The components, or `store`, whose failure would explain its own. */
+  readonly needs?: readonly string[] | undefined;
+  /** The host that has it, if it is `elsewhere`. */
+  readonly placedOn?: string | undefined;
+  /** It has stopped with its host, although nobody wanted it stopped. */
+  readonly isStranded?: boolean | undefined;
+  /** The time that is left of its maintenance. */
+  readonly maintenanceMs?: Millis | undefined;
+}
+
+/** The outcome of the last linearizable read from this host. */
+export interface StoreReport {
+  /** It is absent until the first read has ended. */
+  readonly ageMs?: Millis | undefined;
+  readonly failure?: string | undefined;
+  /** The store has not served since this agent started, and the limit for a start has not passed. */
+  readonly isStarting?: boolean | undefined;
+  /** The endpoints, if the store is an external etcd. */
+  readonly external?: readonly string[] | undefined;
+  /** The cause and the cure, if that etcd answers but refuses this host. */
+  readonly refusal?: string | undefined;
+  /** A command that checks that etcd from this host. */
+  readonly next?: string | undefined;
+}
+
+/** The lists of numbers name shards. Without a look at the shards only the name is known. */
+export interface KeyspaceReport {
+  readonly name: string;
+  readonly shards?: number | undefined;
+  /** A linearizable read has failed. */
+  readonly down?: readonly number[] | undefined;
+  /** Fewer replicas are available than the keyspace asks for. */
+  readonly short?: readonly number[] | undefined;
+  /** An alarm makes them refuse writes. */
+  readonly refusing?: readonly number[] | undefined;
+  readonly moving?: readonly number[] | undefined;
+  /** The members that are unreachable, or have a damaged replica. */
+  readonly unavailable?: readonly string[] | undefined;
+  readonly error?: string | undefined;
+}
+
+/** The outcome of the last look at the sharded keyspaces. */
+export interface ShardsReport {
+  readonly keyspaces: readonly KeyspaceReport[];
+  /** It is absent if the look has failed, or was left to another host. */
+  readonly ageMs?: Millis | undefined;
+  readonly failure?: string | undefined;
+  /** The store begins no move. */
+  readonly held?: boolean | undefined;
+  /** For this long the host wants no move to begin. */
+  readonly holdMs?: Millis | undefined;
+  /** The host has an open incident about lost replicas. */
+  readonly hasIncident?: boolean | undefined;
+  /** The shards in which its verification has found different hashes. */
+  readonly differing?: readonly string[] | undefined;
+}
+
+export interface BackupEvidence {
+  readonly runsHere: boolean;
+  readonly hasRunner: boolean;
+  /** The sharded keyspaces that a restore would return. */
+  readonly keyspaces?: readonly string[] | undefined;
+  /** The writes of this long would be lost with all disks. */
+  readonly atRiskMs?: Millis | undefined;
+  /** The age of the last check that a restore would work. */
+  readonly confirmedAgoMs?: Millis | undefined;
+  readonly problem?: Problem | undefined;
+}
+
+export interface CertificateEvidence {
+  readonly expiresInMs?: Millis | undefined;
+  readonly problem?: (Problem & { readonly kind: 'expired' | 'expiring' | 'unusable' }) | undefined;
+}
+
+/** A page that is open, or about to be sent. Hosts tell each other of these, so that only one of them pages for a cause. */
+export interface Alarm {
+  readonly incident: string;
+  readonly subject: string;
+  /** The ids of the conditions that it speaks for. It ends with the first. */
+  readonly conditions: readonly string[];
+  readonly isOutage: boolean;
+  /** `sending` means that no channel has accepted it yet. */
+  readonly stage: 'proposed' | 'sending' | 'sent';
+  /** The lost host that had sent it, if this host only passes it on. */
+  readonly of?: string | undefined;
+}
+
+export interface DeclarationReport {
+  readonly revision: number;
+  /** That of its copy of the fleet's record. It is absent if the host takes no commands from others. */
+  readonly stamp?: Readonly<Record<'revision' | 'madeAt' | 'term' | 'sequence', number>> | undefined;
+  /** It takes part in a rollout of the fleet that is under way. */
+  readonly isChanging: boolean;
+  /** Hosts that declare a component alike have the same mark for it. */
+  readonly components: readonly { readonly name: string; readonly mark: string; readonly hosts: readonly string[] }[];
+  /** Why it has not caught up with the fleet. */
+  readonly problem?: string | undefined;
+}
+
+/** A program that runs as it did before its last change, which has failed. */
+export interface FallBackReport {
+  readonly component: string;
+  /** Names, never values. */
+  readonly fields: readonly string[];
+}
+
+/** What an agent has found out about itself. */
+export interface AgentReport {
+  readonly problems: readonly Problem[];
+  /** A risk that depends on how the machine is used. It changes no state. */
+  readonly warning?: string | undefined;
+}
+
+export interface HostReport {
+  readonly fallBacks?: readonly FallBackReport[] | undefined;
+  /** This is absent while there is nothing to say. */
+  readonly agent?: AgentReport | undefined;
+  /** This is absent outside a fleet, and from the report of an older agent. */
+  readonly declaration?: DeclarationReport | undefined;
+  readonly subjects: readonly SubjectReport[];
+  /** This is absent if the agent uses no store. */
+  readonly store?: StoreReport | undefined;
+  /** This is absent in a cluster without sharded keyspaces. */
+  readonly shards?: ShardsReport | undefined;
+  /** This is absent on a host without an instance of a database. */
+  readonly replicas?: readonly RoleReport[] | undefined;
+  readonly backup?: BackupEvidence | undefined;
+  readonly certificates?: CertificateEvidence | undefined;
+  /** The time that is left of a maintenance of the whole host. */
+  readonly maintenanceMs?: Millis | undefined;
+  /** Everything on this host is being stopped in order. */
+  readonly isStopping?: boolean | undefined;
+  /** This is absent unless a component declares `upstreams`. */
+  readonly upstreams?: UpstreamsReport | undefined;
+  /** This is absent while all hosts reach the store. */
+  readonly hold?: HoldReport | undefined;
+  /** It has a channel for pages. */
+  readonly canPage: boolean;
+  readonly alarms: readonly Alarm[];
+}
+
+/** A host's request not to have its instances replaced, and its promises to the others. */
+export interface HoldReport {
+  readonly host: string;
+  readonly ask?: Ask | undefined;
+  readonly promised: readonly Ask[];
+}
+
+export interface HostEvidence {
+  readonly name: string;
+  readonly isLocal?: boolean | undefined;
+  /** The time since its agent was last heard. It is absent if that has never happened. */
+  readonly ageMs?: Millis | undefined;
+  /** Its agent has announced that it stops. */
+  readonly hasLeft?: boolean | undefined;
+  /** Its last report. An agent of an older version sends none. */
+  readonly report?: HostReport | undefined;
+  /** Why its agent is not heard, if the caller knows. */
+  readonly problem?: Problem | undefined;
+}
+
+/** What a member has answered just now, to somebody who asked it directly. */
+export interface MemberEvidence {
+  readonly name: string;
+  readonly votes: boolean;
+  readonly status: 'follows-leader' | 'no-leader' | 'unreachable';
+  /** The id of the leader that it follows. */
+  readonly leader?: string | undefined;
+  /** The alarm that is raised about it, such as `NOSPACE`. */
+  readonly alarm?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+export interface HealthEvidence {
+  /** The wall-clock time from which all ages are counted. */
+  readonly now: number;
+  /** The local agent is within the limit for a start, so a host that it has never heard may still be starting. */
+  readonly isStarting?: boolean | undefined;
+  readonly hosts: readonly HostEvidence[];
+  /** All members that the cluster lists. The agent leaves this out, and `reknit status` adds it. */
+  readonly members?: readonly MemberEvidence[] | undefined;
+  /** What the cluster has just said of its shards. Only `reknit status` adds it. */
+  readonly shards?: ShardsReport | undefined;
+}
+
+/** The evidence that a command gets from the members themselves. */
+export type MemberAnswers = Pick<HealthEvidence, 'members' | 'shards'>;
+
+export const isFresh = ({ ageMs, hasLeft }: HostEvidence): boolean =>
+  ageMs !== undefined && ageMs <= FRESH_MS && hasLeft !== true;
+
+export type ReportingHost = HostEvidence & { readonly ageMs: Millis; readonly report: HostReport };
+
+export const isReporting = (host: HostEvidence): host is ReportingHost => isFresh(host) && host.report !== undefined;
+
+/** A maintenance goes on for its whole time even if its host is no longer heard. */
+export const isInMaintenance = (of: { readonly maintenanceMs?: Millis | undefined } | undefined, host: HostEvidence): boolean =>
+  (of?.maintenanceMs ?? 0) > (host.ageMs ?? 0);
+
+/** The value of a condition's `nextOn`. */
+export const nameIfRemote = (host: HostEvidence): string | undefined => (host.isLocal === true ? undefined : host.name);

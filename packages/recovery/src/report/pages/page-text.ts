@@ -1,0 +1,47 @@
+// The words of the pages about conditions. The cause comes first, then what it breaks.
+
+import { describeRootCause } from '../../model/advice.js';
+import type { RootCause } from '../../model/root-cause.js';
+import { causeChain, describeHostLoss, describeState, type HealthCondition, nounOf } from '../health/condition.js';
+import type { Alarm } from '../health/evidence.js';
+
+/** The deepest cause along the dependencies is the one to remove. */
+export const rootCauseOf = (condition: HealthCondition, all: readonly HealthCondition[]): RootCause | undefined =>
+  causeChain(condition, all).findLast(({ rootCause }) => rootCause !== undefined)?.rootCause;
+
+export function describeProblem(
+  lead: HealthCondition,
+  effects: readonly HealthCondition[],
+  all: readonly HealthCondition[],
+): string {
+  const chain = causeChain(lead, all);
+  const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
+  const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
+  const cause = [
+    ...(origin === undefined || origin === lead ? [] : [describeState(origin)]),
+    ...(origin?.rootCause === undefined ? [] : [describeRootCause(origin.rootCause)]),
+  ].join(': ');
+  const also = describeEffects(effects.filter((each) => each !== origin));
+  return `${describeState(lead)}: ${cause === '' ? '' : `${cause}; `}${lead.reason}${also}${describeLosses(lost)}`;
+}
+
+export const describeEffects = (effects: readonly HealthCondition[]): string =>
+  effects.length === 0 ? '' : `. Also, ${effects.map(describeState).join(', ')}`;
+
+export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly HealthCondition[]): string {
+  const lead = all.find(({ id }) => id === ids[0]);
+  if (lead === undefined) return `resolved: ${ids[0]} is no longer declared`;
+  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
+  const rest = lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`;
+  return `resolved: ${nounOf(lead)} serves again${rest}${describeLosses(all.filter(({ id }) => ids.includes(id)))}`;
+}
+
+const describeLosses = (hosts: readonly HealthCondition[]): string =>
+  hosts
+    .flatMap(({ name, loss }) =>
+      loss === undefined ? [] : describeHostLoss(loss).map(([label, text]) => sentence(name, label, text)),
+    )
+    .join('');
+
+const sentence = (host: string, label: string, text: string): string =>
+  label === 'affected' ? `. Host ${host} ran ${text}` : `. ${label[0]?.toUpperCase()}${label.slice(1)}: ${text}`;

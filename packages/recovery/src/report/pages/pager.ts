@@ -1,0 +1,290 @@
+// Delivers pages to humans. A page is journalled before it is sent and again once it was accepted, so that it arrives at
+// least once. Its key lets the receiver drop duplicates.
+
+import type { Millis } from '@reknit/base';
+import type { Runtime, Timer } from '@reknit/runtime';
+import { describeRootCause } from '../../model/advice.js';
+import { isFinal } from '../../model/incident.js';
+import type { RootCause } from '../../model/root-cause.js';
+import type { JournalEntry, Page } from '../../state/journal/entries.js';
+import type { Journal } from '../../state/journal/journal.js';
+import { retryAfterOf } from './refusal.js';
+
+/** A way to deliver pages, such as a webhook or a command. `send` rejects if the page was not accepted. */
+export interface PageChannel {
+  /** The name for `why` and the log. */
+  readonly name: string;
+  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage only. */
+  readonly resolved?: boolean | undefined;
+  /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
+  readonly needsRepeats?: boolean | undefined;
+  send(page: Page): Promise<void>;
+  /** Says what went wrong with the last page that it has accepted, such as a proxy that had to be bypassed. */
+  warning?(): string | undefined;
+}
+
+/** Something that a human must act on although it is no incident, such as a certificate that will expire. */
+export interface Notice {
+  /** What it is about. A page carries it in place of an incident's id, too. */
+  readonly subject: string;
+  /** It tells this notice from others about the same subject. */
+  readonly key: string;
+  readonly text: string;
+  /** The command to type. */
+  readonly next: string;
+}
+
+export type PageScope = Pick<Page, 'conditions' | 'outage' | 'rootCause'>;
+
+export interface PagerOptions {
+  readonly runtime: Pick<Runtime, 'clock'>;
+  readonly journal: Journal;
+  /** Every page goes to all of these channels. */
+  readonly channels: readonly PageChannel[];
+  readonly onTold: (page: Page, text: string) => void;
+}
+
+const RETRY_FIRST_MS: Millis = 1000;
+/** A human is not reached sooner by asking more often. */
+const RETRY_CAP_MS: Millis = 5 * 60_000;
+/** Prometheus repeats its alerts as often. */
+const REPEAT_EVERY_MS: Millis = 60_000;
+
+/** The fields that make a page the announcement of an incident's end. */
+export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | 'incident' | 'next' | 'resolved'> => ({
+  key: `${incident}/resolved`,
+  at,
+  incident,
+  next: `reknit incident ${incident}`,
+  resolved: true,
+});
+
+/** Puts the root cause in front of a supervisor's page. */
+export const withRootCause = (page: Page, rootCause: RootCause | undefined): Page =>
+  rootCause === undefined ? page : { ...page, rootCause, text: `${describeRootCause(rootCause)}; ${page.text}` };
+
+const backOffMs = (failures: number): Millis => Math.min(RETRY_CAP_MS, RETRY_FIRST_MS * 2 ** Math.min(failures - 1, 20));
+
+const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
+
+function warningsOf(channel: PageChannel): readonly string[] {
+  const warning = channel.warning?.();
+  return warning === undefined ? [] : [`${channel.name} accepted its last page, but ${warning}`];
+}
+
+export class Pager {
+  readonly #options: PagerOptions;
+  /** The deliveries, by page and channel, of pages that another channel has not accepted yet. */
+  readonly #told: Set<string> = new Set();
+  /** The channels whose service has asked for a pause, with the timer that ends it. */
+  readonly #paused: Map<PageChannel, Timer> = new Map();
+  #timer: Timer | undefined;
+  #repeatTimer: Timer | undefined;
+  #isRepeatDue = false;
+  #sending = false;
+  /** The latest attempt to send all waiting pages. */
+  #attempt: Promise<void> = Promise.resolve();
+  #refusal: string | undefined;
+  #failures = 0;
+  #ended = false;
+
+  constructor(options: PagerOptions) {
+    this.#options = options;
+  }
+
+  get hasChannels(): boolean {
+    return this.#options.channels.length > 0;
+  }
+
+  /** The page is durable when this returns. It takes the place of a held page of its incident. */
+  page(page: Page): void {
+    const { journal } = this.#options;
+    if (!this.hasChannels || this.#ended) return;
+    for (const { key, incident } of this.held())
+      if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
+    journal.commit({ kind: 'page', page });
+    this.begin();
+  }
+
+  /** The pages that wait for `release`. */
+  held(): readonly Page[] {
+    return [...this.#options.journal.memory.pages.values()].filter(({ held }) => held === true);
+  }
+
+  release({ held: _, ...page }: Page, scope: PageScope): void {
+    this.page({ ...page, ...scope });
+  }
+
+  /** A page counts as sent once one channel has accepted it. */
+  stageOf({ key }: Page): 'sending' | 'sent' {
+    const { journal, channels } = this.#options;
+    return !journal.memory.pages.has(key) || channels.some((_, index) => this.#told.has(`${key} ${index}`)) ? 'sent' : 'sending';
+  }
+
+  /** Announces once the end of every paged incident that is over. The announcement is durable when this returns. */
+  resolve(at: number, isOver: (page: Page) => boolean, text?: string): void {
+    const { journal } = this.#options;
+    for (const page of journal.memory.unresolvedPages.values()) {
+      if (!isOver(page)) continue;
+      const { lastWords: _, rootCause: _cause, held, incident, subject, ...rest } = page;
+      const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
+      if (held !== true && this.hasChannels) this.page(end);
+      else this.#drop(page, end);
+    }
+  }
+
+  /** Nobody has heard of it, or nobody is left to hear of its end. It must not come back after a power failure. */
+  #drop(page: Page, end: Page): void {
+    const { journal } = this.#options;
+    journal.note({ kind: 'page', page: end });
+    journal.note(paged(page));
+    journal.commit(paged(end));
+  }
+
+  /** Drops the undelivered pages of an incident that somebody has acknowledged. */
+  forget(incident: string): void {
+    const { journal } = this.#options;
+    for (const { key, incident: of } of [...journal.memory.pages.values()])
+      if (of === incident) journal.note({ kind: 'paged', key });
+  }
+
+  /** Starts sending, including the pages that an earlier agent did not deliver. */
+  begin(): void {
+    if (!this.#sending && !this.#ended) this.#attempt = this.#sendAll();
+  }
+
+  /** Resolves once the pages that are being sent have been tried, or the time is over. */
+  whenTried(limitMs: Millis): Promise<void> {
+    if (!this.#sending) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.#options.runtime.clock.after(limitMs, resolve);
+      void this.#attempt.then(() => timer.cancel()).then(resolve);
+    });
+  }
+
+  /** Says why a page has not been delivered. Returns undefined if none has failed. */
+  whyUndelivered(): string | undefined {
+    return this.#failures > 0 && this.#next(new Set()) !== undefined ? this.#refusal : undefined;
+  }
+
+  /** Returns its part of the agent's status. */
+  problems(): { readonly undeliveredPage?: string; readonly pageWarnings?: readonly string[] } {
+    const undeliveredPage = this.whyUndelivered();
+    const pageWarnings = this.#options.channels.flatMap(warningsOf);
+    return { ...(undeliveredPage !== undefined && { undeliveredPage }), ...(pageWarnings.length > 0 && { pageWarnings }) };
+  }
+
+  end(): void {
+    this.#ended = true;
+    for (const timer of [this.#timer, this.#repeatTimer, ...this.#paused.values()]) timer?.cancel();
+  }
+
+  async #sendAll(): Promise<void> {
+    const { journal, runtime } = this.#options;
+    this.#sending = true;
+    this.#timer?.cancel();
+    // Repeats take their turn here, so that none overtakes the end of its incident.
+    if (this.#isRepeatDue) await this.#repeat();
+    if (this.#ended) return;
+    const tried = new Set<string>();
+    let failed = false;
+    for (let next = this.#next(tried); next !== undefined; next = this.#next(tried)) {
+      tried.add(next.key);
+      const told = await this.#send(next);
+      if (this.#ended) return;
+      if (told) journal.note({ kind: 'paged', key: next.key });
+      else failed = true;
+    }
+    this.#sending = false;
+    this.#scheduleRepeat();
+    this.#failures = failed ? this.#failures + 1 : 0;
+    if (!failed || this.#ended) return;
+    this.#timer = runtime.clock.after(backOffMs(this.#failures), () => this.begin());
+  }
+
+  /** The delivered pages of incidents that are open and that nobody has acknowledged. */
+  #openPages(): readonly Page[] {
+    const { unresolvedPages, incidents } = this.#options.journal.memory;
+    return [...unresolvedPages.values()].filter((page) => {
+      const incident = incidents.get(page.incident);
+      if (incident === undefined || isFinal(incident) || incident.acknowledged !== undefined) return false;
+      return page.held !== true && this.stageOf(page) === 'sent';
+    });
+  }
+
+  #scheduleRepeat(): void {
+    const { channels, runtime } = this.#options;
+    if (!channels.some(({ needsRepeats }) => needsRepeats) || this.#openPages().length === 0) return;
+    this.#repeatTimer ??= runtime.clock.after(REPEAT_EVERY_MS, () => {
+      this.#repeatTimer = undefined;
+      this.#isRepeatDue = true;
+      this.begin();
+    });
+  }
+
+  /** A channel's first failure ends its round, because new pages wait meanwhile. */
+  async #repeat(): Promise<void> {
+    this.#isRepeatDue = false;
+    for (const channel of this.#options.channels.filter((each) => each.needsRepeats && !this.#paused.has(each))) {
+      try {
+        for (const page of this.#openPages()) await channel.send(page);
+      } catch (error) {
+        this.#pause(channel, retryAfterOf(error));
+      }
+    }
+  }
+
+  /** Sending resumes when the pause is over, unless the back-off is longer. */
+  #pause(channel: PageChannel, forMs: Millis): void {
+    if (forMs === 0 || this.#ended) return;
+    const outlastsBackOff = forMs >= backOffMs(this.#failures + 1);
+    const timer = this.#options.runtime.clock.after(forMs, () => {
+      this.#paused.delete(channel);
+      if (outlastsBackOff) this.begin();
+    });
+    this.#paused.set(channel, timer);
+  }
+
+  /** This also finds a page that was added while others were being sent. */
+  #next(tried: ReadonlySet<string>): Page | undefined {
+    return [...this.#options.journal.memory.pages.values()].find(({ key, held }) => !tried.has(key) && held !== true);
+  }
+
+  /** Returns true once every channel has accepted it. */
+  async #send(page: Page): Promise<boolean> {
+    let all = true;
+    for (const [index, channel] of this.#options.channels.entries()) {
+      // Two channels may have the same name.
+      const mark = `${page.key} ${index}`;
+      if (this.#told.has(mark) || (page.resolved && !(channel.resolved ?? page.outage))) continue;
+      const mayGo = !page.resolved || !this.#owesAlarm(page.incident, index);
+      if (mayGo && (await this.#sendTo(channel, page))) this.#told.add(mark);
+      else all = false;
+    }
+    if (all) for (const index of this.#options.channels.keys()) this.#told.delete(`${page.key} ${index}`);
+    return all;
+  }
+
+  async #sendTo(channel: PageChannel, page: Page): Promise<boolean> {
+    const { onTold } = this.#options;
+    if (this.#paused.has(channel)) return false;
+    try {
+      await channel.send(page);
+      onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
+      for (const warning of warningsOf(channel)) onTold(page, warning);
+      return true;
+    } catch (error) {
+      this.#pause(channel, retryAfterOf(error));
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#refusal = `${channel.name} did not accept a page: ${reason}`;
+      if (this.#failures === 0) onTold(page, `${channel.name} did not accept the page, retrying: ${reason}`);
+      return false;
+    }
+  }
+
+  /** The end must not overtake the alarm, which would then stay open at the other end. */
+  #owesAlarm(incident: string, channel: number): boolean {
+    const waiting = [...this.#options.journal.memory.pages.values()];
+    return waiting.some((page) => page.incident === incident && !page.resolved && !this.#told.has(`${page.key} ${channel}`));
+  }
+}

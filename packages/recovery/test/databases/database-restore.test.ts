@@ -1,0 +1,60 @@
+// What refuses a restore before anything is changed.
+import { createWorld } from '@reknit/runtime/simulated';
+import { expect, test } from 'vitest';
+import { Calls } from '../../src/databases/backup/ports.js';
+import { restoreDatabase } from '../../src/databases/backup/restore.js';
+import { decodeRoleRecord, formatOf } from '../../src/databases/replication/record.js';
+
+const RANGES = [
+  { from: 1000, to: 2000 },
+  { from: 5000, to: 6000 },
+];
+
+function plan(to: number | undefined, { level = 6, dataset = 'ours', ranges = RANGES, neverPromote = ['b'], stored = {} } = {}) {
+  const { clock } = createWorld({ seed: 1 }).machine('a').boot();
+  const role = { record: { dataset: 'ours' }, report: () => ({ subject: 'db-1', observation: { data: 'present', dataset } }) };
+  const host = { level: async () => level, others: () => [], isParked: () => false, replication: () => ({ neverPromote }) };
+  const driver = { settings: { to: '/mnt/db' }, isContinuous: true, survey: async () => ({ origin: 'ours', ranges, ...stored }) };
+  const context = {
+    ports: { clock, component: 'db', name: 'a', role, ...host, driver: () => driver, database: () => ({}) },
+    calls: new Calls(clock),
+    call: { onProgress: () => undefined },
+    flush: () => Promise.reject(new Error('there is no primary')),
+  };
+  return restoreDatabase({ by: 'operator', to }, context as never);
+}
+
+test.each([
+  ['a moment in a gap', 3000, {}, /gap .* up to 1970-01-01T00:00:02.000Z, or from 1970-01-01T00:00:05.000Z/],
+  ['a moment before the backup', 999, {}, /choose 1970-01-01T00:00:01.000Z or a later/],
+  ['a moment after the backup', 6001, {}, /choose 1970-01-01T00:00:06.000Z or earlier/],
+  ['an empty place', 1500, { ranges: [] }, /holds no backup/],
+  ['a fleet that may have older agents', 1500, { level: 5 }, /reknit upgrade finish/],
+  ['a new history beside agents of 0.3.0', 1500, { stored: { origin: 'theirs' } }, /reknit upgrade finish/],
+  ['an instance with foreign data', 1500, { dataset: 'theirs' }, /db-1 holds the data of another database/],
+  ['an instance that is never promoted', 1500, { neverPromote: ['a'] }, /use another host/],
+])('%s is refused with its cure', async (_, to, situation, cure) => {
+  await expect(plan(to, situation)).rejects.toThrow(cure);
+});
+
+test('a plan warns of writes that could not be stored only if it needs them', async () => {
+  expect(await plan(2000)).toMatchObject({ time: 2000, warnings: [] });
+  expect(await plan(undefined)).toMatchObject({ time: 6000, warnings: [expect.stringContaining('there is no primary')] });
+});
+
+test.each([{ generation: 5 }, { failures: [{ fault: 'competing' }] }])(
+  'a history that a copy has written to counts as that of another database (%j)',
+  async (stored) => {
+    expect(await plan(undefined, { level: 7, stored })).toMatchObject({
+      isOtherDatabase: true,
+      warnings: [expect.stringContaining('has also written')],
+    });
+  },
+);
+
+test('only the record of a restored database has the format that older agents refuse', () => {
+  const plain = { version: 1, epoch: 1, leaseMs: 1, primary: 'a', instances: [], synchronous: [], failovers: [] };
+  const changes = [{}, { restoring: { on: 'a', dataset: 'ours+1', time: 0, by: 'operator' } }, { superseded: ['ours'] }];
+  const records = changes.map((change) => decodeRoleRecord(JSON.stringify({ ...plain, ...change, format: formatOf(change) })));
+  expect(records.map(({ format }) => format)).toEqual([1, 2, 2]);
+});

@@ -1,0 +1,346 @@
+// What the engine does with a root cause: which repair it chooses, what it never delays, and what the pages say.
+import { describe, expect, it } from 'vitest';
+import type { Examination, Page, Policy, RootCause, SubjectNotice } from '../../../src/index.js';
+import { components, failing } from '../../support/components.js';
+import { fleet, hostsOf, stored } from '../../support/fleet.js';
+
+const DISK: RootCause = {
+  name: 'disk-full',
+  summary: 'the disk of /srv is full',
+  confidence: 'confirmed',
+  location: 'host',
+  restartCures: false,
+  evidence: [{ source: 'system', text: '0 of 40 GB free' }],
+  nextStep: 'free space on /srv',
+};
+const LEAK: RootCause = { ...DISK, name: 'leak', summary: 'it leaks descriptors', location: 'process', restartCures: true };
+const SLOW: RootCause = {
+  ...DISK,
+  name: 'dependency-slow',
+  summary: 'n3 is slow',
+  location: 'dependency',
+  blamed: { kind: 'component', name: 'n3' },
+};
+const ALL = ['n1', 'n2', 'n3'];
+const ONE_PROGRAM = () => ({ group: 'web' });
+
+interface Options {
+  readonly policy?: (subject: string) => Partial<Policy>;
+  readonly restartCures?: boolean;
+  readonly hidesCrash?: boolean;
+  readonly examinationMs?: number;
+}
+
+/** By default there are three programs with one instance each. A restart destroys the evidence of a cause inside the process. */
+async function site({ policy, restartCures = true, examinationMs = 300, hidesCrash }: Options = {}) {
+  const causes = new Map<string, RootCause>();
+  const notices: SubjectNotice[] = [];
+  const pages: Page[] = [];
+  const examine = (subject: string): Promise<Examination> =>
+    new Promise((resolve) => {
+      const { clock } = made.world;
+      clock.after(examinationMs, () => {
+        const rootCause = causes.get(subject);
+        resolve({
+          at: clock.wall(),
+          unavailable: [],
+          history: [{ at: clock.wall(), descriptors: 7 }],
+          ...(rootCause && { rootCause }),
+          ...(hidesCrash && { hidesCrash }),
+        });
+      });
+    });
+  const made = await components(
+    {
+      actions: [],
+      checks: ['identity', 'probe', 'soak', 'metrics'],
+      examine,
+      notices: (subject) => notices.filter((notice) => notice.subject === subject),
+      policy: (subject) => ({ group: subject, voters: undefined, ...policy?.(subject) }),
+    },
+    (subject) => {
+      if (causes.get(subject) === LEAK) causes.delete(subject);
+      return restartCures;
+    },
+    {
+      recordsElsewhere: true,
+      hasHealth: true,
+      pages: [{ name: 'test', resolved: true, send: async (page) => void pages.push(page) }],
+    },
+  );
+  const { world, ill } = made;
+  return {
+    ...made,
+    causes,
+    notices,
+    pages,
+    pass: (seconds: number) => world.clock.advance(seconds * 1000),
+    restarted: () => world.starts.slice(ALL.length).map(({ subject }) => subject),
+    conditionOf: (name: string) => world.agent?.engine.conditions().find(({ id }) => id === `component/${name}`),
+    crash: (code = 1) => world.end(world.living('n1')!.identity.pid, { code }),
+    fail(subject: string, cause?: RootCause) {
+      ill.add(subject);
+      if (cause !== undefined) causes.set(subject, cause);
+    },
+  };
+}
+
+describe('a confirmed cause that would keep the next process from starting', () => {
+  it('gets one page and no restart, each time that it comes', async () => {
+    const { fail, pass, restarted, pages, ill, causes } = await site();
+    for (const _ of [1, 2]) {
+      fail('n1', DISK);
+      await pass(400);
+      causes.clear();
+      await pass(8);
+      ill.clear();
+      await pass(30);
+      expect(pages.splice(0)).toMatchObject([
+        { rootCause: DISK, text: expect.stringContaining('the disk of /srv is full (confirmed)') },
+        { resolved: true },
+      ]);
+    }
+    expect(restarted()).toEqual([]);
+  });
+
+  it('is paged although other instances serve', async () => {
+    const { fail, pass, pages, agent } = await site({ policy: ONE_PROGRAM });
+    fail('n1', DISK);
+    await pass(20);
+    expect(pages).toMatchObject([{ subject: 'n1', rootCause: DISK }]);
+    expect(agent.engine.why('n1').now.join()).not.toContain('reknit why');
+  });
+
+  it('is followed by a restart if the program stays ill without it', async () => {
+    const { fail, pass, restarted, causes } = await site();
+    fail('n1', DISK);
+    await pass(60);
+    causes.clear();
+    await pass(25);
+    expect(restarted()).toEqual(['n1']);
+  });
+
+  it('withholds the restart for 15 minutes at most', async () => {
+    const { fail, pass, restarted } = await site();
+    fail('n1', DISK);
+    await pass(890);
+    expect(restarted()).toEqual([]);
+    await pass(20);
+    expect(restarted()).toEqual(['n1']);
+  });
+
+  it('holds for the next agent too, but not for an operator', async () => {
+    const { fail, pass, restarted, agent } = await site();
+    fail('n1', DISK);
+    await pass(30);
+    const next = agent.restart();
+    await pass(60);
+    expect(restarted()).toEqual([]);
+    await Promise.all([next.engine.restart('n1', { by: 'test', force: false }), pass(5)]);
+    expect(restarted()).toEqual(['n1']);
+  });
+
+  it.each([
+    ['host', ['relocate']],
+    ['dependency', []],
+  ] as const)('in the %s leads to %j for an instance that may move', async (location, actions) => {
+    let isIll = (_subject: string): boolean => false;
+    const { world } = await fleet(
+      {},
+      {
+        signals: (subject) => (isIll(subject) ? [failing(world.clock.wall())] : []),
+        examine: async () => ({ at: 0, unavailable: [], history: [], rootCause: { ...DISK, location } }),
+      },
+    );
+    isIll = (subject) => subject === 'n1' && hostsOf(world, subject).includes('a');
+    await world.clock.advance(30_000);
+    expect(stored(world).flatMap(({ runs }) => runs.map(({ action }) => action))).toEqual(actions);
+    expect(hostsOf(world, 'n1')).toEqual([location === 'host' ? expect.stringMatching(/[bc]/) : 'a']);
+  });
+
+  it('does not protect a process that hangs', async () => {
+    const { world, pass, restarted, causes } = await site();
+    causes.set('n1', DISK);
+    world.living('n1')!.silence = { since: world.clock.now(), how: 'idle' };
+    await pass(15);
+    expect(restarted()).toEqual(['n1']);
+  });
+});
+
+it.each<[string, RootCause | undefined, Options]>([
+  ['the cause is inside it', LEAK, {}],
+  ['only its log names an outside cause', { ...DISK, confidence: 'likely' }, {}],
+  ['its declared ladder says so', DISK, { policy: () => ({ ladder: [['restart'], ['page']] }) }],
+  ['the cause is unknown', undefined, {}],
+  ['the examination hangs', undefined, { examinationMs: 3_600_000 }],
+])('a program is examined and then restarted if %s', async (_, cause, options) => {
+  const { fail, pass, restarted, agent } = await site(options);
+  fail('n1', cause);
+  await pass(8);
+  expect(restarted()).toEqual(['n1']);
+  expect(agent.engine.incidents().map(({ rootCause }) => rootCause)).toEqual([cause]);
+});
+
+it('neither the start after a crash nor the fence of a stopped process waits for the examination', async () => {
+  const { world, crash, pass, restarted, causes, agent } = await site({ examinationMs: 2500, policy: () => ({ soakMs: 3000 }) });
+  causes.set('n1', DISK);
+  crash();
+  await pass(0.05);
+  expect(restarted()).toEqual(['n1']);
+  await pass(5);
+  expect(agent.engine.incidents()).toMatchObject([{ rootCause: DISK, examination: { samples: [{ descriptors: 7 }] } }]);
+  world.living('n2')!.silent = true;
+  await pass(1);
+  expect(restarted()).toEqual(['n1', 'n2']);
+});
+
+it('a kill is no longer the cause once the next process exits by itself', async () => {
+  const { world, crash, pass, causes, agent } = await site({ policy: () => ({ soakMs: 30_000 }) });
+  const named = () => agent.engine.incidents().map(({ rootCause }) => rootCause?.name);
+  causes.set('n1', { ...LEAK, name: 'signalled' });
+  crash();
+  await pass(2);
+  expect(named()).toEqual(['signalled']);
+  causes.clear();
+  world.end(world.living('n1')!.identity.pid, { code: 3 });
+  await pass(2);
+  expect(named()).toEqual([undefined]);
+});
+
+it('a cause that is found after the page follows it, once', async () => {
+  const { fail, pass, pages, causes } = await site({ restartCures: false });
+  fail('n1');
+  await pass(40);
+  causes.set('n1', DISK);
+  await pass(120);
+  expect(pages.map(({ rootCause }) => rootCause)).toEqual([undefined, DISK]);
+  expect(pages[1]?.incident).toBe(pages[0]?.incident);
+});
+
+it('the callers of a slow dependency are left running, point to it, and share one page', async () => {
+  const { fail, pass, pages, restarted, conditionOf } = await site({
+    policy: (name) => ({ dependsOn: name === 'n3' ? [] : ['n3'] }),
+  });
+  fail('n1', SLOW);
+  await pass(3);
+  fail('n2', SLOW);
+  await pass(400);
+  expect(restarted()).toEqual([]);
+  expect(ALL.map(conditionOf)).toMatchObject([{ causedBy: 'component/n3' }, { causedBy: 'component/n3' }, { state: 'degraded' }]);
+  expect(pages).toMatchObject([{ rootCause: SLOW, text: expect.stringContaining('n2 is down') }]);
+});
+
+describe('of instances that all fail alike', () => {
+  it('one is restarted as a trial, and the others follow', async () => {
+    const { fail, pass, restarted, conditionOf } = await site({ policy: ONE_PROGRAM });
+    for (const _ of [1, 2]) {
+      for (const subject of ALL) fail(subject);
+      await pass(20);
+      expect(conditionOf('web')?.state).toBe('ok');
+      await pass(60);
+    }
+    expect(restarted().sort()).toEqual([...ALL, ...ALL].sort());
+  });
+
+  it('none is restarted while they still serve, and all once they do not', async () => {
+    const { world, skills, fail, pass, restarted } = await site({ policy: ONE_PROGRAM });
+    const { signals } = skills;
+    const logged = { kind: 'log', name: 'errors', line: 'pool is low', count: 9, alarming: true };
+    Object.assign(skills, { signals: () => [{ ...logged, at: world.clock.wall() }] });
+    await pass(20);
+    expect(restarted()).toEqual([]);
+    Object.assign(skills, { signals });
+    for (const subject of ALL) fail(subject);
+    await pass(20);
+    expect(restarted().sort()).toEqual(ALL);
+  });
+
+  it.each([2, 3])('only one of %i is restarted if that does not help', async (count) => {
+    const instances = ALL.slice(0, count);
+    const { fail, pass, restarted } = await site({
+      policy: (name) => (instances.includes(name) ? ONE_PROGRAM() : {}),
+      restartCures: false,
+    });
+    for (const subject of instances) fail(subject);
+    await pass(400);
+    expect(new Set(restarted()).size).toBe(1);
+  });
+
+  it.each<[string, Partial<Policy>, RootCause | undefined]>([
+    ['they vote', { voters: true }, undefined],
+    ['their data are in memory', { state: 'volatile' }, undefined],
+    ['their disk is full', {}, DISK],
+  ])('none is restarted if %s', async (_, policy, cause) => {
+    const { fail, pass, restarted } = await site({ policy: () => ({ group: 'web', ...policy }) });
+    for (const subject of ALL) fail(subject, cause);
+    await pass(200);
+    expect(restarted()).toEqual([]);
+  });
+});
+
+it('of programs that fail together for different causes, the one that a restart cures is restarted', async () => {
+  const { fail, pass, restarted, agent } = await site();
+  fail('n1', DISK);
+  fail('n2', DISK);
+  await pass(2);
+  fail('n3', LEAK);
+  await pass(5);
+  expect(agent.engine.incidents().at(-1)).toMatchObject({ subject: 'n3', diagnosis: { verdict: 'correlated' } });
+  expect(restarted()).toEqual(['n3']);
+});
+
+it('repairs that only wait leave their slots to the dependency that they wait for', async () => {
+  const { agent, fail, pass, restarted } = await site({ policy: (name) => ({ dependsOn: name === 'n3' ? [] : ['n3'] }) });
+  agent.engine.pause({ subject: 'n3', forMs: 45_000, by: 'test' });
+  fail('n3');
+  await pass(35);
+  fail('n1');
+  fail('n2');
+  await pass(5);
+  expect(agent.engine.incidents().flatMap(({ runs }) => runs.map(({ action }) => action))).toEqual(['wait', 'wait']);
+  await pass(10);
+  expect(restarted()).toEqual(['n3']);
+});
+
+it.each([
+  [1, 'degraded', [{ text: expect.stringContaining('it has crashed 5 times') }, { resolved: true }]],
+  [0, 'ok', []],
+])('a program that exits with code %i after each soak is %s', async (code, state, expected) => {
+  const { crash, pass, pages, conditionOf } = await site();
+  for (let count = 0; count < 11; count++) {
+    crash(code);
+    await pass(5);
+  }
+  expect(conditionOf('n1')?.state).toBe(state);
+  await pass(90);
+  expect(pages).toMatchObject(expected);
+});
+
+it('a program that keeps exiting with code 0 after a stack trace is paged', async () => {
+  const { crash, pass, pages } = await site({ hidesCrash: true, examinationMs: 100 });
+  for (let count = 0; count < 5; count++) {
+    crash(0);
+    await pass(5);
+  }
+  expect(pages).toMatchObject([{ text: expect.stringContaining('it has crashed 5 times') }]);
+});
+
+it('a notice, and an examination on demand, change nothing', async () => {
+  const { agent, notices, causes, pass, pages, conditionOf } = await site();
+  notices.push({ subject: 'n1', kind: 'memory-growth', since: 0, summary: 'it grows', evidence: [], nextStep: 'find the leak' });
+  causes.set('n1', LEAK);
+  const [examined] = await Promise.all([agent.engine.examine('n1'), pass(400)]);
+  expect(examined).toMatchObject([{ subject: 'n1', rootCause: LEAK }]);
+  expect(agent.engine.why('n1').notices).toEqual(notices);
+  expect([conditionOf('n1')?.state, pages, agent.engine.incidents()]).toEqual(['ok', [], []]);
+});
+
+it('the times of an incident count from the first failed probe', async () => {
+  const { world, skills, ill, fail, pass, agent } = await site();
+  const since = world.clock.wall();
+  Object.assign(skills, { signals: (subject: string) => (ill.has(subject) ? [{ ...failing(world.clock.wall()), since }] : []) });
+  await pass(7);
+  fail('n1');
+  await pass(5);
+  expect(agent.engine.incidents()[0]?.times.mttr).toBeGreaterThan(7000);
+});
