@@ -5,15 +5,17 @@ import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
+const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8');
 
 /**
  * A package imports only from lower floors; packages of one floor do not know each other. ARCHITECTURE.md says which stands
  * where: the page is the rule, so the two cannot differ.
  */
 const floors: ReadonlyMap<string, number> = new Map(
-  [...readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').matchAll(/^\| (\d) \| `([\w-]+)`(?: \(published as `(\w+)`\))?/gm)].map(
-    ([, floor, name, published]) => [published ?? name!, Number(floor)],
-  ),
+  [...architecture.matchAll(/^\| (\d) \| `([\w-]+)`(?: \(published as `(\w+)`\))?/gm)].map(([, floor, name, published]) => [
+    published ?? name!,
+    Number(floor),
+  ]),
 );
 /** Entry points that touch the platform; only the outermost packages choose them. */
 const platformEntries = ['runtime/node', 'mvcc/lmdb', 'mvcc/copy-thread', 'grpc/node', 'grpc/node-http2', 'grpc/framed'];
@@ -77,6 +79,24 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
 
 const escapes = (path: string, target: string): boolean =>
   !join(path, '..', target).startsWith(path.split('/').slice(0, 3).join('/'));
+
+const RECOVERY = 'packages/recovery/src/';
+/** The folders of the recovery engine as ARCHITECTURE.md orders them, followed by its entry point. */
+const recoveryOrder: readonly string[] = [
+  ...[...architecture.matchAll(/^\| `recovery\/(\w+)` \|/gm)].map(([, folder]) => folder!),
+  'deprecated',
+  'index',
+];
+const recoveryFolderOf = (path: string): string => path.slice(RECOVERY.length).split(/[/.]/)[0]!;
+
+function importsOfLaterFolders(files: readonly Source[]): readonly string[] {
+  const rankOf = (path: string): number => recoveryOrder.indexOf(recoveryFolderOf(path));
+  return files.flatMap(({ path, text }) =>
+    importsOf(text)
+      .filter((target) => target.startsWith('.') && rankOf(join(path, '..', target)) > rankOf(path))
+      .map((target) => `${path} imports ${target}`),
+  );
+}
 
 /** Returns a path for each import that closes a cycle. Imports of types count too. */
 function cycles(files: readonly Source[]): readonly string[] {
@@ -148,6 +168,15 @@ test('no sources import each other in a cycle, not even for types', () => {
   const file = (name: string, text: string): Source => ({ package: 'store', path: `src/${name}.ts`, text });
   const files = [file('a', "import { b } from './b.js';"), file('b', "import type { A } from './a.js';")];
   expect(cycles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
+});
+
+test('each folder of the recovery engine is listed, and imports only from earlier ones, even for types', () => {
+  const files = sources.filter(({ path }) => path.startsWith(RECOVERY));
+  expect(new Set(files.map(({ path }) => recoveryFolderOf(path)))).toEqual(new Set(recoveryOrder));
+  expect(importsOfLaterFolders(files)).toEqual([]);
+  const path = `${RECOVERY}detect/a.ts`;
+  const text = "import { b } from '../model/b.js';\nimport type { C } from '../diagnose/c.js';";
+  expect(importsOfLaterFolders([{ package: 'recovery', path, text }])).toEqual([`${path} imports ../diagnose/c.js`]);
 });
 
 test('drivers open and change the files of other users only through guarded-fs.ts', () => {

@@ -4,7 +4,15 @@ export type { BackupListing } from './databases/backup/instance-backup.js';
 export { type ProblemKind, problemKindOf } from './databases/backup/problem-kinds.js';
 export { BACKUP_JOBS, type BackupMemory, type InstanceBackupReport } from './databases/backup/report.js';
 export type { DatabaseRestore } from './databases/backup/restore.js';
-export type { Failover, HeardReport, RoleMemory, RoleReport, RoleRestraint, RoleView } from './databases/replication/contract.js';
+export type {
+  Failover,
+  HeardReport,
+  RoleMemory,
+  RoleReport,
+  RoleRestraint,
+  RoleView,
+  SwitchoverOrder,
+} from './databases/replication/contract.js';
 export { NO_LOSS } from './databases/replication/eligibility.js';
 export { RoleExecutor, type RolePorts } from './databases/replication/executor.js';
 export { ANCESTORS_MAX, endsOf, isWithin, reaches } from './databases/replication/extent.js';
@@ -53,40 +61,35 @@ export type {
 } from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
 export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold } from './detect/threshold.js';
-export type { Cause } from './diagnose/cause.js';
-export type { Diagnosis } from './diagnose/diagnose.js';
 export { diagnose } from './diagnose/diagnose.js';
 export { explain } from './diagnose/explain.js';
 export { CATALOGUE, classOf } from './diagnose/faults/catalogue.js';
-export type { EvidenceRule, Experiment, FaultClass, Relation, Scope, Source } from './diagnose/faults/fault-class.js';
-export type { Missing } from './diagnose/missing.js';
+export type { EvidenceRule, Experiment, FaultClass, Relation, Scope } from './diagnose/faults/fault-class.js';
 export { type AgentCore, createAgentCore } from './engine/agent-core.js';
 export { Engine } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
 export { EXAMINATION_MS_MAX } from './engine/examiner.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
-export { type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/requests.js';
+export { type MendRequest, type ModeRequest, type PauseRequest } from './engine/requests.js';
 export type { Copies, CopyOrder, CopyState } from './engine/roles/copy-order.js';
 export type { ReplicationOptions } from './engine/roles/options.js';
 export type { ReadableReplica } from './engine/roles/readable-replica.js';
 export type { Primary } from './engine/roles/replication.js';
-export type { Switchover, SwitchoverOrder } from './engine/roles/switchover-order.js';
+export type { Switchover } from './engine/roles/switchover-order.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';
 export type { StartConditions } from './engine/shutdown.js';
-export type { EngineStatus, SubjectStatus } from './engine/status.js';
 export { type Stoppable, stopDependantsFirst } from './engine/stop-order.js';
 export type { Answering } from './engine/supervisor/contract.js';
-export type { ExternalStore, FleetLink, HealthOptions } from './engine/watch/options.js';
+export type { ExternalStore, HealthOptions } from './engine/watch/options.js';
 export type { Why } from './engine/why.js';
 export { type DutyHolder, DutyLease, type DutyLeaseOptions } from './fleet/controller/duty-lease.js';
 export {
   ControllerElection,
   type ControllerElectionCallbacks,
   type ControllerElectionOptions,
-  type ControllerRecord,
-  type KnownController,
 } from './fleet/controller/election.js';
+export type { FleetLink } from './fleet/fleet-link.js';
 export { HANDOVER_WITHIN_MS } from './fleet/moves/handover.js';
 export type { MoveOptions } from './fleet/moves/options.js';
 export type { MoveRequests, MovesReport } from './fleet/moves/requests.js';
@@ -96,19 +99,16 @@ export type { MoveOrder, Place, Whereabouts } from './fleet/placement/place.js';
 export { type MovesQuestion, type PlannedMove, planMoves } from './fleet/placement/plan-moves.js';
 export { isServing } from './fleet/serving.js';
 export type {
-  Backend,
-  FileReport,
   ReloadProgress,
   UpstreamFile,
   UpstreamsDriver,
   UpstreamsMemory,
   UpstreamsOptions,
-  UpstreamsReport,
 } from './fleet/upstreams/contract.js';
 export * from './model/actions.js';
 export { describeRootCause, lastWordsOf, nextCommand } from './model/advice.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './model/check.js';
-export type { Finding, Hypothesis } from './model/diagnosis.js';
+export type { Cause, Diagnosis, Finding, Hypothesis, Missing, Source } from './model/diagnosis.js';
 export type {
   CompleteDriver,
   Detects,
@@ -157,6 +157,7 @@ export { bareFacts, describeExit, endedInOrder, NO_CONTEXT_FACTS } from './model
 export type { FaultName, Verdict } from './model/fault-names.js';
 export { FAULT_NAMES } from './model/fault-names.js';
 export type { FencingWatchdog } from './model/fencing-watchdog.js';
+export { FRESH_MS } from './model/freshness.js';
 export type { DeployedRelease } from './model/incident.js';
 export * from './model/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './model/incident-id.js';
@@ -176,6 +177,7 @@ export type {
   ReplicationSettings,
   Volume,
 } from './model/replication-driver.js';
+export { RequestRefused } from './model/request-refused.js';
 export type * from './model/root-cause.js';
 export { NOTICE_KINDS } from './model/root-cause.js';
 export type { JobVersion } from './model/run-record.js';
@@ -212,7 +214,7 @@ export {
   type Transaction,
   type Write,
 } from './model/store-client.js';
-export { BACK_OFF_DEFAULTS, type BackOffOptions, FULL_BUDGET, type RestartBudget, restartDelay } from './recover/back-off.js';
+export { BACK_OFF_DEFAULTS, type BackOffOptions, restartDelay } from './recover/back-off.js';
 export {
   BRAKE_DEFAULTS,
   type BrakeQuestion,
@@ -225,7 +227,7 @@ export {
 export { fingerprintOf } from './recover/fingerprint.js';
 export type { KillSwitchReader, SwitchState } from './recover/kill-switch.js';
 export { afterFutile, afterSuccess, type Futility, firstMove, type Move } from './recover/ladder.js';
-export { type EffectiveMode, effectiveMode, type ModeMark, type ModeQuestion } from './recover/modes.js';
+export { type EffectiveMode, effectiveMode, type ModeQuestion } from './recover/modes.js';
 export { describePlan, type PlanRequest, planFor } from './recover/plan.js';
 export type { Pause, Restraint } from './recover/restraint.js';
 export {
@@ -264,7 +266,6 @@ export {
   type CertificateEvidence,
   type DeclarationReport,
   type FallBackReport,
-  FRESH_MS,
   type HealthEvidence,
   type HostEvidence,
   type HostReport,
@@ -280,9 +281,12 @@ export {
 export { reportOfLayout } from './report/health/keyspaces.js';
 export { markOf } from './report/health/revisions.js';
 export { describeRole } from './report/health/roles.js';
+export type { Backend, FileReport, UpstreamsReport } from './report/health/upstreams-report.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './report/incidents/timeline.js';
 export type { Notice, PageChannel } from './report/pages/pager.js';
 export { RefusalError, retryAfterOf } from './report/pages/refusal.js';
+export type { EngineStatus, SubjectStatus } from './report/status.js';
+export { type ControllerRecord, type KnownController } from './state/controller-record.js';
 export type {
   Decision,
   Halt,
@@ -294,6 +298,7 @@ export type {
   SubjectMemory,
 } from './state/journal/entries.js';
 export { Journal } from './state/journal/journal.js';
+export { FULL_BUDGET, type ModeMark, type RestartBudget } from './state/journal/marks.js';
 export { decisionOnWallClock, onWallClock } from './state/journal/wall-time.js';
 export { agentKey, BACKUP_KEY, CONTROLLER_KEY, FLEET_KEY, LEVEL_KEY } from './state/keys.js';
 export { NO_STORE } from './state/no-store.js';

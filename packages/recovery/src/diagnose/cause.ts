@@ -1,14 +1,9 @@
 // Finds the cause of a fault: an earlier incident of another subject that is related as the fault class says, or else the
 // root evidence. It compares onsets, not the times of detection, so causes never form a cycle.
 import { unreachable } from '@reknit/base';
-import type { Hypothesis } from '../model/diagnosis.js';
+import type { Cause, Hypothesis } from '../model/diagnosis.js';
 import type { Facts, Neighbour } from '../model/facts.js';
 import type { FaultClass, Relation } from './faults/fault-class.js';
-
-export type Cause =
-  | { readonly kind: 'incident'; readonly id: string }
-  /** No earlier cause is known. */
-  | { readonly kind: 'root'; readonly evidence: string };
 
 export function causeOf(fault: FaultClass, facts: Facts, hypothesis: Hypothesis | undefined): Cause {
   const [earliest] = facts.neighbours

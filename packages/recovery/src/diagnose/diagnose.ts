@@ -4,28 +4,13 @@
 // The likeliest class need not be the verdict. Unrelated faults may strike together, and the most severe one that is
 // certain is treated first. Only classes that look alike (neighbours) are rivals, and the margin decides between them.
 
-import type { Finding, Hypothesis } from '../model/diagnosis.js';
+import type { Diagnosis, Finding, Hypothesis } from '../model/diagnosis.js';
 import type { Facts } from '../model/facts.js';
-import type { FaultName, Verdict } from '../model/fault-names.js';
-import { type Cause, causeOf } from './cause.js';
+import type { FaultName } from '../model/fault-names.js';
+import { causeOf } from './cause.js';
 import { CATALOGUE } from './faults/catalogue.js';
 import type { FaultClass } from './faults/fault-class.js';
-import { type Missing, missingFor } from './missing.js';
-
-export interface Diagnosis {
-  readonly verdict: Verdict;
-  /** The verdict's share, from 0 to 1, against its rivals and "none of these". */
-  readonly confidence: number;
-  /** The cause of the fault. It is absent without a verdict. */
-  readonly cause?: Cause;
-  /** Other faults that hold as well, and come after this one. */
-  readonly also?: readonly FaultName[];
-  /** If there is no verdict, this lists the missing evidence that would decide. */
-  readonly missing?: readonly Missing[];
-  /** The hypotheses, likeliest first. */
-  readonly hypotheses: readonly Hypothesis[];
-  readonly facts: Facts;
-}
+import { missingFor } from './missing.js';
 
 /** A lone hint (weight 1 or 2) never suffices: acting needs proof from the kernel or several findings that agree. */
 const SCORE_MIN = 3;

@@ -1,8 +1,7 @@
 // Explains a diagnosis in one sentence: the verdict, its evidence, and why it is not a similar fault. Without a verdict
 // it names the likeliest class and the evidence that would decide.
 
-import type { Finding, Hypothesis } from '../model/diagnosis.js';
-import type { Diagnosis } from './diagnose.js';
+import type { Diagnosis, Finding, Hypothesis } from '../model/diagnosis.js';
 import { classOf } from './faults/catalogue.js';
 
 /** Naming more rivals would just list the catalogue. */

@@ -1,8 +1,9 @@
 // Diagnoses a subject. The known facts rule out classes, and the experiments of the remaining ones are run before the
 // verdict.
 
+import type { Diagnosis } from '../model/diagnosis.js';
 import type { Driver } from '../model/driver.js';
-import { type Diagnosis, diagnose } from './diagnose.js';
+import { diagnose } from './diagnose.js';
 import { CATALOGUE } from './faults/catalogue.js';
 import type { Experiment } from './faults/fault-class.js';
 import { carryOut, knownFacts, type Question } from './observe.js';

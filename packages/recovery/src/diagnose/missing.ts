@@ -1,17 +1,9 @@
 // Lists the evidence that would have decided: for each class with some support, the rules that could make it certain and
 // whose source has reported nothing.
 import { unreachable } from '@reknit/base';
-import type { Hypothesis } from '../model/diagnosis.js';
+import type { Hypothesis, Missing, Source } from '../model/diagnosis.js';
 import type { Facts } from '../model/facts.js';
-import type { FaultName } from '../model/fault-names.js';
-import type { FaultClass, Source } from './faults/fault-class.js';
-
-export interface Missing {
-  /** The class that this evidence would decide about. */
-  readonly fault: FaultName;
-  readonly from: Source;
-  readonly text: string;
-}
+import type { FaultClass } from './faults/fault-class.js';
 
 /** Each entry is something to find out, and a long list helps nobody. */
 const MISSING_MAX = 4;

@@ -3,10 +3,10 @@
 
 import { type Millis, messageOf, unreachable } from '@reknit/base';
 import { type ProcessIdentity, sleep } from '@reknit/runtime';
-import type { Diagnosis } from '../diagnose/diagnose.js';
 import { investigate } from '../diagnose/investigate.js';
 import { type ActOutcome, type DataLoss, isLeftOutByDefault, type Order } from '../model/actions.js';
 import type { Answer, Check } from '../model/check.js';
+import type { Diagnosis } from '../model/diagnosis.js';
 import { type Boot, sameProcess } from '../model/incident.js';
 import { encodeIncident } from '../model/merge-incidents.js';
 import { onWallClock } from '../state/journal/wall-time.js';

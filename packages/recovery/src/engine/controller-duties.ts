@@ -1,6 +1,6 @@
-// Connects the duties of the controller to this agent's journal, restraints and events.
+// Connects the election and the duties of the controller to this agent's journal, restraints and events.
 import { ControllerDuties } from '../fleet/controller/duties.js';
-import type { ControllerElection } from '../fleet/controller/election.js';
+import { ControllerElection } from '../fleet/controller/election.js';
 import { reasonsBut, whyNot } from '../recover/why-not.js';
 import { EVERYTHING } from '../state/journal/entries.js';
 import type { Placement } from './fleet-duties.js';
@@ -32,4 +32,32 @@ export function createDuties(
     },
     onWritten: (incident, text) => reporter.tellForeign(incident, text),
   });
+}
+
+/** @param terms the loops that run while this agent is the controller */
+export function createElection(
+  context: HostContext,
+  reporter: Reporter,
+  host: string | undefined,
+  terms: () => readonly (ControllerDuties['term'] | undefined)[],
+): ControllerElection {
+  const { runtime, store, agentId, observer, driver, level } = context;
+  let outdated = '';
+  return new ControllerElection(
+    { clock: runtime.clock, store, agentId, observer, subjects: driver.subjects, host, level },
+    {
+      onOutdated: (reason) => {
+        if (reason !== outdated) reporter.tell(undefined, reason);
+        outdated = reason;
+      },
+      onElected: (controllerEpoch) => {
+        reporter.tell(undefined, `elected controller, epoch ${controllerEpoch}`);
+        for (const term of terms()) term?.begin(controllerEpoch);
+      },
+      onDeposed: (controllerEpoch, reason) => {
+        for (const term of terms()) term?.end();
+        reporter.tell(undefined, `no longer the controller of epoch ${controllerEpoch}: ${reason}`);
+      },
+    },
+  );
 }

@@ -4,36 +4,39 @@
 import { assert } from '@reknit/base';
 import { type Timer, untilMultiple } from '@reknit/runtime';
 import type { InstanceBackup } from '../databases/backup/instance-backup.js';
+import type { SwitchoverOrder } from '../databases/replication/contract.js';
 import type { ControllerDuties } from '../fleet/controller/duties.js';
-import { ControllerElection } from '../fleet/controller/election.js';
+import type { ControllerElection } from '../fleet/controller/election.js';
 import type { MoveRequests } from '../fleet/moves/requests.js';
 import type { StopOutcome } from '../model/driver.js';
-import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, isFinal, SHARDS_SUBJECT } from '../model/incident.js';
-import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
-import { describeMaintenance } from '../recover/why-not.js';
+import { BACKUP_SUBJECT, type Incident, isFinal } from '../model/incident.js';
+import { RequestRefused } from '../model/request-refused.js';
+import type { Pause } from '../recover/restraint.js';
 import type { HealthCondition } from '../report/health/condition.js';
 import { deriveConditions } from '../report/health/derive.js';
 import type { HealthEvidence, HostReport, MemberAnswers } from '../report/health/evidence.js';
 import type { Notice } from '../report/pages/pager.js';
-import { EVERYTHING } from '../state/journal/entries.js';
+import type { EngineStatus } from '../report/status.js';
 import { onWallClock } from '../state/journal/wall-time.js';
 import { NO_STORE } from '../state/no-store.js';
-import { createDuties } from './controller-duties.js';
+import { createDuties, createElection } from './controller-duties.js';
 import { Executor } from './executor.js';
 import { Placement } from './fleet-duties.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
+import { OperatorOrders } from './operator-orders.js';
+import { pause, resume, setMode } from './operator-restraints.js';
 import type { EngineOptions } from './options.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
 import { RemoteJobs } from './remote-jobs.js';
 import { Reporter } from './reporter.js';
-import { incidentIn, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused, spokenMode } from './requests.js';
+import type { MendRequest, ModeRequest, PauseRequest } from './requests.js';
 import type { Copies, CopyOrder } from './roles/copy-order.js';
 import type { ReadableReplica } from './roles/readable-replica.js';
 import { type Primary, Replication } from './roles/replication.js';
-import type { Switchover, SwitchoverOrder } from './roles/switchover-order.js';
+import type { Switchover } from './roles/switchover-order.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
-import { type EngineStatus, statusAfterDefect, subjectStatus } from './status.js';
-import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
+import { statusAfterDefect, subjectStatus } from './status.js';
+import { type Answering, processOf, type RepairOrder } from './supervisor/contract.js';
 import { createUpstreams } from './upstreams.js';
 import { HealthWatch } from './watch/health-watch.js';
 import { conditionIdOf } from './watch/own-alarms.js';
@@ -58,6 +61,7 @@ export class Engine {
   /** This is undefined if nothing moves between hosts. */
   readonly #placement: Placement | undefined;
   readonly #replication: Replication | undefined;
+  readonly #orders: OperatorOrders;
   #checking: Timer | undefined;
 
   constructor(options: EngineOptions) {
@@ -75,7 +79,7 @@ export class Engine {
     const name = options.host ?? options.hostName ?? options.observer;
     this.#health =
       options.health && new HealthWatch({ ...options.health, host, name, executor, reporter, incidents: this.#problems });
-    this.#election = this.#newCandidacy(options.host);
+    this.#election = createElection(host, reporter, options.host, () => [this.#duties.term, this.#placement?.dispatcher.term]);
     this.#placement =
       options.host === undefined
         ? undefined
@@ -97,6 +101,7 @@ export class Engine {
     host.remoteJobs = options.health?.fleet && new RemoteJobs(host, options.health.fleet);
     this.moves = options.moves && this.#placement?.planMoves(options.moves, this);
     this.#duties = createDuties(host, reporter, this.#election, this.#placement);
+    this.#orders = new OperatorOrders(host, executor, this.#problems, this.#replication);
     this.#shutdown = new Shutdown(host, executor);
     host.defects.supervision = { executor, reporter, roles: this.#replication, begin: (subject) => this.#begin([subject]) };
     this.#since = host.stamp();
@@ -257,26 +262,22 @@ export class Engine {
    * RequestRefused.
    */
   restart(subject: string, { by, force, holdsDependants }: Omit<RepairOrder, 'kind'>): Promise<Incident> {
-    return this.#repair(subject, { kind: 'restart', by, force, ...(holdsDependants && { holdsDependants }) });
+    return this.#orders.repair(subject, { kind: 'restart', by, force, ...(holdsDependants && { holdsDependants }) });
   }
 
   /** A reload, repair or replacement, verified like a restart. Rejects with RequestRefused, as `restart` does. */
   mend(subject: string, { action, by, force }: MendRequest): Promise<Incident> {
-    return this.#repair(subject, { kind: action, by, force });
+    return this.#orders.repair(subject, { kind: action, by, force });
   }
 
   /** Carries out the waiting plan if the facts are still those that it rests on. Rejects with RequestRefused. */
-  async approve(id: string, answering: Answering): Promise<Incident> {
-    const failover = this.#replication?.incidentOf(id);
-    if (failover !== undefined) return this.#shown(incidentIn(failover.approve(answering)));
-    return await this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
+  approve(id: string, answering: Answering): Promise<Incident> {
+    return this.#orders.approve(id, answering);
   }
 
   /** @throws RequestRefused */
   reject(id: string, answering: Answering, reason: string): Incident {
-    const failover = this.#replication?.incidentOf(id);
-    if (failover !== undefined) return this.#shown(incidentIn(failover.reject(answering, reason)));
-    return this.#orderAtOnce({ kind: 'reject', id, answering, reason });
+    return this.#orders.reject(id, answering, reason);
   }
 
   /**
@@ -284,11 +285,7 @@ export class Engine {
    * @throws RequestRefused
    */
   acknowledge(id: string, by: string): Incident {
-    const incident = this.#host.journal.memory.incidents.get(id);
-    if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident) && !isFailover(incident)))
-      return this.#orderAtOnce({ kind: 'acknowledge', id, by });
-    if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
-    return this.#shown(this.#problems.acknowledge(incident, by));
+    return this.#orders.acknowledge(id, by);
   }
 
   /** Lists the copies of a database, after it has carried out the order's choice, if there is one. Rejects with RequestRefused. */
@@ -333,37 +330,18 @@ export class Engine {
   }
 
   /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */
-  setMode({ subject = EVERYTHING, mode, by }: ModeRequest): EngineStatus['modes'] {
-    const { restraints } = this.#host;
-    const stamped = typeof mode === 'object' ? { ...mode, until: mode.until - this.#host.skewMs() } : mode;
-    if (stamped === undefined) restraints.lift(({ scope }) => scope === subject);
-    else restraints.set(restraintOfMode(subject, { mode: stamped, by }));
-    this.#reporter.tell(
-      subjectOf(subject).subject,
-      `${subject === EVERYTHING ? 'everything' : subject}: ${spokenMode(mode)}, set by ${by}`,
-    );
-    return this.#host.restraints.modes();
+  setMode(request: ModeRequest): EngineStatus['modes'] {
+    return setMode(this.#host, this.#reporter, request);
   }
 
   /** Makes this engine only observe everything, or one subject, for `forMs` or until it is resumed. */
-  pause({ subject = EVERYTHING, forMs, by }: PauseRequest): readonly Pause[] {
-    assert(forMs > 0, 'a pause has a length', () => forMs);
-    const at = this.#host.stamp();
-    const restraint: Restraint = { scope: subject, mode: 'maintenance', until: at + forMs, by, command: 'pause' };
-    this.#host.restraints.set(restraint);
-    this.#reporter.tell(subjectOf(subject).subject, describeMaintenance(restraint, at));
-    return this.#host.restraints.pauses();
+  pause(request: PauseRequest): readonly Pause[] {
+    return pause(this.#host, this.#reporter, request);
   }
 
   /** Ends a pause or a maintenance; without a subject, all of them. An instance that is named may also be moved from its lost host. */
-  resume({ subject = EVERYTHING, by }: Omit<PauseRequest, 'forMs'>): readonly Pause[] {
-    this.#host.restraints.lift(({ mode, scope }) => mode === 'maintenance' && (subject === EVERYTHING || scope === subject));
-    this.#placement?.places.resume(subject, by);
-    this.#reporter.tell(
-      subjectOf(subject).subject,
-      `healing${subject === EVERYTHING ? '' : ` of ${subject}`} is resumed by ${by}`,
-    );
-    return this.#host.restraints.pauses();
+  resume(request: Omit<PauseRequest, 'forMs'>): readonly Pause[] {
+    return resume(this.#host, this.#reporter, this.#placement, request);
   }
 
   /** Resolves once the store has this host's restraints, or `status` says why not. Without this call they follow within a second. */
@@ -437,65 +415,5 @@ export class Engine {
       this.#reporter.review();
       this.#executor.examiner.review();
     });
-  }
-
-  async #repair(subject: string, order: RepairOrder): Promise<Incident> {
-    const stuck = order.force || order.kind === 'reload' ? undefined : this.whyNotWithdrawn(subject);
-    if (stuck !== undefined) throw new RequestRefused(`${subject} is left running, because ${stuck}; repair the proxy first`);
-    try {
-      return await this.#order(subject, order);
-    } catch (error) {
-      this.#host.repairLock.review(subject);
-      throw error;
-    }
-  }
-
-  #order(subject: string, order: OperatorOrder): Promise<Incident> {
-    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then((response) =>
-      this.#shown(incidentIn(response)),
-    );
-  }
-
-  #orderAtOnce(order: Extract<OperatorOrder, { readonly kind: 'reject' | 'acknowledge' }>): Incident {
-    const responses: Response[] = [];
-    this.#executor.order(this.#subjectOfIncident(order.id), order, (response) => responses.push(response));
-    return this.#shown(incidentIn(responses[0]));
-  }
-
-  #shown(incident: Incident): Incident {
-    return onWallClock(incident, this.#host.skewMs());
-  }
-
-  /** @throws RequestRefused */
-  #subjectOfIncident(id: string): string {
-    const { subject = '' } = this.incident(id) ?? {};
-    if (subject === SHARDS_SUBJECT)
-      throw new RequestRefused(`incident ${id} pages nobody and needs no answer: the store repairs it`);
-    if (!this.#host.supervisors.has(subject)) throw new RequestRefused(`no incident ${id} of this agent is known`);
-    return subject;
-  }
-
-  #newCandidacy(host: string | undefined): ControllerElection {
-    const { runtime, store, agentId, observer, driver, level } = this.#host;
-    let outdated = '';
-    return new ControllerElection(
-      { clock: runtime.clock, store, agentId, observer, subjects: driver.subjects, host, level },
-      {
-        onOutdated: (reason) => {
-          if (reason !== outdated) this.#reporter.tell(undefined, reason);
-          outdated = reason;
-        },
-        onElected: (controllerEpoch) => {
-          this.#reporter.tell(undefined, `elected controller, epoch ${controllerEpoch}`);
-          this.#duties.term.begin(controllerEpoch);
-          this.#placement?.dispatcher.term.begin(controllerEpoch);
-        },
-        onDeposed: (controllerEpoch, reason) => {
-          this.#duties.term.end();
-          this.#placement?.dispatcher.term.end();
-          this.#reporter.tell(undefined, `no longer the controller of epoch ${controllerEpoch}: ${reason}`);
-        },
-      },
-    );
   }
 }

@@ -4,6 +4,7 @@
 import { type Millis, messageOf } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../fleet/controller/election.js';
+import type { FleetLink } from '../fleet/fleet-link.js';
 import { Mover } from '../fleet/moves/mover.js';
 import type { MoveOptions } from '../fleet/moves/options.js';
 import { MoveRequests } from '../fleet/moves/requests.js';
@@ -21,11 +22,11 @@ import type { HostEvidence } from '../report/health/evidence.js';
 import { EVERYTHING } from '../state/journal/entries.js';
 import { inStamp } from '../state/journal/wall-time.js';
 import { type ShardedStore, shardLossWithout } from '../state/shard-layout.js';
+import { missingDependencies } from './dependencies.js';
 import type { Executor } from './executor.js';
 import type { HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
 import type { Reporter } from './reporter.js';
-import type { FleetLink } from './watch/options.js';
 
 export interface PlacementOptions {
   readonly context: HostContext;
@@ -114,7 +115,19 @@ export class Placement {
   planMoves(options: MoveOptions, engine: Mover['parts']['engine']): MoveRequests {
     const { context, host, executor, reporter, hosts } = this.#options;
     const { book, hold } = this.places;
-    const mover = new Mover({ ...options, context, host, executor, reporter, book, hold, engine, hosts });
+    const mover = new Mover({
+      ...options,
+      context,
+      host,
+      reporter,
+      book,
+      hold,
+      engine,
+      hosts,
+      leave: (subject, reason) => executor.send(subject, { kind: 'leave', reason, how: 'in order' }),
+      agentView: () => agentView(context),
+      missingDependencies: (subject) => missingDependencies(context, subject, context.kin()),
+    });
     this.places.planned = mover;
     return new MoveRequests(mover);
   }

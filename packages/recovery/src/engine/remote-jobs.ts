@@ -3,10 +3,10 @@
 // Nothing waits that has had its job: once this agent has heard of the job's end or of a dependant that serves, a later run holds
 // nothing back. So a crash, a move and the loss of the job's host never wait for it.
 import type { Millis } from '@reknit/base';
+import type { FleetLink } from '../fleet/fleet-link.js';
 import { FIRST_SEEN_WITHIN_MS } from '../fleet/placement/plan-moves.js';
 import type { HostEvidence, SubjectReport } from '../report/health/evidence.js';
 import type { AwaitedJobs, HostContext } from './host-context.js';
-import type { FleetLink } from './watch/options.js';
 
 /** `unheard` means that its host may still be starting. */
 type Progress = 'unheard' | 'pending' | 'over';

@@ -1,20 +1,4 @@
-// The requests that operators make of the engine, and their refusal.
-import { assert } from '@reknit/base';
 import type { Mode } from '../model/actions.js';
-import type { Incident } from '../model/incident.js';
-import type { Response } from './supervisor/contract.js';
-
-/** The error for a request that is not carried out. Its message says what is wrong and what helps. */
-export class RequestRefused extends Error {
-  override readonly name: string = 'RequestRefused';
-}
-
-/** @throws RequestRefused */
-export function incidentIn(response: Response | undefined): Incident {
-  if (response?.kind === 'refused') throw new RequestRefused(response.reason);
-  assert(response?.kind === 'accepted', 'an order is accepted or refused', () => response);
-  return response.incident;
-}
 
 export interface MendRequest {
   /**
@@ -33,9 +17,6 @@ export interface ModeRequest {
   readonly mode: Mode | undefined;
   readonly by: string;
 }
-
-export const spokenMode = (mode: Mode | undefined): string =>
-  mode === undefined ? 'mode as declared' : `mode ${typeof mode === 'object' ? mode.kind : mode}`;
 
 export interface PauseRequest {
   /** Without a subject the request applies to everything. */

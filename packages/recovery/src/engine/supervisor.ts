@@ -11,6 +11,7 @@
 //  5. The journal holds facts, not states. The next agent can go on from any prefix of a step's effects: it finds a started process
 //     by its token, repeats a stop for the same process only, and sends a driver the same order again.
 import { assert, unreachable } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
 import { type Incident, sameProcess } from '../model/incident.js';
 import type { Reason } from '../recover/why-not.js';
 import * as approvals from './supervisor/approvals.js';
@@ -88,6 +89,10 @@ export class Supervisor {
 
   get refusal(): string | undefined {
     return this.#self.refusal;
+  }
+
+  get process(): ProcessIdentity | undefined {
+    return processOf(this.state);
   }
 
   get restarts(): number {

@@ -14,9 +14,9 @@ import {
   noticesAmong,
   problemsAmong,
 } from '../report/health/condition.js';
+import type { EngineStatus, SubjectStatus } from '../report/status.js';
 import { type Decision, EVERYTHING, type Memory } from '../state/journal/entries.js';
 import { decisionOnWallClock, onWallClock } from '../state/journal/wall-time.js';
-import type { EngineStatus, SubjectStatus } from './status.js';
 
 export interface SubjectExamination {
   readonly subject: string;

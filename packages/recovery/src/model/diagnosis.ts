@@ -1,6 +1,7 @@
-// The result of weighing one fault class against the facts.
-import type { Source } from '../diagnose/faults/fault-class.js';
-import type { FaultName } from './fault-names.js';
+// The result of weighing the fault classes against the facts, as an incident records it.
+
+import type { Facts } from './facts.js';
+import type { FaultName, Verdict } from './fault-names.js';
 
 export interface Finding {
   readonly id: string;
@@ -17,4 +18,56 @@ export interface Hypothesis {
   readonly score: number;
   readonly for: readonly Finding[];
   readonly against: readonly Finding[];
+}
+
+/** The source of a piece of evidence. A diagnosis without a verdict names the sources that have reported nothing. */
+export type Source =
+  | 'kernel'
+  | 'exit status'
+  | 'exit journal'
+  | 'log'
+  | 'port'
+  | 'health probe'
+  | 'effort'
+  | 'own word'
+  | 'peers'
+  | "the members' reports on their links"
+  | 'detectors'
+  | 'store alarms'
+  | 'past ends'
+  | 'past incidents'
+  | 'neighbours'
+  | 'changes'
+  | 'marks'
+  | 'claims'
+  | 'quorum'
+  | 'lag'
+  | 'locks'
+  | 'own clock';
+
+export type Cause =
+  | { readonly kind: 'incident'; readonly id: string }
+  /** No earlier cause is known. */
+  | { readonly kind: 'root'; readonly evidence: string };
+
+export interface Missing {
+  /** The class that this evidence would decide about. */
+  readonly fault: FaultName;
+  readonly from: Source;
+  readonly text: string;
+}
+
+export interface Diagnosis {
+  readonly verdict: Verdict;
+  /** The verdict's share, from 0 to 1, against its rivals and "none of these". */
+  readonly confidence: number;
+  /** The cause of the fault. It is absent without a verdict. */
+  readonly cause?: Cause;
+  /** Other faults that hold as well, and come after this one. */
+  readonly also?: readonly FaultName[];
+  /** If there is no verdict, this lists the missing evidence that would decide. */
+  readonly missing?: readonly Missing[];
+  /** The hypotheses, likeliest first. */
+  readonly hypotheses: readonly Hypothesis[];
+  readonly facts: Facts;
 }

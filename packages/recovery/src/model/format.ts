@@ -18,3 +18,10 @@ export const formatSeconds = (ms: number): string => `${Math.max(0, Math.round(m
 
 export const withLastWords = (text: string, lastWords: string | undefined): string =>
   lastWords === undefined ? text : `${text}; last log line: ${lastWords}`;
+
+const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
+
+export function formatBytes(bytes: number): string {
+  const power = Math.min(UNITS.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${Number((bytes / 1000 ** power).toFixed(1))} ${UNITS[power]}`;
+}

@@ -6,9 +6,9 @@
 
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Diagnosis } from '../diagnose/diagnose.js';
 import type { Action } from './actions.js';
 import type { Check } from './check.js';
+import type { Diagnosis } from './diagnosis.js';
 import type { ExitStatus } from './facts.js';
 import type { HistorySample, RootCause } from './root-cause.js';
 

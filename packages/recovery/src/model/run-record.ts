@@ -49,3 +49,6 @@ export const withFinished = (record: RunRecord): RunRecord =>
 
 export const isNewer = (one: RunRecord | undefined, other: RunRecord | undefined): boolean =>
   (one?.sequence ?? 0) > (other?.sequence ?? 0);
+
+/** With `done` a job that runs once for the fleet has finished in this version. */
+export type SpentJob = 'superseded' | 'done';

@@ -2,13 +2,7 @@
 // between waits twice as long, up to a cap. It staggers restarts of one subject and never weighs one subject against
 // another: nodes that die together are all restarted at once.
 import type { Millis } from '@reknit/base';
-
-/** The journal's record of a subject's restarts, so that a new agent does not start a fresh storm. */
-export interface RestartBudget {
-  /** Restarts since the last healthy soak. */
-  readonly restarts: number;
-  readonly lastAt: number;
-}
+import type { RestartBudget } from '../state/journal/marks.js';
 
 export interface BackOffOptions {
   /** The wait before the second restart. The default of 250 ms is longer than an immediate failure takes, and hardly noticed. */
@@ -20,7 +14,6 @@ export interface BackOffOptions {
 }
 
 export const BACK_OFF_DEFAULTS: BackOffOptions = { baseMs: 250, capMs: 30_000, restartsMax: 10 };
-export const FULL_BUDGET: RestartBudget = { restarts: 0, lastAt: 0 };
 
 /** After so long without a restart the past no longer counts, healthy soak or not. */
 const FORGIVEN_AFTER_MS: Millis = 10 * 60_000;

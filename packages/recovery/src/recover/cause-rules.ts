@@ -7,7 +7,7 @@ import { computes } from '../diagnose/faults/shared/silence.js';
 import type { Policy } from '../model/actions.js';
 import type { Incident } from '../model/incident.js';
 import type { Examination, RootCause } from '../model/root-cause.js';
-import type { RestartBudget } from './back-off.js';
+import type { RestartBudget } from '../state/journal/marks.js';
 import { DISRUPTIVE } from './brakes.js';
 
 /** After the cause is gone, a program gets this long to reconnect and to pass its probes again. */

@@ -1,7 +1,7 @@
 // The fingerprint sums up in eight characters what a plan rests on. An approval names the one that the operator has seen,
 // and is refused if it has changed.
 import { crc32c, utf8Encode } from '@reknit/base';
-import type { Diagnosis } from '../diagnose/diagnose.js';
+import type { Diagnosis } from '../model/diagnosis.js';
 import type { Incident, Plan } from '../model/incident.js';
 
 interface Basis {

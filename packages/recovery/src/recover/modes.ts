@@ -1,12 +1,7 @@
 // Computes how much the engine may do. The strictest of these holds: the component's mode (declared, or set by an
 // operator), the operator's mode for everything, and the mode of the fault class.
 import type { Mode, Policy } from '../model/actions.js';
-
-/** A mode that an operator has set for one subject or for everything. It is kept in the journal. */
-export interface ModeMark {
-  readonly mode: Mode;
-  readonly by: string;
-}
+import type { ModeMark } from '../state/journal/marks.js';
 
 export interface ModeQuestion {
   readonly at: number;

@@ -6,7 +6,7 @@
 import type { Policy } from '../model/actions.js';
 import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../state/journal/entries.js';
 import type { Journal } from '../state/journal/journal.js';
-import type { ModeMark } from './modes.js';
+import type { ModeMark } from '../state/journal/marks.js';
 
 export interface Restraint {
   /** A subject, or `EVERYTHING` on the host where it was set. */

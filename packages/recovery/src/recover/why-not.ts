@@ -12,12 +12,13 @@ import { DISK_IS_FULL, JOB_ADVICE } from '../model/advice.js';
 import type { FaultName } from '../model/fault-names.js';
 import { alarmedAt, type Incident } from '../model/incident.js';
 import { EVERYTHING, type Halt } from '../state/journal/entries.js';
-import { type BackOffOptions, isSpent, type RestartBudget } from './back-off.js';
+import type { ModeMark, RestartBudget } from '../state/journal/marks.js';
+import { type BackOffOptions, isSpent } from './back-off.js';
 import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, paceBrakes, spentBudget } from './brakes.js';
 import { type CauseView, hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyLeftRunning } from './cause-rules.js';
 import { fingerprintOf, isApproved } from './fingerprint.js';
 import type { SwitchReading } from './kill-switch.js';
-import { type EffectiveMode, effectiveMode, type ModeMark } from './modes.js';
+import { type EffectiveMode, effectiveMode } from './modes.js';
 import { modeMarkOf, type Restraint } from './restraint.js';
 
 /** A step of a ladder, or `start`: the creation of a process, whichever step or retry leads to it. */

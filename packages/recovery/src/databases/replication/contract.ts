@@ -270,3 +270,14 @@ export interface Failover {
   /** Why it needs an approval, or how its verification goes. */
   readonly detail: string;
 }
+
+export interface SwitchoverOrder {
+  readonly component: string;
+  /** A host or an instance. By default the primary chooses. */
+  readonly to?: string | undefined;
+  readonly by: string;
+  /** The primary's host is about to stop, so it waits only briefly once it has released the role. */
+  readonly isLeaving?: boolean;
+  /** The caller only needs the role to move, so a successor may refuse writes as the last primary did. */
+  readonly acceptsSharedRefusal?: boolean;
+}

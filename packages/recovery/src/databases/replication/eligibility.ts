@@ -1,10 +1,12 @@
 // Judges what the promotion of each instance would lose. The record says which copies should have every write. Disks go back and
 // lose their tails, so that counts only as far as the watermark and the positions of the other copies agree.
+
+import { formatBytes } from '../../model/format.js';
 import type { Extent, Observation, Position } from '../../model/replication-driver.js';
 import { describeExtent, isAhead, isWithin, reaches } from './extent.js';
 import { type Grounds, isAccountedFor } from './promotions.js';
 import { isSuperseded, lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
-import { formatBytes, mayBePrimary } from './step.js';
+import { mayBePrimary } from './step.js';
 
 /** `declared` loses no more than the mode allows. `risky` needs an approval, and `unfit` cannot be promoted at all. */
 export type Fitness = 'lossless' | 'declared' | 'risky' | 'unfit';

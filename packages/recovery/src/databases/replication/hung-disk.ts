@@ -1,7 +1,7 @@
 // Replaces a primary whose disk hangs. Three things tell that from overload: no write passes, the position stands still, and one
 // small sync does not end. The successor must prove that its own disk works, because the two may share their storage.
 import type { Millis } from '@reknit/base';
-import { FRESH_MS } from '../../report/health/evidence.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { RoleReport } from './contract.js';
 import { lagBehind } from './record.js';
 import { NEVER, type Term } from './state.js';

@@ -1,6 +1,7 @@
 // Asks overwrite.ts before this instance's data are replaced. A copy that is not cleared stays as it is, until an operator discards it
 // or makes it the primary.
 import { isoTime, type Millis } from '@reknit/base';
+import { formatBytes } from '../../model/format.js';
 import type { Clearance, Extent, Observation, Position } from '../../model/replication-driver.js';
 import type { CopyChoice, KeptReport } from './contract.js';
 import { describeExtent } from './extent.js';
@@ -8,7 +9,7 @@ import { judgeOverwrite, type Kept, type OverwriteCase } from './overwrite.js';
 import { missingMount } from './own-copy.js';
 import type { RoleRecord } from './record.js';
 import type { Term } from './state.js';
-import { formatBytes, type Step } from './step.js';
+import type { Step } from './step.js';
 import { endTerm } from './term.js';
 
 /** A copy may be ahead of the primary's last report. It is kept only if the primary was observed this much later. */

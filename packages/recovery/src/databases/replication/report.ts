@@ -1,5 +1,6 @@
 // Describes an instance for the other instances and for people.
 import type { Millis } from '@reknit/base';
+import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { RoleReport, TermReport } from './contract.js';
 import { diskState } from './hung-disk.js';
@@ -10,7 +11,7 @@ import { isSuperseded } from './record.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { asCandidate } from './resume.js';
 import { NEVER, type Term } from './state.js';
-import { formatBytes, mayBePrimary, type Step } from './step.js';
+import { mayBePrimary, type Step } from './step.js';
 import { whyNoAutomaticFailover } from './switchover.js';
 import { describeUnfit, successors } from './synchronous.js';
 import { serves } from './term.js';

@@ -1,7 +1,7 @@
 // One step of the role machine: its state, its view, and the effects so far.
 import type { Millis } from '@reknit/base';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { Observation, Peer, ReplicationSettings } from '../../model/replication-driver.js';
-import { FRESH_MS } from '../../report/health/evidence.js';
 import type { Command, DriverCommand, Effect, HeardReport, Lane, RoleMemory, RoleReport, RoleView } from './contract.js';
 import { formatOf, type RoleRecord } from './record.js';
 import { NEVER, type RoleState } from './state.js';
@@ -153,10 +153,3 @@ export const mayBePrimary = ({ neverPromote = [] }: Pick<ReplicationSettings, 'n
 
 export const labelOf = ({ subject, host }: Pick<Peer, 'subject' | 'host'>): string =>
   host === undefined ? subject : `${subject} on ${host}`;
-
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
-
-export function formatBytes(bytes: number): string {
-  const power = Math.min(UNITS.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${Number((bytes / 1000 ** power).toFixed(1))} ${UNITS[power]}`;
-}

@@ -1,13 +1,14 @@
 // Hands the role over without loss: the primary ends its writes, the successor gets its final position, and then it is released.
 // An operator asks for that, or the primary does so itself when it cannot take writes.
 import type { Millis } from '@reknit/base';
+import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { Outcome, Results, SwitchoverRequest } from './contract.js';
 import { inspectionOf } from './inspection.js';
 import { DISPLACED } from './own-copy.js';
 import { lagBehind, recentFailovers } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
-import { formatBytes, mayBePrimary, type Step } from './step.js';
+import { mayBePrimary, type Step } from './step.js';
 import { describeUnfit, successors } from './synchronous.js';
 import { dropTerm, endTerm } from './term.js';
 

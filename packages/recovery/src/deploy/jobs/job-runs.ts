@@ -3,13 +3,11 @@ import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { PlacementControl } from '../../fleet/placement/placement-control.js';
 import type { Policy } from '../../model/actions.js';
+import type { SpentJob } from '../../model/run-record.js';
 import { isNewer, isSuperseded, type JobVersion, type RunRecord, withBegun } from '../../model/run-record.js';
 import type { Asker } from '../../recover/why-not.js';
 import type { SubjectMemory } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
-
-/** With `done` a job that runs once for the fleet has finished in this version. */
-export type SpentJob = 'superseded' | 'done';
 
 export const WHY_SPENT: Readonly<Record<SpentJob, string>> = {
   superseded: 'a later version of it has begun',

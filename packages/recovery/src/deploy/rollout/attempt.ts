@@ -1,9 +1,9 @@
 // One agent's attempt at one step. It gathers the facts for `reconcile`, and turns each decision and each answer into the next
 // command, until the step has an outcome. Nothing here is durable: the next agent makes a new attempt.
 import { type Millis, unreachable } from '@reknit/base';
-import { isWell, type SubjectStatus } from '../../engine/status.js';
 import type { Policy } from '../../model/actions.js';
 import type { Incident } from '../../model/incident.js';
+import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
 import { standInsFor } from './last-serving.js';

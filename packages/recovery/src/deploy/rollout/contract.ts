@@ -1,9 +1,9 @@
 // The inputs, the view and the effects of the rollout machine. The rules for their order stand in machine.ts.
 import type { Millis } from '@reknit/base';
-import type { EngineStatus } from '../../engine/status.js';
 import type { PlannedStop } from '../../fleet/serving.js';
 import type { ProcessEnd, StopOutcome } from '../../model/driver.js';
 import type { Incident } from '../../model/incident.js';
+import type { EngineStatus } from '../../report/status.js';
 import type { ComponentRules, Declaration, InstanceFacts, RolloutSettings } from './components.js';
 import type { Change, FleetRecord, Rollout, RolloutRecord, Stamp, Step } from './record.js';
 

@@ -1,8 +1,10 @@
 // The changes of a database that a rollout refuses, and the order in which its instances leave. Pure.
-import type { SubjectStatus } from '../../engine/status.js';
+
 import type { Peer } from '../../model/replication-driver.js';
+import { componentOf } from '../../model/subject.js';
+import type { SubjectStatus } from '../../report/status.js';
 import type { Component, ComponentRules } from './components.js';
-import { type Change, componentOf, isRemoval, type Step } from './record.js';
+import { type Change, isRemoval, type Step } from './record.js';
 
 const WHILE_IT_RUNS = 'which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up';
 

@@ -1,11 +1,14 @@
 // Feeds the rollout machine and carries out its effects through the engine, the driver and the journal. It decides nothing.
 import { assert, type Millis, messageOf, unreachable } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
-import type { Engine } from '../../engine/engine.js';
-import { RequestRefused } from '../../engine/requests.js';
-import type { EngineStatus } from '../../engine/status.js';
+import type { SwitchoverOrder } from '../../databases/replication/contract.js';
 import { awaitedBy, isServing, type PlannedStop } from '../../fleet/serving.js';
-import type { HookOutcome } from '../../model/driver.js';
+import type { HookOutcome, StopOutcome } from '../../model/driver.js';
+import type { Incident } from '../../model/incident.js';
+import { RequestRefused } from '../../model/request-refused.js';
+import { componentOf } from '../../model/subject.js';
+import type { HealthEvidence, HostReport } from '../../report/health/evidence.js';
+import type { EngineStatus } from '../../report/status.js';
 import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
 import type {
   ApplyAnswer,
@@ -20,7 +23,26 @@ import type {
   Results,
 } from './contract.js';
 import { type MachineStanding, RolloutMachine } from './machine.js';
-import { componentOf, isRemoval, isUnderWay, type RolloutRecord } from './record.js';
+import { isRemoval, isUnderWay, type RolloutRecord } from './record.js';
+
+interface Order {
+  readonly by: string;
+  readonly force: boolean;
+  readonly holdsDependants?: boolean | undefined;
+}
+
+/** What a rollout asks of the engine. `Engine` documents the methods. */
+interface RolloutEngine {
+  status(): EngineStatus;
+  hostReport(): HostReport | undefined;
+  evidence(): HealthEvidence | undefined;
+  refreshSubjects(): Promise<void>;
+  restart(subject: string, order: Order): Promise<Incident>;
+  mend(subject: string, order: Order & { readonly action: 'reload' }): Promise<Incident>;
+  switchover(order: SwitchoverOrder): Promise<unknown>;
+  plannedStop(subject: string, forMs: number, by: string): Promise<StopOutcome> | undefined;
+  remove(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>>;
+}
 
 export interface RolloutJournal {
   /** Names the file in messages. */
@@ -35,7 +57,7 @@ export interface RolloutJournal {
 
 export interface RolloutOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'log'>;
-  readonly engine: Engine;
+  readonly engine: RolloutEngine;
   readonly journal: RolloutJournal;
   readonly rules: ComponentRules;
   /** The soak time for components that declare none. */

@@ -1,3 +1,4 @@
+export { componentOf } from '../../model/subject.js';
 export type {
   ChangedField,
   Component,
@@ -19,7 +20,6 @@ export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
 export {
   type Change,
-  componentOf,
   currentStep,
   drainedSubjects,
   type FleetRecord,

@@ -1,8 +1,9 @@
 // Decides which steps ask the guard in serving.ts, and what a step does while that holds it back.
 import type { Millis } from '@reknit/base';
+import { componentOf } from '../../model/subject.js';
 import type { ComponentRules, Declaration } from './components.js';
 import type { Progress } from './contract.js';
-import { componentOf, currentStep, type Rollout, type Step } from './record.js';
+import { currentStep, type Rollout, type Step } from './record.js';
 
 /** The slowest move is that of a new instance whose first host is down, which waits a minute for that host. */
 export const MOVED_WITHIN_MS: Millis = 75_000;

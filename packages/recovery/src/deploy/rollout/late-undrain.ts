@@ -1,7 +1,7 @@
 // A rollout can end while an instance is drained: it has failed, or its undrain command has. Such an instance is undrained once it
 // serves again, whoever has repaired it.
 import type { Millis } from '@reknit/base';
-import { isWell } from '../../engine/status.js';
+import { isWell } from '../../report/status.js';
 import type { Command, RolloutView } from './contract.js';
 import { drainedSubjects, type RolloutRecord } from './record.js';
 import { restraintOn } from './restraint.js';

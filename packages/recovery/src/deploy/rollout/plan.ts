@@ -1,5 +1,5 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
-import { isWell, type SubjectStatus } from '../../engine/status.js';
+import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { findDatabaseConflict, whyErased } from './database-changes.js';

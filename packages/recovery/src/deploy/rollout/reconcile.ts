@@ -3,8 +3,9 @@
 // Nothing here depends on what an earlier agent has done about the step. An instance that is outdated is
 // restarted, and one that is not is verified, so a new agent simply begins the step again.
 import type { Millis } from '@reknit/base';
-import type { SubjectStatus } from '../../engine/status.js';
-import { type SpentJob, WHY_SPENT } from '../jobs/job-runs.js';
+import type { SpentJob } from '../../model/run-record.js';
+import type { SubjectStatus } from '../../report/status.js';
+import { WHY_SPENT } from '../jobs/job-runs.js';
 import type { DatabaseUpdate } from './components.js';
 import { isRemoval, isWriteCheck, type Step } from './record.js';
 

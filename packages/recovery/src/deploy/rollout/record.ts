@@ -116,8 +116,6 @@ export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.
 
 export const numberOf = (subject: string): number => Number(subject.slice(subject.lastIndexOf('-') + 1));
 
-export const componentOf = (subject: string): string => subject.replace(/-\d+$/, '');
-
 /** The declaration of a rollout that is still being applied was never verified, so it is nothing to go back to. */
 export const verifiedOf = ({ declaration, revision, previous, rollout }: RolloutRecord): NonNullable<RolloutRecord['previous']> =>
   (rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous) || { revision, ...declaration };

@@ -1,6 +1,6 @@
 // Checks whether an operator has told the agent to leave an instance alone. A change is not begun then, and one that is
 // under way waits.
-import type { EngineStatus } from '../../engine/status.js';
+import type { EngineStatus } from '../../report/status.js';
 
 export type Restraints = Pick<EngineStatus, 'killSwitch' | 'pauses' | 'modes'>;
 

@@ -4,9 +4,10 @@
 // Nothing here is durable. Every step that starts an instance undrains it, so both commands may run more than once.
 import type { Millis } from '@reknit/base';
 import { routesRequests } from '../../fleet/upstreams/formats.js';
+import { componentOf } from '../../model/subject.js';
 import type { Component, RolloutSettings } from './components.js';
 import type { Command, RolloutView } from './contract.js';
-import { componentOf, isRemoval, type Rollout, type RolloutRecord, type Step } from './record.js';
+import { isRemoval, type Rollout, type RolloutRecord, type Step } from './record.js';
 
 /**
  * By default nginx avoids an upstream for 10 s after a failed request, and it counts in whole seconds. If the next instance

@@ -1,10 +1,11 @@
 // A database that took writes before a change must take one afterwards, on the same dataset. Its instances may all pass their probes
 // while none is the primary. A database that took none is not judged, because the change may be only a part of its cure.
 import type { Millis } from '@reknit/base';
-import type { SubjectStatus } from '../../engine/status.js';
+import { componentOf } from '../../model/subject.js';
+import type { SubjectStatus } from '../../report/status.js';
 import type { Declaration } from './components.js';
 import type { RolloutView } from './contract.js';
-import { type Change, componentOf, isRemoval, type Step } from './record.js';
+import { type Change, isRemoval, type Step } from './record.js';
 
 /** The datasets that must take a write, by component. */
 type Datasets = ReadonlyMap<string, string>;

@@ -1,6 +1,6 @@
 // Derives the notices of a subject from its trends and its log.
 import { type Millis, shellWord } from '@reknit/base';
-import { formatBytes } from '../../databases/replication/step.js';
+import { formatBytes } from '../../model/format.js';
 import type { SubjectNotice } from '../../model/root-cause.js';
 import { nameOfError } from './catalogue/deployment.js';
 import { describeSpan, quote } from './cause-entry.js';

@@ -1,11 +1,12 @@
 // A fault class is data: the evidence that separates it from its neighbours, the experiments to run when in doubt, the
-// repair, and its verification. One matcher (diagnose/) reads them all, so adding a class adds one file and no branch.
+// repair, and its verification. One matcher (diagnose.ts) reads them all, so adding a class adds one file and no branch.
 //
 // Evidence counts for the class (positive weight) or against it (negative). 'rules-out' is a proof: it excludes the class
 // whatever else points to it. A rule with a positive weight always rests on a known fact, never on a missing one.
 import type { Millis } from '@reknit/base';
 import type { Ladder } from '../../model/actions.js';
 import type { Check } from '../../model/check.js';
+import type { Source } from '../../model/diagnosis.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultName } from '../../model/fault-names.js';
 
@@ -14,31 +15,6 @@ export type Experiment = 'connect' | 'read-exit-journal' | 'read-log';
 
 /** The extent of a fault: one process, its machine, all instances of its component, a link, the cluster, or a dependency. */
 export type Scope = 'process' | 'host' | 'group' | 'link' | 'cluster' | 'component';
-
-/** The source of a piece of evidence. A diagnosis without a verdict names the sources that have reported nothing. */
-export type Source =
-  | 'kernel'
-  | 'exit status'
-  | 'exit journal'
-  | 'log'
-  | 'port'
-  | 'health probe'
-  | 'effort'
-  | 'own word'
-  | 'peers'
-  | "the members' reports on their links"
-  | 'detectors'
-  | 'store alarms'
-  | 'past ends'
-  | 'past incidents'
-  | 'neighbours'
-  | 'changes'
-  | 'marks'
-  | 'claims'
-  | 'quorum'
-  | 'lag'
-  | 'locks'
-  | 'own clock';
 
 export interface EvidenceRule {
   readonly id: string;

@@ -5,8 +5,8 @@ import type { CopyChoice, RoleReport } from '../../databases/replication/contrac
 import { describeTail } from '../../databases/replication/kept-copy.js';
 import { whyNoResync } from '../../databases/replication/replica.js';
 import { mayBePrimary } from '../../databases/replication/step.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { Peer } from '../../model/replication-driver.js';
-import { FRESH_MS } from '../../report/health/evidence.js';
 import type { OrderContext } from './switchover-order.js';
 
 /** A large primary may need this long for its last checkpoint, and a discarded copy is usually replaced by then. */

@@ -2,8 +2,8 @@
 
 import type { HeardReport, RoleReport } from '../../databases/replication/contract.js';
 import { lagBehind } from '../../databases/replication/record.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { Observation } from '../../model/replication-driver.js';
-import { FRESH_MS } from '../../report/health/evidence.js';
 
 export interface ReadableReplica {
   readonly address: string;

@@ -1,24 +1,25 @@
 // Runs a role machine for each database instance of this host, and carries their reports to each other and to the other hosts.
 import { toHex } from '@reknit/base';
 import type { InstanceBackup } from '../../databases/backup/instance-backup.js';
-import type { HeardReport, RoleReport, RoleView } from '../../databases/replication/contract.js';
+import type { HeardReport, RoleReport, RoleView, SwitchoverOrder } from '../../databases/replication/contract.js';
 import { whyUnsaved } from '../../databases/replication/last-copy.js';
 import { mayBePrimary } from '../../databases/replication/step.js';
 import { writesOf } from '../../databases/replication/writes.js';
-import { FRESH_MS, isReporting, type SubjectReport } from '../../report/health/evidence.js';
+import type { FleetLink } from '../../fleet/fleet-link.js';
+import { FRESH_MS } from '../../model/freshness.js';
+import { isReporting, type SubjectReport } from '../../report/health/evidence.js';
 import { unsharedSettings } from '../../report/health/setting-differences.js';
+import type { SubjectStatus } from '../../report/status.js';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
-import type { SubjectStatus } from '../status.js';
-import type { FleetLink } from '../watch/options.js';
 import { type Copies, type CopyOrder, orderCopies } from './copy-order.js';
 import type { FailoverIncident } from './failover-incident.js';
 import type { ReplicationOptions } from './options.js';
 import { type ReadableReplica, readableReplica } from './readable-replica.js';
 import type { RoleControl } from './role-control.js';
 import { RoleInstance } from './role-instance.js';
-import { type OrderContext, type SwitchoverOrder, type SwitchoverOutcome, switchOver } from './switchover-order.js';
+import { type OrderContext, type SwitchoverOutcome, switchOver } from './switchover-order.js';
 
 export interface ReplicationContext extends ReplicationOptions {
   readonly host: HostContext;

@@ -1,26 +1,15 @@
 // Carries an operator's switchover to the primary, wherever that runs, and waits for its outcome.
 import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import type { HeardReport, RoleReport } from '../../databases/replication/contract.js';
+import type { HeardReport, RoleReport, SwitchoverOrder } from '../../databases/replication/contract.js';
 import { labelOf } from '../../databases/replication/step.js';
-import { FRESH_MS } from '../../report/health/evidence.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { RoleInstance } from './role-instance.js';
 
 /** A large database may need this long for its last checkpoint. */
 const SWITCHOVER_WITHIN_MS: Millis = 120_000;
 const AFTER_RELEASE_MS: Millis = 5000;
 const LOOK_EVERY_MS: Millis = 20;
-
-export interface SwitchoverOrder {
-  readonly component: string;
-  /** A host or an instance. By default the primary chooses. */
-  readonly to?: string | undefined;
-  readonly by: string;
-  /** The primary's host is about to stop, so it waits only briefly once it has released the role. */
-  readonly isLeaving?: boolean;
-  /** The caller only needs the role to move, so a successor may refuse writes as the last primary did. */
-  readonly acceptsSharedRefusal?: boolean;
-}
 
 export interface Switchover {
   /** Both are instances. */

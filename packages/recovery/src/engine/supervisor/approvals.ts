@@ -2,7 +2,7 @@
 //
 // An approval is bound to what the plan rests on. It names the incident and the plan that were seen, and the subject is diagnosed once
 // more. If the facts have changed, the approval is refused with what has changed, and asked for anew.
-import type { Diagnosis } from '../../diagnose/diagnose.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import { formatSeconds } from '../../model/format.js';
 import { fingerprintOf, whatChanged } from '../../recover/fingerprint.js';
 import { describePlan } from '../../recover/plan.js';

@@ -4,9 +4,9 @@
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { SkippedJob } from '../../deploy/jobs/job-runs.js';
-import type { Diagnosis } from '../../diagnose/diagnose.js';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../model/actions.js';
 import type { Answer, Check } from '../../model/check.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import type { FenceOutcome, HookOutcome, ProcessEnd, Seen, StopOutcome } from '../../model/driver.js';
 import type { Facts, Silence } from '../../model/facts.js';
 import type { Boot, Incident, IncidentOpening, Mender, StepRun } from '../../model/incident.js';

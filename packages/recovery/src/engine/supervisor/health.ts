@@ -2,11 +2,11 @@
 // subject is well again or what is wrong with it is known.
 
 import type { Millis } from '@reknit/base';
-import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../../diagnose/faults/shared/full-groups.js';
 import { describeSickness, onsetOf } from '../../diagnose/symptoms.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import type { Facts, Silence } from '../../model/facts.js';
 import { isOutside, isPlainProgram } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';

@@ -2,11 +2,12 @@
 
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
+import { diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import type { Action, Foresight } from '../../model/actions.js';
 import { describeRootCause, JOB_ADVICE, JOB_NOT_RETRIED } from '../../model/advice.js';
 import type { Answer, Check } from '../../model/check.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import type { ExitStatus } from '../../model/facts.js';
 import { describeMoments, formatSeconds } from '../../model/format.js';
 import {

@@ -1,13 +1,13 @@
 // These pure functions choose an incident's ladder and find its position on it. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
 
-import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
 import { justChanged } from '../../diagnose/faults/correlated.js';
 import { exitOnFullDisk } from '../../diagnose/faults/shared/current-signals.js';
 import { repeatedExitCount } from '../../diagnose/faults/shared/repeated-exits.js';
 import { type Action, isLeftOutByDefault, type Ladder } from '../../model/actions.js';
 import { DISK_IS_FULL } from '../../model/advice.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import { describeExit } from '../../model/facts.js';
 import type { Verdict } from '../../model/fault-names.js';
 import { withLastWords } from '../../model/format.js';

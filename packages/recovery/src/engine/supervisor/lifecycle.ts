@@ -1,8 +1,8 @@
 // Handles the events of a subject's process: an agent finds it, it exits, it is diagnosed, and the next one is ready. The
 // first repair of a dead child is a reflex, which needs only the kernel's word and the local journal.
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { ladderOf } from '../../diagnose/faults/catalogue.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import type { ProcessEnd } from '../../model/driver.js';
 import { describeExit } from '../../model/facts.js';
 import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '../../model/incident.js';

@@ -3,9 +3,9 @@
 
 import type { Action } from '../../model/actions.js';
 import type { HookOutcome } from '../../model/driver.js';
-import { FULL_BUDGET } from '../../recover/back-off.js';
 import { planFor } from '../../recover/plan.js';
 import { describeReasons, type Intent, reasonOf, reasonsBut, whyNot } from '../../recover/why-not.js';
+import { FULL_BUDGET } from '../../state/journal/marks.js';
 import { discardsData, type Pending, patientOf, processOf, type RepairOrder, type Results, type State } from './contract.js';
 import { knownLoss } from './gate.js';
 import * as record from './incident-record.js';

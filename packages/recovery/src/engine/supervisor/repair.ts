@@ -1,11 +1,11 @@
 // Climbs the ladder of one incident: chooses the next step, asks whether anything holds it back, and begins it. A rung that helps
 // ends in a verification, one that does not leads to the next, and the last one pages a human.
 import { type Millis, unreachable } from '@reknit/base';
-import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { ladderOf } from '../../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../../diagnose/faults/shared/full-groups.js';
 import type { Action } from '../../model/actions.js';
+import type { Diagnosis } from '../../model/diagnosis.js';
 import { formatSeconds, withLastWords } from '../../model/format.js';
 import { type Boot, type Mender, type StepRun, sameBoot } from '../../model/incident.js';
 import { afterFutile, afterSuccess, type Futility, lastRun, type Move, type StepMove, underWay } from '../../recover/ladder.js';

@@ -4,6 +4,7 @@
 // A supervisor's page for a failure that it cannot repair is held in the journal while another page covers its cause.
 
 import type { Millis } from '@reknit/base';
+import type { FleetLink } from '../../fleet/fleet-link.js';
 import { BACKUP_SUBJECT, isAboutCondition, isClosed, isFinal } from '../../model/incident.js';
 import type { RootCause } from '../../model/root-cause.js';
 import { BACKUP_ID, describeState, type HealthCondition } from '../../report/health/condition.js';
@@ -26,7 +27,6 @@ import type { HostContext } from '../host-context.js';
 import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
 import { ForeignAlarms } from './foreign-alarms.js';
-import type { FleetLink } from './options.js';
 import { conditionIdOf, ownAlarms, type Scope, scopeOf } from './own-alarms.js';
 
 /** A proposal reaches the other hosts at once. This is a little less than the time until the next review. */

@@ -1,24 +1,15 @@
 // The evidence that the model of health needs from outside the engine.
+
+import type { FleetLink } from '../../fleet/fleet-link.js';
 import type {
   AgentReport,
   BackupEvidence,
   CertificateEvidence,
   DeclarationReport,
   FallBackReport,
-  HostEvidence,
   StoreReport,
 } from '../../report/health/evidence.js';
 import type { ShardedStore } from '../../state/shard-layout.js';
-
-/** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
-export interface FleetLink {
-  /** Lists all other hosts that should be there, with their last reports. */
-  hosts(): readonly HostEvidence[];
-  /** Sends this host's report now, because the others must not page for what it is about to page for. */
-  announce(): void;
-  /** Calls back whenever a report has arrived. */
-  onReport?(listener: () => void): void;
-}
 
 export interface ShardOptions {
   readonly store: ShardedStore;

@@ -3,13 +3,15 @@
 //
 // A look reads every shard. So a host leaves it to one with an earlier name, as long as that one reports fresh looks.
 import type { Millis } from '@reknit/base';
-import { FRESH_MS, type HostEvidence, isReporting, type ShardsReport } from '../../report/health/evidence.js';
+import type { FleetLink } from '../../fleet/fleet-link.js';
+import { FRESH_MS } from '../../model/freshness.js';
+import { type HostEvidence, isReporting, type ShardsReport } from '../../report/health/evidence.js';
 import { isCurrent, reportOfLayout } from '../../report/health/keyspaces.js';
 import { EVERYTHING } from '../../state/journal/entries.js';
 import type { ShardLayout } from '../../state/shard-layout.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
-import type { FleetLink, ShardOptions } from './options.js';
+import type { ShardOptions } from './options.js';
 import { ShardIncident } from './shard-incident.js';
 
 const LOOK_EVERY_MS: Millis = 2000;

@@ -9,6 +9,7 @@ import { type Millis, newestLevel, parseJson } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { CallOptions, Committed, Condition, KeyValue, LeaseId, StoreClient, Write } from '../../model/store-client.js';
 import { AgentsLevel } from '../../state/agents-level.js';
+import type { ControllerRecord, KnownController } from '../../state/controller-record.js';
 import { agentKey, CONTROLLER_KEY, FLEET_KEY } from '../../state/keys.js';
 import { Lease, repeatRounds } from '../../state/lease.js';
 import { NO_STORE } from '../../state/no-store.js';
@@ -22,22 +23,11 @@ const CALL: CallOptions = { timeoutMs: 900 };
 /** An agent that has resigned does not run for this long. The others try every second. */
 const STAND_BACK_MS: Millis = 10_000;
 
-export interface ControllerRecord {
-  readonly agentId: string;
-  readonly observer: string;
-  /** The lease that holds the key, so that an agent recognises its own key after an answer was lost. */
-  readonly session: LeaseId;
-}
-
 export type Role =
   /** The agent has no session, because the store cannot be reached or has not been yet. */
   | { readonly kind: 'none' }
   | { readonly kind: 'candidate'; readonly session: LeaseId; readonly controller: KnownController | undefined }
   | { readonly kind: 'controller'; readonly session: LeaseId; readonly controllerEpoch: number };
-
-export interface KnownController extends ControllerRecord {
-  readonly epoch: number;
-}
 
 export interface ControllerElectionCallbacks {
   readonly onElected: (controllerEpoch: number) => void;

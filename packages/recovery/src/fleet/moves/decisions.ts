@@ -1,10 +1,10 @@
 // An instance's mode, pause and planned stop are kept by the host that runs it, so they have to move with it.
-import type { HostContext } from '../../engine/host-context.js';
 import type { HostRestraint } from '../placement/host-restraint.js';
 import type { Decisions } from '../placement/move-record.js';
+import type { MoveContext } from './engine-port.js';
 
 /** Returns undefined if there are none. */
-export function decisionsOn(context: HostContext, subject: string, from: string): Decisions | undefined {
+export function decisionsOn(context: MoveContext, subject: string, from: string): Decisions | undefined {
   const now = context.stamp();
   const { mark } = context.recall(subject);
   const restraints = context.restraints
@@ -18,7 +18,7 @@ export function decisionsOn(context: HostContext, subject: string, from: string)
  * A copy that stayed here would still bind the controller after the operator has lifted it on the new host.
  * @param ofTarget what the target had before. That was set for the whole fleet, and stays.
  */
-export function forgetDecisions(context: HostContext, subject: string, ofTarget: readonly HostRestraint[]): void {
+export function forgetDecisions(context: MoveContext, subject: string, ofTarget: readonly HostRestraint[]): void {
   context.restraints.lift(
     ({ scope, mode }) => scope === subject && !ofTarget.some((each) => each.scope === subject && each.restraint?.mode === mode),
   );
@@ -26,7 +26,7 @@ export function forgetDecisions(context: HostContext, subject: string, ofTarget:
     context.journal.commit({ kind: 'mark', at: context.stamp(), subject, mark: null });
 }
 
-export function adoptRestraints(context: HostContext, subject: string, { restraints }: Decisions): void {
+export function adoptRestraints(context: MoveContext, subject: string, { restraints }: Decisions): void {
   for (const { forMs, ...restraint } of restraints)
     context.restraints.set({ ...restraint, scope: subject, ...(forMs !== undefined && { until: context.stamp() + forMs }) });
 }

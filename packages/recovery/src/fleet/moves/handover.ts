@@ -2,7 +2,6 @@
 // when the time is up, or was signalled together with the agent, is passed on after it has stopped.
 import { type Millis, toHex } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
-import { agentView } from '../../engine/host-view.js';
 import { reasonOf, whyNot } from '../../recover/why-not.js';
 import { whyNotTake } from '../placement/host-restraint.js';
 import type { MoveRequest } from '../placement/move-record.js';
@@ -130,7 +129,7 @@ export class Handover {
   whyStays(subject: string): { readonly text: string; readonly isWanted: boolean } | undefined {
     const { context } = this.#parts;
     const { halt, mark, process } = context.recall(subject);
-    const view = { ...agentView(context), policy: context.policy(subject) };
+    const view = { ...this.#parts.agentView(), policy: context.policy(subject) };
     const reasons = whyNot('relocate', { subject, asker: 'controller', view });
     const pause = reasonOf(reasons, 'maintenance');
     if (pause !== undefined) return { text: pause.text, isWanted: true };

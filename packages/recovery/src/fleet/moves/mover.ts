@@ -1,8 +1,7 @@
 // One agent's part in planned moves. In each round of placement it takes a turn in every move from or to this host, and begins those
 // that a drain or a stop of the host asks for.
 import { type Millis, messageOf } from '@reknit/base';
-import type { SwitchoverOrder } from '../../engine/roles/switchover-order.js';
-import { processOf } from '../../engine/supervisor/contract.js';
+import type { SwitchoverOrder } from '../../databases/replication/contract.js';
 import type { Condition, LeaseId, Write } from '../../model/store-client.js';
 import type { HealthEvidence } from '../../report/health/evidence.js';
 import type { Availability, Decisions, Drain, Move } from '../placement/move-record.js';
@@ -58,8 +57,7 @@ export class Mover implements PlannedMoves {
     const move = activeMove(place);
     if (move?.order !== 'start-first' || context.policy(place.subject).whenCutOff !== 'run') return false;
     if (move.phase === 'accepted') return move.to === host;
-    const state = context.supervisors.get(place.subject)?.state;
-    return move.from === host && state !== undefined && processOf(state) !== undefined;
+    return move.from === host && context.supervisors.get(place.subject)?.process !== undefined;
   }
 
   whyAway(place: Place): string | undefined {

@@ -2,7 +2,7 @@
 // host and outlives its command. Every answer rests on a new read through a quorum.
 
 import { messageOf, speaks, toHex } from '@reknit/base';
-import { RequestRefused } from '../../engine/requests.js';
+import { RequestRefused } from '../../model/request-refused.js';
 import type { Condition, Write } from '../../model/store-client.js';
 import { isReporting } from '../../report/health/evidence.js';
 import { RESTRAINTS_PREFIX } from '../placement/host-restraint.js';

@@ -1,6 +1,5 @@
 // The part of a planned move that belongs to the host that takes the instance. placement/move-record.ts lists the phases.
 import type { Millis } from '@reknit/base';
-import { missingDependencies } from '../../engine/dependencies.js';
 import { formatSeconds, withLastWords } from '../../model/format.js';
 import type { Move } from '../placement/move-record.js';
 import { isServing } from '../serving.js';
@@ -44,8 +43,8 @@ async function answerOffer(turn: Turn, move: Move): Promise<void> {
   await turn.write({ move: { ...move, phase: 'accepted', order } });
 }
 
-async function whyNotStartable({ subject, parts: { context } }: Turn): Promise<string | undefined> {
-  const [missing] = missingDependencies(context, subject, context.kin());
+async function whyNotStartable({ subject, parts: { context, missingDependencies } }: Turn): Promise<string | undefined> {
+  const [missing] = missingDependencies(subject);
   if (missing !== undefined) return `it depends on ${missing}, which is not up`;
   const obstacle = context.driver.whyNotStartable(subject);
   if (obstacle !== undefined || context.policy(subject).hooks?.includes('check') !== true) return obstacle;

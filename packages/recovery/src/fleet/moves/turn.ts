@@ -1,24 +1,18 @@
 // One look of one agent at one move, with what both of its sides need. A turn waits for nothing but the store, because it is part of
 // the round that keeps the host's hold. Slow work runs beside it, and a later turn finds the result.
 import { type Millis, messageOf } from '@reknit/base';
-import type { Executor } from '../../engine/executor.js';
-import type { HostContext } from '../../engine/host-context.js';
-import type { Reporter } from '../../engine/reporter.js';
-import type { Supervisor } from '../../engine/supervisor.js';
 import type { Condition } from '../../model/store-client.js';
 import type { HostEvidence } from '../../report/health/evidence.js';
 import type { HostHold } from '../placement/host-hold.js';
 import type { Move } from '../placement/move-record.js';
 import { hostKey, type Place } from '../placement/place.js';
 import type { KnownPlace, PlacementStore } from '../placement/placement-store.js';
+import type { EnginePort, SupervisorView } from './engine-port.js';
 import type { FleetView } from './fleet-view.js';
 import type { MoveOptions } from './options.js';
 
-export interface MoveParts extends MoveOptions {
+export interface MoveParts extends MoveOptions, EnginePort {
   readonly host: string;
-  readonly context: HostContext;
-  readonly executor: Executor;
-  readonly reporter: Reporter;
   readonly book: PlacementStore;
   readonly hold: HostHold;
   readonly hosts: () => readonly HostEvidence[];
@@ -51,7 +45,7 @@ export class Turn {
   readonly memory: PhaseMemory;
   readonly place: Place;
   readonly subject: string;
-  readonly supervisor: Supervisor;
+  readonly supervisor: SupervisorView;
   readonly now: Millis;
   readonly #modRevision: number;
 
@@ -85,7 +79,7 @@ export class Turn {
   end(reason: string): boolean {
     const { subject, supervisor, parts } = this;
     this.memory.endingSince ??= this.now;
-    parts.executor.send(subject, { kind: 'leave', reason, how: 'in order' });
+    parts.leave(subject, reason);
     const isDown = supervisor.hasEnded && ['elsewhere', 'parked'].includes(supervisor.state.kind);
     if (!isDown) return false;
     // The driver answers only when the children of the last process have exited too.

@@ -1,5 +1,5 @@
 // The one rule by which a failover, a planned move and a new instance get their host.
-import { componentOf } from '../../deploy/rollout/record.js';
+import { componentOf } from '../../model/subject.js';
 import { activeMove, ownerOf, type Place } from './place.js';
 
 /** The host of each instance once the moves under way are over. */

@@ -1,9 +1,9 @@
 // Reads and writes the placement records in the store for one agent. Each round lists the keys and reads the records that
 // have changed. Each write wins or loses as a whole against concurrent writers.
 
-import { componentOf } from '../../deploy/rollout/record.js';
 import { isNewer } from '../../model/run-record.js';
 import type { CallOptions, Condition, LeaseId, Write } from '../../model/store-client.js';
+import { componentOf } from '../../model/subject.js';
 import { chooseHost, type Layout, nextHostOf } from './choose-host.js';
 import { mayDeclare } from './declarations.js';
 import { isOrphaned } from './hold-promises.js';

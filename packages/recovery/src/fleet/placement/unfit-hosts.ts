@@ -1,6 +1,6 @@
 // Finds the hosts that would take an instance by their declaration, but would run an old release or hold its start back.
 
-import { componentOf } from '../../deploy/rollout/record.js';
+import { componentOf } from '../../model/subject.js';
 import type { HostEvidence } from '../../report/health/evidence.js';
 import { lastHostOf } from './declarations.js';
 import type { Place } from './place.js';

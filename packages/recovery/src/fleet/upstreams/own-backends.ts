@@ -3,7 +3,8 @@
 import { type Millis, messageOf } from '@reknit/base';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { sameProcess } from '../../model/incident.js';
-import type { Backend, UpstreamsMemory } from './contract.js';
+import type { Backend } from '../../report/health/upstreams-report.js';
+import type { UpstreamsMemory } from './contract.js';
 
 const ADMISSION_PAUSE_MS = { first: 100, max: 1000 };
 /** An instance that fails again within this time flaps. Each further failure doubles its wait, because each costs two reloads. */

@@ -1,7 +1,8 @@
 // Keeps the files of one proxy written and loaded. One reload runs at a time, and the next covers all changes that came meanwhile.
 import { type Millis, messageOf } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
-import type { Backend, FileReport, UpstreamFile, UpstreamsDriver } from './contract.js';
+import type { Backend, FileReport } from '../../report/health/upstreams-report.js';
+import type { UpstreamFile, UpstreamsDriver } from './contract.js';
 import { renderUpstreams, routesRequests } from './formats.js';
 
 /** A reload that takes longer counts as failing until it ends, so that no stop waits for it. */

@@ -3,7 +3,8 @@
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { HostEvidence } from '../../report/health/evidence.js';
-import type { Backend, UpstreamsDriver, UpstreamsMemory } from './contract.js';
+import type { Backend } from '../../report/health/upstreams-report.js';
+import type { UpstreamsDriver, UpstreamsMemory } from './contract.js';
 import { isWellFormed } from './formats.js';
 
 /** Two reports in a row were missed. */

@@ -7,9 +7,10 @@
 //  4. A restart that such a proxy could not follow is refused.
 import type { Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, sleep, type Timer } from '@reknit/runtime';
-import type { FleetLink } from '../../engine/watch/options.js';
 import { type HostEvidence, isReporting } from '../../report/health/evidence.js';
-import type { Backend, FileReport, UpstreamFile, UpstreamsOptions, UpstreamsReport } from './contract.js';
+import type { Backend, FileReport, UpstreamsReport } from '../../report/health/upstreams-report.js';
+import type { FleetLink } from '../fleet-link.js';
+import type { UpstreamFile, UpstreamsOptions } from './contract.js';
 import { type Admission, OwnBackends, type OwnInstance } from './own-backends.js';
 import { ProxyFiles } from './proxy-files.js';
 import { RemoteBackends } from './remote-backends.js';

@@ -3,12 +3,10 @@
 
 import type { Millis } from '@reknit/base';
 import type { RoleReport } from '../../databases/replication/contract.js';
-import type { UpstreamsReport } from '../../fleet/upstreams/contract.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
 import type { Ask } from '../../state/promises.js';
-
-/** A report comes every second, and each probe of the store every two. Older evidence proves nothing. */
-export const FRESH_MS: Millis = 5000;
+import type { UpstreamsReport } from './upstreams-report.js';
 
 /** Something that is wrong, with its remedy. */
 export interface Problem {

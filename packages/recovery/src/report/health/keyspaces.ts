@@ -1,4 +1,6 @@
 // The conditions of the sharded keyspaces. One is `ok` only if each of its shards has just served a read with all its replicas.
+
+import { FRESH_MS } from '../../model/freshness.js';
 import {
   BEING_RESTORED,
   hasAlarm,
@@ -9,7 +11,7 @@ import {
   type ShardState,
 } from '../../state/shard-layout.js';
 import { conditionId, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
-import { FRESH_MS, type HealthEvidence, isReporting, type KeyspaceReport, type ShardsReport } from './evidence.js';
+import { type HealthEvidence, isReporting, type KeyspaceReport, type ShardsReport } from './evidence.js';
 
 /** A reason names this many shards. */
 const NAMED_MAX = 6;

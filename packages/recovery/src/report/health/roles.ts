@@ -2,10 +2,12 @@
 // primary needs a successor.
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { lagBehind } from '../../databases/replication/record.js';
-import { formatBytes, labelOf } from '../../databases/replication/step.js';
+import { labelOf } from '../../databases/replication/step.js';
+import { formatBytes } from '../../model/format.js';
+import { FRESH_MS } from '../../model/freshness.js';
 import type { Inspection } from '../../model/replication-driver.js';
 import { type InstanceRole, type Judgement, STORE_ID } from './condition.js';
-import { FRESH_MS, type HealthEvidence, type HostEvidence, isReporting, nameIfRemote } from './evidence.js';
+import { type HealthEvidence, type HostEvidence, isReporting, nameIfRemote } from './evidence.js';
 import { differingSettings, partialArchive } from './setting-differences.js';
 
 /** The reason names this many differences, and the condition's field all of them. */

@@ -1,7 +1,8 @@
 // The conditions of the store and of its members. The store serves if a linearizable read has just succeeded on some host.
+
+import { FRESH_MS } from '../../model/freshness.js';
 import { conditionId, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import {
-  FRESH_MS,
   type HealthEvidence,
   isInMaintenance,
   isReporting,

@@ -8,8 +8,8 @@ import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../
 import { further, isIncident } from '../../model/merge-incidents.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { RunRecord } from '../../model/run-record.js';
-import { FULL_BUDGET, type RestartBudget } from '../../recover/back-off.js';
-import type { ModeMark } from '../../recover/modes.js';
+import type { ModeMark } from './marks.js';
+import { FULL_BUDGET, type RestartBudget } from './marks.js';
 
 /** Why something was done, or was not: the answer to `reknit why`. */
 export interface Decision {

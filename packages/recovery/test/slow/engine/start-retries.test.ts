@@ -1,8 +1,8 @@
 // The starts that follow a page: how long they may take, when they end, and what their failures reveal.
 import { describe, expect, it } from 'vitest';
 import type { Action, Policy } from '../../../src/model/actions.js';
-import { FULL_BUDGET } from '../../../src/recover/back-off.js';
 import { condense, emptyMemory, recall, remember } from '../../../src/state/journal/entries.js';
+import { FULL_BUDGET } from '../../../src/state/journal/marks.js';
 import { components } from '../../support/components.js';
 
 const LIMIT_MS = 2000;

@@ -1,10 +1,11 @@
 // Decides, without side effects, which host attempts the current step. A step names an instance and no host, so it follows an
 // instance that moves.
 import type { Millis } from '@reknit/base';
+import { componentOf } from '../../../model/subject.js';
 import type { Component } from '../components.js';
 import { type Hold, MOVED_WITHIN_MS } from '../last-serving.js';
 import { HELD_FOR_MS } from '../reconcile.js';
-import { compareStamps, componentOf, type FleetRecord, isRemoval, type Step } from '../record.js';
+import { compareStamps, type FleetRecord, isRemoval, type Step } from '../record.js';
 import type { HostSurvey } from './protocol.js';
 import { driftOn, isMovable, ownerOf, restraintAmong, statusOn } from './whole.js';
 

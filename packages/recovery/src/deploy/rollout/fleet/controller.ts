@@ -7,8 +7,8 @@
 //  4. Each round starts from a survey of the hosts, so whatever a failed call has left undone is done by the next round.
 import { type Millis, messageOf } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
-import { RequestRefused } from '../../../engine/requests.js';
 import type { PlannedStop } from '../../../fleet/serving.js';
+import { RequestRefused } from '../../../model/request-refused.js';
 import type { StoreClient } from '../../../model/store-client.js';
 import type { DeclarationReport } from '../../../report/health/evidence.js';
 import type { ComponentRules, Declaration, Share } from '../components.js';

@@ -1,8 +1,8 @@
 // One host's part in the rollouts of a fleet: it answers the controller's orders, and hands them to its own rollout machine.
 import { type Millis, unreachable } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import { RequestRefused } from '../../../engine/requests.js';
-import type { EngineStatus } from '../../../engine/status.js';
+import { RequestRefused } from '../../../model/request-refused.js';
+import type { EngineStatus } from '../../../report/status.js';
 import type { Declaration, RolloutDriver } from '../components.js';
 import type { ApplyRequest, Progress } from '../contract.js';
 import type { RolloutExecutor } from '../executor.js';

@@ -1,7 +1,7 @@
 // What an operator asks of the controller, and what the controller asks of each host. All of it travels on the authenticated
 // sessions between agents, and none of it through the store.
 import type { Millis } from '@reknit/base';
-import type { SubjectStatus } from '../../../engine/status.js';
+import type { SubjectStatus } from '../../../report/status.js';
 import type { Declaration, InstanceDrift, Share } from '../components.js';
 import type { ApplyAnswer, ApplyRequest, Input, Progress } from '../contract.js';
 import type { MachineStanding } from '../machine.js';

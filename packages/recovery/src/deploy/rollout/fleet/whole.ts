@@ -1,7 +1,7 @@
 // Joins what the hosts have answered into one declaration and one view, so that the rollout machine plans for a fleet as it does for
 // a host. The name of an instance is unique in a fleet.
 import { assert } from '@reknit/base';
-import type { SubjectStatus } from '../../../engine/status.js';
+import type { SubjectStatus } from '../../../report/status.js';
 import type { Component, ComponentRules, Declaration, InstanceDrift, Share } from '../components.js';
 import type { Effect, Input, Response, RolloutView } from '../contract.js';
 import { RolloutMachine } from '../machine.js';

@@ -1,6 +1,6 @@
 // Causes in a database that answers its own probe, but does not serve this client.
 import type { Millis } from '@reknit/base';
-import { formatBytes } from '../../../databases/replication/step.js';
+import { formatBytes } from '../../../model/format.js';
 import type { CauseEvidence } from '../../../model/root-cause.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, isSilent, says } from '../cause-entry.js';
 import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';

@@ -1,5 +1,5 @@
 // Causes in which a process has used up something that the kernel or its own settings limit.
-import { formatBytes } from '../../../databases/replication/step.js';
+import { formatBytes } from '../../../model/format.js';
 import type { CauseEvidence } from '../../../model/root-cause.js';
 import {
   anyOf,

@@ -1,7 +1,7 @@
 // Causes in disks, mounts and the files on them.
 
 import { shellWord } from '@reknit/base';
-import { formatBytes } from '../../../databases/replication/step.js';
+import { formatBytes } from '../../../model/format.js';
 import {
   anyOf,
   blameProcess,

@@ -1,0 +1,88 @@
+// Takes an operator's order to whoever owns its incident: a supervisor, a failover, or the record of a problem.
+
+import { assert } from '@reknit/base';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, isFinal, SHARDS_SUBJECT } from '../model/incident.js';
+import { RequestRefused } from '../model/request-refused.js';
+import { onWallClock } from '../state/journal/wall-time.js';
+import type { Executor } from './executor.js';
+import type { HostContext } from './host-context.js';
+import type { ProblemIncidents } from './problem-incidents.js';
+import type { Replication } from './roles/replication.js';
+import type { Answering, OperatorOrder, RepairOrder, Response } from './supervisor/contract.js';
+
+export class OperatorOrders {
+  readonly #host: HostContext;
+  readonly #executor: Executor;
+  readonly #problems: ProblemIncidents;
+  readonly #replication: Replication | undefined;
+
+  constructor(host: HostContext, executor: Executor, problems: ProblemIncidents, replication: Replication | undefined) {
+    this.#host = host;
+    this.#executor = executor;
+    this.#problems = problems;
+    this.#replication = replication;
+  }
+
+  async repair(subject: string, order: RepairOrder): Promise<Incident> {
+    const stuck = order.force || order.kind === 'reload' ? undefined : this.#host.upstreams?.whyNotWithdrawn(subject);
+    if (stuck !== undefined) throw new RequestRefused(`${subject} is left running, because ${stuck}; repair the proxy first`);
+    try {
+      return await this.#order(subject, order);
+    } catch (error) {
+      this.#host.repairLock.review(subject);
+      throw error;
+    }
+  }
+
+  async approve(id: string, answering: Answering): Promise<Incident> {
+    const failover = this.#replication?.incidentOf(id);
+    if (failover !== undefined) return this.#shown(incidentIn(failover.approve(answering)));
+    return await this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
+  }
+
+  reject(id: string, answering: Answering, reason: string): Incident {
+    const failover = this.#replication?.incidentOf(id);
+    if (failover !== undefined) return this.#shown(incidentIn(failover.reject(answering, reason)));
+    return this.#orderAtOnce({ kind: 'reject', id, answering, reason });
+  }
+
+  acknowledge(id: string, by: string): Incident {
+    const incident = this.#host.journal.memory.incidents.get(id);
+    if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident) && !isFailover(incident)))
+      return this.#orderAtOnce({ kind: 'acknowledge', id, by });
+    if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
+    return this.#shown(this.#problems.acknowledge(incident, by));
+  }
+
+  #order(subject: string, order: OperatorOrder): Promise<Incident> {
+    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then((response) =>
+      this.#shown(incidentIn(response)),
+    );
+  }
+
+  #orderAtOnce(order: Extract<OperatorOrder, { readonly kind: 'reject' | 'acknowledge' }>): Incident {
+    const responses: Response[] = [];
+    this.#executor.order(this.#subjectOfIncident(order.id), order, (response) => responses.push(response));
+    return this.#shown(incidentIn(responses[0]));
+  }
+
+  #shown(incident: Incident): Incident {
+    return onWallClock(incident, this.#host.skewMs());
+  }
+
+  /** @throws RequestRefused */
+  #subjectOfIncident(id: string): string {
+    const { subject = '' } = this.#host.journal.memory.incidents.get(id) ?? {};
+    if (subject === SHARDS_SUBJECT)
+      throw new RequestRefused(`incident ${id} pages nobody and needs no answer: the store repairs it`);
+    if (!this.#host.supervisors.has(subject)) throw new RequestRefused(`no incident ${id} of this agent is known`);
+    return subject;
+  }
+}
+
+/** @throws RequestRefused */
+function incidentIn(response: Response | undefined): Incident {
+  if (response?.kind === 'refused') throw new RequestRefused(response.reason);
+  assert(response?.kind === 'accepted', 'an order is accepted or refused', () => response);
+  return response.incident;
+}
