@@ -1,13 +1,13 @@
 // The part of a role report that describes the backup of its database.
 import { BACKUP_JOBS, type BackupMemory, type InstanceBackupReport } from '@reknit/recovery';
 import * as v from 'valibot';
-import { type Fields, text, time } from './checks.js';
+import { schemaOf, text, time } from './checks.js';
 
 const prose = v.optional(v.string());
 const failure = v.object({ fault: v.string(), message: v.string() });
 
 /** An agent also keeps it in a file. */
-export const BACKUP_MEMORY: v.GenericSchema<BackupMemory> = v.object({
+export const BACKUP_MEMORY = schemaOf<BackupMemory>()({
   version: v.pipe(v.number(), v.safeInteger()),
   to: v.string(),
   origin: v.string(),
@@ -18,7 +18,7 @@ export const BACKUP_MEMORY: v.GenericSchema<BackupMemory> = v.object({
   doubt: v.optional(v.object({ backup: v.string(), failure: v.optional(failure) })),
 });
 
-export const BACKUP_REPORT: Fields<InstanceBackupReport> = {
+export const BACKUP_REPORT = schemaOf<InstanceBackupReport>()({
   to: v.string(),
   encrypted: v.boolean(),
   place: prose,
@@ -29,4 +29,4 @@ export const BACKUP_REPORT: Fields<InstanceBackupReport> = {
   ),
   requests: v.array(v.object({ id: text, to: text, kind: v.picklist(BACKUP_JOBS), token: prose })),
   answers: v.array(v.object({ id: text, state: v.picklist(['running', 'succeeded', 'failed']), text: v.string(), fault: prose })),
-};
+});

@@ -1,9 +1,42 @@
 // The schemas that the fields of all messages between agents share.
 import * as v from 'valibot';
 
-/** A schema for each field of a type, so that a new field cannot go unchecked. */
-export type Fields<Type> = Record<keyof Type, v.GenericSchema>;
+/** The structure of a type. Its words are widened to `string`, because a schema may let a later version add some. */
+type Shape<Type> = Type extends string
+  ? string
+  : Type extends readonly (infer Item)[]
+    ? Shape<Item>[]
+    : Type extends object
+      ? { -readonly [Key in keyof Type]-?: [Shape<Type[Key]>] }
+      : Type;
 
-export const text: v.GenericSchema = v.pipe(v.string(), v.nonEmpty(), v.maxLength(1024));
+type Checks<Schema, Type> = Schema extends v.GenericSchema
+  ? [Type, Shape<Type>, Shape<v.InferOutput<Schema>>] extends [
+      Frozen<v.InferOutput<Schema>>,
+      Shape<v.InferOutput<Schema>>,
+      Shape<Type>,
+    ]
+    ? unknown
+    : { readonly mustDescribe: Type }
+  : never;
+
+type Frozen<Type> = Type extends object ? { readonly [Key in keyof Type]: Frozen<Type[Key]> } : Type;
+
+/** What the compiler derives from a type: one entry for each field, which describes that field in full. */
+type EntriesOf<Type, Entries extends v.ObjectEntries> = {
+  readonly [Key in keyof Type]-?: Checks<Entries[Key & string], Type[Key]>;
+} & Record<Exclude<keyof Entries, keyof Type>, never>;
+
+/**
+ * The schema of a report. The type leads, because the published declarations cannot refer to valibot, and the entries add only limits.
+ * It does not compile if a field at any depth is missing, extra, of another type or optional on one side only, or if a word is refused.
+ */
+export const schemaOf =
+  <Type>() =>
+  <Entries extends v.ObjectEntries>(entries: Entries & NoInfer<EntriesOf<Type, Entries>>): v.GenericSchema<Type> =>
+    v.object(entries) as unknown as v.GenericSchema<Type>;
+
+export const text: v.GenericSchema<string> = v.pipe(v.string(), v.nonEmpty(), v.maxLength(1024));
 export const time: v.GenericSchema<number> = v.pipe(v.number(), v.finite());
-export const list = (item: v.GenericSchema, max: number): v.GenericSchema => v.pipe(v.array(item), v.maxLength(max));
+export const list = <Item>(item: v.GenericSchema<Item>, max: number): v.GenericSchema<Item[]> =>
+  v.pipe(v.array(item), v.maxLength(max));

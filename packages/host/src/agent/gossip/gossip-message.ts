@@ -2,10 +2,10 @@
 // secret but may run another version.
 
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
-import type { Ballot, Peer, Rumor, SwimBody, SwimMessage } from '@reknit/failure-detector';
+import type { Ballot, Peer, Rumor, SwimMessage } from '@reknit/failure-detector';
 import * as v from 'valibot';
 import { ROSTER, ROSTER_STAMP, type Roster, type RosterStamp } from '../roster/roster.js';
-import { type Fields, list, text, time } from './checks.js';
+import { list, schemaOf, text, time } from './checks.js';
 
 /** How other agents can probe a subject. They never run a command on its behalf. */
 export type OutsideProbe = { readonly kind: 'http'; readonly url: string } | { readonly kind: 'tcp'; readonly address: string };
@@ -53,25 +53,29 @@ export const encodeMessage = (message: SentMessage): Uint8Array => utf8Encode(JS
 export function decodeMessage(payload: Uint8Array): SentMessage | undefined {
   if (payload.length > MESSAGE_BYTES_MAX) return undefined;
   const value: unknown = attempt(() => JSON.parse(utf8Decode(payload)));
-  return v.is(MESSAGE, value) ? (value as SentMessage) : undefined;
+  return v.is(MESSAGE, value) ? value : undefined;
 }
 
 /** This is the largest size of a SWIM group. */
 const RUMORS_MAX = 1024;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const PEER: Fields<Peer> = { name: text, address: text, host: text, incarnation: count };
-const RUMOR: Fields<Rumor> = { ...PEER, standing: v.picklist(['alive', 'suspect', 'dead', 'left']), by: text };
-const BODIES: Readonly<Record<SwimBody['kind'], v.ObjectEntries>> = {
-  ping: { sequence: count, to: text },
-  'ping-req': { sequence: count, target: text, nackAfterMs: time },
-  ack: { sequence: count },
-  nack: { sequence: count },
-  sync: { answer: v.picklist(['wanted', 'given']) },
-};
-const SWIM: Fields<SwimMessage> = { from: v.object(PEER), body: byKind(BODIES), rumors: list(v.object(RUMOR), RUMORS_MAX) };
+const PEER = { name: text, address: text, host: text, incarnation: count };
+const RUMOR = schemaOf<Rumor>()({ ...PEER, standing: v.picklist(['alive', 'suspect', 'dead', 'left']), by: text });
+const BODY = v.variant('kind', [
+  v.object({ kind: v.literal('ping'), sequence: count, to: text }),
+  v.object({ kind: v.literal('ping-req'), sequence: count, target: text, nackAfterMs: time }),
+  v.object({ kind: v.literal('ack'), sequence: count }),
+  v.object({ kind: v.literal('nack'), sequence: count }),
+  v.object({ kind: v.literal('sync'), answer: v.picklist(['wanted', 'given']) }),
+]);
+const SWIM = schemaOf<SwimMessage>()({ from: schemaOf<Peer>()(PEER), body: BODY, rumors: list(RUMOR, RUMORS_MAX) });
 
-const VIEWS: Fields<Views> = {
+const PROBE = v.variant('kind', [
+  v.object({ kind: v.literal('http'), url: text }),
+  v.object({ kind: v.literal('tcp'), address: text }),
+]);
+const VIEWS = schemaOf<Views>()({
   health: v.optional(v.unknown()),
   roster: v.optional(ROSTER_STAMP),
   from: text,
@@ -79,16 +83,15 @@ const VIEWS: Fields<Views> = {
   sentMs: time,
   wall: time,
   echo: v.optional(v.object({ sentMs: time, heldMs: time })),
-  owns: list(v.object({ subject: text, probe: byKind({ http: { url: text }, tcp: { address: text } }) }), SUBJECTS_MAX),
+  owns: list(v.object({ subject: text, probe: PROBE }), SUBJECTS_MAX),
   reports: list(
     v.object({ subject: text, vote: v.picklist(['up', 'down']), ageMs: v.pipe(time, v.minValue(0)) }),
     SUBJECTS_MAX * 64,
   ),
-};
+});
 
-const MESSAGE = byKind({ swim: { message: v.object(SWIM) }, views: { views: v.object(VIEWS) }, roster: { roster: ROSTER } });
-
-function byKind(kinds: Readonly<Record<string, v.ObjectEntries>>): v.GenericSchema {
-  const options = Object.entries(kinds).map(([kind, fields]) => v.object({ kind: v.literal(kind), ...fields }));
-  return v.variant('kind', options);
-}
+const MESSAGE = v.variant('kind', [
+  v.object({ kind: v.literal('swim'), message: SWIM }),
+  v.object({ kind: v.literal('views'), views: VIEWS }),
+  v.object({ kind: v.literal('roster'), roster: ROSTER }),
+]);

@@ -14,7 +14,7 @@ import {
 } from '@reknit/recovery';
 import * as v from 'valibot';
 import { NOTICES, ROOT_CAUSE } from '../commands/cause-schema.js';
-import { type Fields, list, text, time } from './checks.js';
+import { list, schemaOf, text, time } from './checks.js';
 import { ASK, ROLE_REPORT } from './role-message.js';
 import { UPSTREAMS_REPORT } from './upstreams-message.js';
 
@@ -32,7 +32,7 @@ const ITEMS_MAX = 10_000;
 const texts = list(text, ITEMS_MAX);
 const PROBLEM = { text: v.string(), next: v.optional(v.string()) };
 
-const SUBJECT: Fields<SubjectReport> = {
+const SUBJECT = schemaOf<SubjectReport>()({
   subject: text,
   component: v.optional(text),
   activity: v.picklist(ACTIVITIES),
@@ -51,17 +51,17 @@ const SUBJECT: Fields<SubjectReport> = {
   placedOn: v.optional(text),
   isStranded: v.optional(v.boolean()),
   maintenanceMs: v.optional(time),
-};
-const STORE: Fields<StoreReport> = {
+});
+const STORE = schemaOf<StoreReport>()({
   ageMs: v.optional(time),
   failure: v.optional(v.string()),
   isStarting: v.optional(v.boolean()),
   external: v.optional(texts),
   refusal: v.optional(v.string()),
   next: v.optional(v.string()),
-};
+});
 const indexes = v.optional(list(v.number(), ITEMS_MAX));
-const KEYSPACE: Fields<KeyspaceReport> = {
+const KEYSPACE = schemaOf<KeyspaceReport>()({
   name: text,
   shards: v.optional(v.number()),
   down: indexes,
@@ -70,76 +70,76 @@ const KEYSPACE: Fields<KeyspaceReport> = {
   moving: indexes,
   unavailable: v.optional(texts),
   error: v.optional(v.string()),
-};
-const SHARDS: Fields<ShardsReport> = {
-  keyspaces: list(v.object(KEYSPACE), ITEMS_MAX),
+});
+const SHARDS = schemaOf<ShardsReport>()({
+  keyspaces: list(KEYSPACE, ITEMS_MAX),
   ageMs: v.optional(time),
   failure: v.optional(v.string()),
   held: v.optional(v.boolean()),
   holdMs: v.optional(time),
   hasIncident: v.optional(v.boolean()),
   differing: v.optional(texts),
-};
-const BACKUP: Fields<BackupEvidence> = {
+});
+const BACKUP = schemaOf<BackupEvidence>()({
   runsHere: v.boolean(),
   hasRunner: v.boolean(),
   keyspaces: v.optional(texts),
   atRiskMs: v.optional(time),
   confirmedAgoMs: v.optional(time),
   problem: v.optional(v.object(PROBLEM)),
-};
-const ALARM: Fields<Alarm> = {
+});
+const ALARM = schemaOf<Alarm>()({
   incident: text,
   subject: text,
   conditions: texts,
   isOutage: v.boolean(),
   stage: v.picklist(['proposed', 'sending', 'sent']),
   of: v.optional(text),
-};
-const DECLARATION: Fields<DeclarationReport> = {
+});
+const DECLARATION = schemaOf<DeclarationReport>()({
   revision: v.number(),
   stamp: v.optional(v.object({ revision: v.number(), madeAt: time, term: v.number(), sequence: v.number() })),
   isChanging: v.boolean(),
   components: list(v.object({ name: text, mark: text, hosts: texts }), ITEMS_MAX),
   problem: v.optional(v.string()),
-};
-const REPORT: Fields<HostReport> = {
+});
+const REPORT = schemaOf<HostReport>()({
   agent: v.optional(v.object({ problems: list(v.object(PROBLEM), ITEMS_MAX), warning: v.optional(v.string()) })),
-  declaration: v.optional(v.object(DECLARATION)),
+  declaration: v.optional(DECLARATION),
   fallBacks: v.optional(list(v.object({ component: text, fields: texts }), ITEMS_MAX)),
-  subjects: list(v.object(SUBJECT), ITEMS_MAX),
-  store: v.optional(v.object(STORE)),
-  shards: v.optional(v.object(SHARDS)),
-  replicas: v.optional(list(v.object(ROLE_REPORT), ITEMS_MAX)),
-  backup: v.optional(v.object(BACKUP)),
+  subjects: list(SUBJECT, ITEMS_MAX),
+  store: v.optional(STORE),
+  shards: v.optional(SHARDS),
+  replicas: v.optional(list(ROLE_REPORT, ITEMS_MAX)),
+  backup: v.optional(BACKUP),
   certificates: v.optional(
     v.object({ expiresInMs: v.optional(time), problem: v.optional(v.object({ ...PROBLEM, kind: text })) }),
   ),
   maintenanceMs: v.optional(time),
   isStopping: v.optional(v.boolean()),
-  upstreams: v.optional(v.object(UPSTREAMS_REPORT)),
+  upstreams: v.optional(UPSTREAMS_REPORT),
   hold: v.optional(v.object({ host: text, ask: v.optional(ASK), promised: list(ASK, ITEMS_MAX) })),
   canPage: v.boolean(),
-  alarms: list(v.object(ALARM), ITEMS_MAX),
-};
-const HEALTH = v.object({
-  report: v.object(REPORT),
+  alarms: list(ALARM, ITEMS_MAX),
+});
+const HEALTH = schemaOf<HealthViews>()({
+  report: REPORT,
   wants: texts,
-  relayed: list(v.object({ agent: text, ageMs: time, report: v.object(REPORT) }), ITEMS_MAX),
+  relayed: list(v.object({ agent: text, ageMs: time, report: REPORT }), ITEMS_MAX),
 });
 
-const MEMBER: Fields<MemberEvidence> = {
+const MEMBER = schemaOf<MemberEvidence>()({
   name: v.string(),
   votes: v.boolean(),
   status: v.picklist(['follows-leader', 'no-leader', 'unreachable']),
   leader: v.optional(v.string()),
   alarm: v.optional(v.string()),
   reason: v.optional(v.string()),
-};
-const ANSWERS = v.strictObject({ members: v.optional(list(v.object(MEMBER), ITEMS_MAX)), shards: v.optional(v.object(SHARDS)) });
+});
+const ANSWERS = v.strictObject({ members: v.optional(list(MEMBER, ITEMS_MAX)), shards: v.optional(SHARDS) });
 
 /** Checks the evidence that a command adds to these reports. */
 export const areMemberAnswers = (value: unknown): boolean => v.is(ANSWERS, value);
 
 /** Returns undefined unless every field has passed its check. */
-export const healthIn = (value: unknown): HealthViews | undefined => (v.is(HEALTH, value) ? (value as HealthViews) : undefined);
+export const healthIn = (value: unknown): HealthViews | undefined => (v.is(HEALTH, value) ? value : undefined);

@@ -2,7 +2,7 @@
 import type { Inspection, Observation, RoleReport, Volume } from '@reknit/recovery';
 import * as v from 'valibot';
 import { BACKUP_REPORT } from './backup-message.js';
-import { type Fields, list, text, time } from './checks.js';
+import { list, schemaOf, text, time } from './checks.js';
 
 /** A component has at most this many instances. */
 const PEERS_MAX = 100;
@@ -13,17 +13,18 @@ const names = list(text, PEERS_MAX);
 const POSITION = v.object({ history: v.string(), offset: v.number() });
 const position = v.optional(POSITION);
 const amount = v.optional(v.number());
-export const WATERMARK: v.GenericSchema<NonNullable<RoleReport['watermark']>> = v.object({
+type Watermark = NonNullable<RoleReport['watermark']>;
+export const WATERMARK: v.GenericSchema<Watermark> = schemaOf<Watermark>()({
   dataset: v.string(),
   epoch: v.number(),
   position: POSITION,
   writtenAt: v.number(),
 });
-export const VOLUME: v.GenericSchema<Volume> = v.object({ path: v.string(), mount: v.string() });
-export const ASK: v.GenericSchema = v.object({ term: text, at: time, forMs: time });
+export const VOLUME = schemaOf<Volume>()({ path: v.string(), mount: v.string() });
+export const ASK = v.object({ term: text, at: time, forMs: time });
 const ask = v.optional(ASK);
 
-const OBSERVATION: Fields<Observation> = {
+const OBSERVATION = schemaOf<Observation>()({
   data: v.picklist(['absent', 'empty', 'present', 'broken']),
   role: v.picklist(['stopped', 'starting', 'replica', 'primary', 'unmanaged']),
   ...{ dataset: prose, incarnation: prose, upstream: prose, fault: prose },
@@ -33,25 +34,25 @@ const OBSERVATION: Fields<Observation> = {
   extent: v.optional(
     v.object({ position: POSITION, atMost: amount, shift: amount, ancestors: v.array(POSITION), writtenAt: amount }),
   ),
-  replicas: v.optional(list(v.object({ name: v.string(), offset: v.number() }), PEERS_MAX)),
+  replicas: v.optional(list(v.object({ name: v.string(), offset: v.number(), mayEndInRecord: flag }), PEERS_MAX)),
   synchronous: v.optional(list(v.string(), PEERS_MAX)),
-};
+});
 
-const INSPECTION: Fields<Inspection> = {
+const INSPECTION = schemaOf<Inspection>()({
   problems: v.array(v.string()),
   unreplicated: v.array(v.string()),
   settings: v.record(v.string(), v.string()),
-};
+});
 
-const TERM: Fields<NonNullable<RoleReport['term']>> = {
+const TERM = schemaOf<NonNullable<RoleReport['term']>>()({
   serves: v.boolean(),
   isVerified: v.boolean(),
   verifiedAt: v.optional(v.number()),
   mode: v.picklist(['sync', 'strict', 'async']),
   ...{ synchronous: names, whyNoFailover: prose, refusesWrites: flag, awaitsPosition: flag, ask },
-};
+});
 
-export const ROLE_REPORT: Fields<RoleReport> = {
+export const ROLE_REPORT = schemaOf<RoleReport>()({
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
   ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
@@ -64,15 +65,15 @@ export const ROLE_REPORT: Fields<RoleReport> = {
   choice: v.optional(
     v.object({ id: text, epoch: v.number(), name: text, action: v.picklist(['promote', 'discard']), by: v.string() }),
   ),
-  backup: v.optional(v.object(BACKUP_REPORT)),
+  backup: v.optional(BACKUP_REPORT),
   rejectedEpoch: v.optional(v.number()),
-  observation: v.optional(v.object(OBSERVATION)),
-  inspection: v.optional(v.object(INSPECTION)),
+  observation: v.optional(OBSERVATION),
+  inspection: v.optional(INSPECTION),
   disk: v.optional(v.picklist(['working', 'stalled'])),
-  term: v.optional(v.object(TERM)),
+  term: v.optional(TERM),
   restraint: v.optional(
     v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), next: prose, leftMs: v.optional(time) }),
   ),
   request: v.optional(v.object({ id: text, epoch: v.number(), to: prose, by: v.string() })),
   refusal: v.optional(v.object({ id: text, text: v.string() })),
-};
+});
