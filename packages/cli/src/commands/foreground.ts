@@ -2,7 +2,7 @@
 // stops all of it in order.
 
 import { isDeepStrictEqual } from 'node:util';
-import { shellWord } from '@reknit/base';
+import { attempt, shellWord } from '@reknit/base';
 import { restoreLimits } from '@reknit/drivers';
 import { componentsDirectory, exposedSecretWarning, ownRemoval } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
@@ -68,6 +68,22 @@ const NEEDS_INIT =
   'warning: Reknit is process 1 and cannot reap orphaned processes, which stay as zombies; use  docker run --init , or start it through tini';
 
 export async function runInForeground(options: ForegroundOptions, show: Foreground): Promise<number> {
+  try {
+    return await run(options, show);
+  } catch (error) {
+    // The agent may learn of its removal, and stop, before this command has got its first answer.
+    if (attempt(() => removalIn(options.dataDir)) === undefined) throw error;
+    return concludeRemoval(options.dataDir, show);
+  }
+}
+
+function concludeRemoval(dataDir: string, { terminal, json, isDetached }: Foreground): number {
+  terminal.line(`  This host was removed from the fleet by ${removalIn(dataDir)?.by}, so everything here has stopped.`);
+  if (json) jsonLine<'up'>({ kind: 'stopped', at: Date.now() });
+  return isDetached === true ? EXIT.failed : EXIT.ok;
+}
+
+async function run(options: ForegroundOptions, show: Foreground): Promise<number> {
   const { dataDir, layout, settings, declaredKeyspaces = [] } = options;
   const { terminal, json, command, about } = show;
   const stop = untilStopped(() => livesOn(dataDir), show.isDetached === true ? [] : findWrappers());
@@ -246,18 +262,14 @@ async function showReady(
   terminal.line();
 }
 
-async function finish(
-  cluster: SupervisedCluster,
-  end: CommandEnd,
-  { terminal, json, command, isDetached }: Foreground,
-): Promise<number> {
+async function finish(cluster: SupervisedCluster, end: CommandEnd, show: Foreground): Promise<number> {
+  const { terminal, json, command, isDetached } = show;
   if (end.kind === 'failed') throw end.error;
   const hasNodes = cluster.layout.nodes.length > 0;
   if (end.kind === 'elsewhere') {
     cluster.close();
-    const removal = removalIn(cluster.dataDir);
-    if (removal === undefined) terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
-    else terminal.line(`  This host was removed from the fleet by ${removal.by}, so everything here has stopped.`);
+    if (removalIn(cluster.dataDir) !== undefined) return concludeRemoval(cluster.dataDir, show);
+    terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
   } else {
     terminal.line();
     if (!cluster.onlyWatches) terminal.line(hasNodes ? '  Stopping the nodes gracefully…' : '  Stopping gracefully…');
