@@ -102,7 +102,7 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
 }
 
 /** A test with real processes mostly waits, so these tiers run more files at once than a small machine has processors. */
-const WORKERS: Readonly<Record<string, number>> = { gate: 4, release: 3, affected: 3 };
+const WORKERS: Readonly<Record<string, number>> = { gate: 3, release: 3, affected: 3 };
 
 export default defineConfig(({ mode }) => ({
   test: {

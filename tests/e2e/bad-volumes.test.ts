@@ -1,4 +1,4 @@
-// One round of `npm run soak -- copies` for each kind, on sites that run side by side.
+// One round of `npm run soak -- copies` for each kind.
 import { afterAll, beforeAll, test } from 'vitest';
 import { Sites } from '../../scripts/failover-sites.mjs';
 import type { Kind, Plan } from '../copies/draw.js';
@@ -14,7 +14,7 @@ afterAll(() => sites.close());
 
 const REVERTED_PRIMARY: Plan = { mishap: 'snapshot', parts: ['database'], victims: [0], outage: 'all' };
 
-test.concurrent.for<[Kind, string, Plan]>([
+test.for<[Kind, string, Plan]>([
   ['postgres', "the primary's volume goes back to a snapshot", REVERTED_PRIMARY],
   ['redis', "the primary's volume goes back to a snapshot", REVERTED_PRIMARY],
   ['store', 'two members are renewed in turn', { mishap: 'renew', parts: ['member'], victims: [0, 1], outage: 'victims' }],

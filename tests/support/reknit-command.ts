@@ -144,8 +144,8 @@ export class Workbench {
     countOrphans(this.processes());
     // The agent first: it would start its nodes again.
     for (const pid of [...this.processes(' agent --config '), ...this.processes()]) killQuietly(pid);
-    // The workers of nginx overwrite their command lines.
-    for (const pid of findProcesses((each) => directoryOf(each) === this.directory)) killQuietly(pid);
+    // Redis and the workers of nginx overwrite their command lines.
+    for (const pid of findProcesses((each) => `${directoryOf(each)}/`.startsWith(`${this.directory}/`))) killQuietly(pid);
     rmSync(this.directory, { recursive: true, force: true });
   }
 
