@@ -143,12 +143,14 @@ export class Engine {
   }
 
   status(): EngineStatus {
-    const subjects = [...this.#host.supervisors.values()].map(
-      (each) =>
-        this.#host.defects.guard(each.subject, () => ({
-          ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
-          ...this.#replication?.statusOf(each.subject),
-        })) ?? statusAfterDefect(this.#host, each),
+    const subjects = this.#host.readOnly(() =>
+      [...this.#host.supervisors.values()].map(
+        (each) =>
+          this.#host.defects.guard(each.subject, () => ({
+            ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
+            ...this.#replication?.statusOf(each.subject),
+          })) ?? statusAfterDefect(this.#host, each),
+      ),
     );
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();

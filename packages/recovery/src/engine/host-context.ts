@@ -110,7 +110,7 @@ export class HostContext {
   hasEnded = false;
   /** The members that other agents supervise. */
   otherMembers: readonly MemberEndpoint[] = [];
-  #reading: { kin?: readonly Kin[] } | undefined;
+  #reading: Map<string, unknown> | undefined;
 
   constructor(options: EngineOptions) {
     const { runtime, driver, journal, observer, agentId = observer } = options;
@@ -183,7 +183,7 @@ export class HostContext {
 
   /** Lists the incidents, oldest first. */
   incidents(): readonly Incident[] {
-    return [...this.journal.memory.incidents.values()];
+    return this.once('incidents', () => [...this.journal.memory.incidents.values()]);
   }
 
   isPlannedDown(subject: string): boolean {
@@ -219,20 +219,27 @@ export class HostContext {
 
   /** The subjects that run on this host. How the others are is not known here, and is no reason to hold anything back. */
   kin(): readonly Kin[] {
-    if (this.#reading?.kin !== undefined) return this.#reading.kin;
-    const kin = [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each));
-    if (this.#reading !== undefined) this.#reading.kin = kin;
-    return kin;
+    return this.once('kin', () =>
+      [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each)),
+    );
   }
 
-  /** Runs work that changes no supervisor. A report asks for the kin of each failing subject, and gets one list for all. */
+  /** Runs work that changes no supervisor. A report asks the same about the host for each failing subject. */
   readOnly<Result>(read: () => Result): Result {
-    this.#reading = {};
+    const outer = this.#reading;
+    this.#reading ??= new Map();
     try {
       return read();
     } finally {
-      this.#reading = undefined;
+      this.#reading = outer;
     }
+  }
+
+  /** Within `readOnly`, the value of a key is computed only once. */
+  once<Value>(key: string, compute: () => Value): Value {
+    const value = (this.#reading?.get(key) as Value | undefined) ?? compute();
+    this.#reading?.set(key, value);
+    return value;
   }
 
   /** Returns the other subjects of its group: instances of one component, or members of one store. */

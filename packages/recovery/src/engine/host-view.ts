@@ -83,6 +83,7 @@ export class LiveView implements SubjectView {
     const subject = this.#subject;
     const { policy, settings, now } = this;
     const kin = host.kin();
+    const { outsideCause, findings } = this.examined(state);
     const quorum = state.kind === 'living' ? host.driver.surroundings(subject).quorum : undefined;
     const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
     return {
@@ -102,19 +103,27 @@ export class LiveView implements SubjectView {
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
       illDependencies: illDependencies(host, subject),
-      outsideCause: host.examinations?.outsideCause(subject, processOf(state)),
+      outsideCause,
       isMovable: this.isMovable(),
-      findings: host.examinations?.findings(subject, processOf(state)),
+      findings,
       trial: state.kind === 'living' || state.kind === 'starting' ? trialOf(host, subject) : undefined,
       runningDependants: runningDependants(host, subject),
       lacksRepairLock: host.repairLock.lacks(policy.group, subject),
-      underRepair: underRepair(host),
+      underRepair: host.once('under repair', () => underRepair(host)),
       brakes: { kin, quorum, past: pastRepairs(host, subject), settings: settings.brakes },
       restarts: { budget, backOff },
       // An exit whose code nobody has seen says nothing against the job.
       isRepeatedJob: policy.oneShot === true && hasFinished && (exits.length === 0 || exits.at(-1)?.exit !== undefined),
       halt: state.kind === 'halted' ? halt : undefined,
       retryAt: 'until' in state ? state.until : undefined,
+    };
+  }
+
+  examined(state: State): Pick<HostView, 'outsideCause' | 'findings'> {
+    const { examinations } = this.#host;
+    return {
+      outsideCause: examinations?.outsideCause(this.#subject, processOf(state)),
+      findings: examinations?.findings(this.#subject, processOf(state)),
     };
   }
 
@@ -240,10 +249,11 @@ const underRepair = (host: HostContext): NonNullable<HostView['underRepair']> =>
   });
 
 function pastRepairs(host: HostContext, subject: string): readonly PastRepair[] {
-  return host.incidents().flatMap((incident) => {
+  const own = host.incidents().filter((incident) => incident.subject === subject);
+  return own.flatMap((incident) => {
     const { phase, runs } = incident;
     const fault = faultOf(incident);
-    const isRepair = incident.subject === subject && phase.kind === 'resolved' && phase.by === 'engine' && runs.length > 0;
+    const isRepair = phase.kind === 'resolved' && phase.by === 'engine' && runs.length > 0;
     if (!isRepair || fault === undefined) return [];
     if (isAnotherGroupFull(incident.diagnosis, host.signals(subject))) return [];
     // What a plain restart has cured was no failure of something shared.

@@ -15,19 +15,25 @@ export function trialOf(host: HostContext, subject: string): Trial | undefined {
   if (own === undefined || !allowsTrials(host.policy(subject))) return undefined;
   const all = [subject, ...host.beside(subject).map((kin) => kin.subject)];
   if (all.length === 1) return undefined;
-  const tried = host.incidents().filter((each) => all.includes(each.subject) && hasTriedRestart(each) && isAlike(each, own));
+  const tried = host
+    .once(`restarts in ${host.policy(subject).group}`, () => restartsAmong(host, new Set(all)))
+    .filter((each) => isAlike(each, own));
   const cured = tried.findLast(
     ({ phase, subject: other }) =>
       phase.kind === 'resolved' && phase.at > own.moments.onset && other !== subject && serves(host, other),
   );
   if (cured !== undefined) return { kind: 'helped', at: cured.phase.at };
   const [first, ...later] = tried.filter((each) => !isFinal(each)).sort((a, b) => triedAt(a) - triedAt(b));
-  const isServed = all.some((each) => ![first, ...later].some((trial) => trial?.subject === each) && serves(host, each));
+  const onTrial = new Set([first, ...later].map((trial) => trial?.subject));
+  const isServed = all.some((each) => !onTrial.has(each) && host.once(`${each} serves`, () => serves(host, each)));
   if (isServed && !hasOutsideCause(own)) return undefined;
   if (first !== undefined && first.subject !== subject && host.stamp() < turnOf(host, own, first, later))
     return { kind: 'unproven', subject: first.subject };
   return isServed ? undefined : { kind: 'due' };
 }
+
+const restartsAmong = (host: HostContext, subjects: ReadonlySet<string>): readonly Incident[] =>
+  host.incidents().filter((each) => subjects.has(each.subject) && hasTriedRestart(each));
 
 /** Another instance may hold, unseen, what all of them wait for. So in a long outage the others are restarted in turn, but seldom. */
 function turnOf(host: HostContext, own: Incident, first: Incident, later: readonly Incident[]): number {

@@ -300,6 +300,8 @@ export interface SubjectView {
   readonly hasStore: boolean;
   /** The facts for `whyNot`, given what the step has made of state and memory so far. */
   hostView(state: State, memory: SubjectMemory): HostView;
+  /** This part of the view costs the same however many subjects the host has. */
+  examined(state: State): Pick<HostView, 'outsideCause' | 'findings'>;
   /** The others of its group on this host. */
   peers(): readonly { readonly isWell: boolean }[];
   /** Whether this incident of another subject is known and not closed. */

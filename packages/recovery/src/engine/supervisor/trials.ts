@@ -71,9 +71,8 @@ export function whyTrialWaits(step: Step): readonly Reason[] | undefined {
 function failedTrial(step: Step): FailedTrial | undefined {
   const { state, memory } = step;
   const incident = step.open ?? step.handedOver;
-  if (incident === undefined || !mayRepeat(step, incident)) return undefined;
+  if (incident === undefined || !mayRepeat(step, incident) || !stillFails(step, incident)) return undefined;
   const view = step.view.hostView(state, memory);
-  if (!stillFails(step, incident, view)) return undefined;
   const refused = refusedTrials(step);
   const lastAt = Math.max(memory.budget.lastAt, refused.lastAt, incident.runs.at(-1)?.startedAt ?? 0);
   const startMs = state.kind === 'starting' ? (step.policy.startWithinMs ?? 2 * memory.slowestStartMs) : undefined;
@@ -91,7 +90,8 @@ function mayRepeat({ policy, state, view }: Step, incident: Incident): boolean {
 }
 
 /** A process that is merely not ready may still be starting. After a crash it may also answer with errors while it recovers its data. */
-function stillFails({ state }: Step, { diagnosis }: Incident, { findings, outsideCause }: HostView): boolean {
+function stillFails({ state, view }: Step, { diagnosis }: Incident): boolean {
+  const { findings, outsideCause } = view.examined(state);
   if (outsideCause !== undefined) return true;
   if (findings === undefined) return false;
   const wasIll = diagnosis !== undefined && isAlive(diagnosis.facts) && diagnosis.facts.silence === undefined;
