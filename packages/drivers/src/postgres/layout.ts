@@ -19,8 +19,8 @@ export const START_SCRIPT = 'start';
 type Ids = Launch['options']['ids'];
 type ScratchOf = (data: string) => string | undefined;
 
-/** A clone leaves `old` data until it streams, and a restore `replaced` data until its result is verified. */
-export type AsideKind = 'old' | 'replaced';
+/** A clone leaves `old` data until it streams, and a restore `replaced` data until its result is verified. Only a person removes `kept` ones. */
+export type AsideKind = 'old' | 'replaced' | 'kept';
 
 export class Layout {
   /** The data directory, with a symbolic link resolved, because it is replaced by renaming. */

@@ -19,7 +19,12 @@ function requireSpace(layout: Layout, { bytes, purpose }: Need): void {
 }
 
 /** @param build fills the empty directory, and syncs it */
-export async function replaceData(layout: Layout, need: Need, build: (staging: string) => Promise<void>): Promise<void> {
+export async function replaceData(
+  layout: Layout,
+  need: Need,
+  build: (staging: string) => Promise<void>,
+  aside: string = layout.newAside(),
+): Promise<void> {
   const { staging, data } = layout;
   await removeTree(staging);
   requireSpace(layout, need);
@@ -32,7 +37,7 @@ export async function replaceData(layout: Layout, need: Need, build: (staging: s
   }
   renewIncarnation(layout);
   noteManaged(layout, readControl(staging)?.dataset ?? '');
-  if (fs.existsSync(data) && fs.readdirSync(data).length > 0) renameDurably(data, layout.newAside());
+  if (fs.existsSync(data) && fs.readdirSync(data).length > 0) renameDurably(data, aside);
   layout.remove(rewindMark(layout));
   renameDurably(staging, data);
 }

@@ -16,6 +16,7 @@ import {
   renewIncarnation,
   rewindMark,
 } from './data-directory.js';
+import { describeSetAside, hasDoubtfulCommit } from './doubtful-tail.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, type User } from './names.js';
 import { askSource, fileReaderAt, type Source, withRemote } from './remote.js';
@@ -114,12 +115,15 @@ export async function clone(resync: Resync): Promise<void> {
   const replaced = layout.asides('replaced');
   if (replaced.length > 0 && hasOtherDisk(layout) && shortage(layout.data, need.bytes) !== undefined)
     await moveAsidesOut(layout, replaced, call);
-  await replaceData(layout, need, async (staging) => {
+  const kept = (await hasDoubtfulCommit(site, call)) ? layout.newAside('kept') : undefined;
+  const copy = async (staging: string): Promise<void> => {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
     await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));
     if (datasetOf(staging) !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
     requireCleared(layout, call);
-  });
+    if (kept !== undefined) call.page?.(describeSetAside(kept));
+  };
+  await replaceData(layout, need, copy, kept);
   await settleWalVolume(layout);
 }
 
@@ -129,6 +133,7 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   const source = await begin(resync);
   const isUnfinished = [rewindMark(layout), layout.inData('backup_label')].some((file) => fs.existsSync(file));
   if (isUnfinished || readControl(layout.data) === undefined || majorOf(layout.data) !== source.major) return 'needs-clone';
+  if (await hasDoubtfulCommit(site, call)) return 'needs-clone';
   const tools = site.tools(call);
   const control = await readControlData(tools, layout.data);
   const { reached } = control;

@@ -48,7 +48,7 @@ async function moveUp(layout: Layout): Promise<void> {
   if (fs.existsSync(leaving(layout))) {
     await move(volume, leaving(layout));
     const { link, kind = 'old' } =
-      (['old', 'replaced'] as const)
+      (['old', 'replaced', 'kept'] as const)
         .flatMap((each) => layout.asides(each).map((aside) => ({ link: join(aside, 'pg_wal'), kind: each })))
         .find((each) => realPathOf(each.link) === target) ?? {};
     const isKept = link === undefined && listDirectory(leaving(layout)).length > 0;

@@ -81,6 +81,8 @@ export interface Clearance {
   readonly source: Observation | undefined;
   /** The copy gives up what it has beyond this position. The driver saves that where it is cheap. */
   readonly tailFrom?: Position | undefined;
+  /** Nothing proves that its tail was never acknowledged. If that has a client's write, the driver sets the copy aside, and pages. */
+  readonly isInDoubt?: boolean | undefined;
   /** Neither streaming nor a rewind would remove all that it has to give up. */
   readonly needsClone?: boolean | undefined;
 }
@@ -158,6 +160,8 @@ export interface Call {
   readonly clearance?: Clearance | undefined;
   /** Writes a line into the agent's log, for example where a tail was saved. */
   readonly tell?: (text: string) => void;
+  /** Tells a person once. The page is durable when this returns. */
+  readonly page?: (text: string) => void;
 }
 
 export interface ReplicaSet {

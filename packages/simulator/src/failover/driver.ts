@@ -122,10 +122,11 @@ export class SimulatedDriver implements ReplicationDriver {
     });
   }
 
-  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', { clearance }: Call): Promise<'done' | 'needs-clone'> {
+  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', { clearance, page }: Call): Promise<'done' | 'needs-clone'> {
     const [world, database, source] = [this.#world, this.#database, this.#databaseOf(from)];
     const { process } = source;
-    if (how === 'rewind' && database.data === 'broken') return Promise.resolve('needs-clone');
+    const setsAside = clearance?.isInDoubt === true;
+    if (how === 'rewind' && (database.data === 'broken' || setsAside)) return Promise.resolve('needs-clone');
     const isCleared = (): boolean => clearance !== undefined && isClearedBy(clearance, database.observe());
     if (how === 'rewind' && isCleared()) {
       this.#site.clients.judge?.overwriting(database);
@@ -136,7 +137,8 @@ export class SimulatedDriver implements ReplicationDriver {
       const isSource = source.process === process && source.isPrimary && source.dataset === dataset;
       if (!this.#hasAgent || !isReached || !isSource || database.isDiskFull) throw new Error('the copy has failed');
       if (!isCleared()) throw new Error('other data have appeared');
-      this.#site.clients.judge?.overwriting(database);
+      if (setsAside && page !== undefined) page('its former copy is set aside');
+      else this.#site.clients.judge?.overwriting(database);
       if (database.process !== undefined) world.violate(`the data of ${database.name} are replaced under a running process`);
       if (database.data === 'present' && database.dataset !== dataset)
         world.violate(`the foreign data of ${database.name} are overwritten`);

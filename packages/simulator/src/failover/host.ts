@@ -60,7 +60,6 @@ export class Host {
   hasWatchdog = true;
   /** What its agent keeps on disk, and whether that has ever gone back. */
   memory: RoleMemory = { epoch: 0, version: 0 };
-  hasOlderMemory = false;
   /** The least time that its database needs to start. */
   startupMs: Millis = 50;
   readonly #site: Site;
@@ -117,6 +116,7 @@ export class Host {
       onReleased: () => undefined,
       endProcess: (how, reason) => asEffect(() => this.endProcess(how, reason)),
       tell: (text) => world.note(`${this.name}: ${text}`),
+      page: (text) => world.note(`${this.name} pages: ${text}`),
       onNews: () => clock.soon(() => this.#sendReport()),
       afterStep: (_, failover) => void (this.failover = failover),
     });

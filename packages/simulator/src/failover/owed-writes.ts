@@ -9,14 +9,10 @@ import type { FailoverSite } from './site.js';
 
 /** The reports of an instance that has run for this long have arrived. */
 const HEARD_AFTER_MS: Millis = 2000;
-/** A watermark is observed, reported and saved within this time. */
-const WATERMARK_LAG_MS: Millis = 3000;
 
 const has = ({ log }: Pick<Database, 'log'>, { id, place }: Acknowledged): boolean => log[place] === id;
 
 export class OwedWrites implements LossJudge {
-  /** How often the one loss that cannot be detected was drawn. */
-  undetectable = 0;
   readonly #site: FailoverSite;
   /** The acknowledged writes that a promotion has left behind, although their loss was not allowed. */
   #owed: readonly Acknowledged[] = [];
@@ -70,17 +66,11 @@ export class OwedWrites implements LossJudge {
   }
 
   #isDeclared(database: Database, write: Acknowledged, lost: readonly Acknowledged[]): boolean {
-    const { settings, record, hosts } = this.#site;
+    const { mode, leaseMs, maxLagBytes } = this.#site.settings;
     const ageMs = (lost.at(-1)?.at ?? 0) - write.at;
-    if (settings.mode === 'async')
-      return (
-        ageMs <= 2 * Math.max(settings.leaseMs, 10_000) ||
-        (write.place - database.log.length) * WRITE_BYTES < settings.maxLagBytes
-      );
-    // A synchronous replica that has lost the writes after every watermark looks like one that never got them (docs/database-copies.md).
-    const isUnwitnessed = ageMs <= WATERMARK_LAG_MS || hosts.some((host) => has(host.database, write) && host.hasOlderMemory);
-    const isUndetectable = record?.promotions?.at(-1)?.grounds === 'synchronous' && isUnwitnessed;
-    if (isUndetectable && write === lost.at(-1)) this.undetectable++;
-    return isUndetectable;
+    return (
+      mode === 'async' &&
+      (ageMs <= 2 * Math.max(leaseMs, 10_000) || (write.place - database.log.length) * WRITE_BYTES < maxLagBytes)
+    );
   }
 }

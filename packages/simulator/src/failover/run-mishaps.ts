@@ -55,7 +55,7 @@ const OF_DATA: Readonly<Record<string, Mishap>> = {
 
 const OF_AGENT: Readonly<Record<string, Mishap>> = {
   'stays as it is': () => undefined,
-  'goes back': ({ host, snapshot }) => void Object.assign(host, { memory: snapshot.memory, hasOlderMemory: true }),
+  'goes back': ({ host, snapshot }) => void (host.memory = snapshot.memory),
   vanishes: ({ host }) => void (host.memory = { epoch: 0, version: 0 }),
 };
 
@@ -72,7 +72,6 @@ export interface MishapResult {
   readonly log: readonly string[];
   /** What the operator had to do. */
   readonly advice: readonly string[];
-  readonly undetectable: number;
 }
 
 class MishapRun {
@@ -231,5 +230,5 @@ export async function runMishaps(seed: number): Promise<MishapResult> {
   }
   await run.recover(isSimple && !isDouble);
   for (const { name, report } of hosts) world.note(`${name} ends with: ${report?.problem ?? report?.whyNotPromoted}`);
-  return { violations: world.violations, log: world.log, advice: run.advice, undetectable: run.owed.undetectable };
+  return { violations: world.violations, log: world.log, advice: run.advice };
 }

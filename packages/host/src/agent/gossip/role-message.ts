@@ -59,6 +59,7 @@ export const ROLE_REPORT = schemaOf<RoleReport>()({
   ...{
     watermark: v.optional(WATERMARK),
     isLoading: flag,
+    hasRestarted: flag,
     cannotTakeOver: flag,
     kept: v.optional(v.object({ fork: position, missingMount: prose })),
   },

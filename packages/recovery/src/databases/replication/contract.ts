@@ -93,6 +93,8 @@ export interface RoleReport {
   readonly watermark?: Watermark | undefined;
   /** It has data, and is about to tell how far they reach. An older agent does not say. */
   readonly isLoading?: boolean | undefined;
+  /** Its process has neither streamed nor led yet, so it has only what its disk has kept. An older agent does not say. */
+  readonly hasRestarted?: boolean | undefined;
   /** It does not reach the store, could not be fenced, or its last promotion has failed. */
   readonly cannotTakeOver?: boolean | undefined;
   readonly kept?: KeptReport | undefined;

@@ -282,7 +282,9 @@ export function take(
     waivedBytes,
     shown,
     unseen: [...seen].flatMap(([name, each]) => (each?.position === undefined ? name : [])),
-    hasRestarted: !self.hasJoined,
+    hasRestarted: (record?.synchronous ?? []).some(({ name }) =>
+      name === step.name ? !self.hasJoined : step.heardFrom(name)?.report.hasRestarted === true,
+    ),
     continues: role === 'stopped',
     lastHistory: watermark?.position.history,
   };

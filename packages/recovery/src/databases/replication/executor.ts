@@ -67,6 +67,7 @@ export interface RolePorts {
   onReleased(): void;
   endProcess(how: 'in order' | 'now', reason: string): void;
   tell(text: string): void;
+  page(text: string): void;
   /** The report has news for the other instances. */
   onNews(): void;
   /** It is told of each step, for transcripts. */
@@ -275,6 +276,7 @@ export class RoleExecutor {
       level: this.#ports.level.inUse(),
       epoch: this.#machine.record?.epoch,
       tell: (text) => (this.#hasEnded ? undefined : this.#ports.tell(text)),
+      page: (text) => (this.#hasEnded ? undefined : this.#ports.page(text)),
       onProgress: (text) => this.#send({ kind: 'progress', text: withoutSecrets(text) }),
     };
   }

@@ -2,7 +2,8 @@
 // `Clearance`, and only this file makes one. It does not assume that the right copy was promoted.
 //
 //  1. A copy that holds nothing, or only what the source has, is cleared.
-//  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed.
+//  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed. If only a restarted disk
+//     says that it was never acknowledged, the copy is set aside instead of overwritten.
 //  3. Any other copy is kept for a person.
 import type { Clearance, Extent, Observation, Position } from '../../model/replication-driver.js';
 import { forkBetween, reaches } from './extent.js';
@@ -44,8 +45,10 @@ export function judgeOverwrite(overwrite: OverwriteCase): Clearance | Kept {
   return ofReadable && ('kept' in ofReadable || copy.isDamaged !== true) ? ofReadable : judgeUnknown(overwrite, source.extent);
 }
 
-const clear = ({ copy, source, record }: OverwriteCase, more: Pick<Clearance, 'tailFrom' | 'needsClone'> = {}): Clearance =>
-  ({ epoch: record.epoch, copy, source: typeof source === 'string' ? undefined : source, ...more }) as Clearance;
+const clear = (
+  { copy, source, record }: OverwriteCase,
+  more: Pick<Clearance, 'tailFrom' | 'needsClone' | 'isInDoubt'> = {},
+): Clearance => ({ epoch: record.epoch, copy, source: typeof source === 'string' ? undefined : source, ...more }) as Clearance;
 
 /** A clearance holds for one copy and one primary. A rewind that was interrupted leaves nothing to protect. */
 export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' | 'dataset' | 'incarnation'>): boolean =>
@@ -71,9 +74,11 @@ function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): 
   const needsClone = chosen?.fork?.history === own.position.history;
   if (reaches(theirs, own.position) || isFedBy(copy, source)) return clear(overwrite, { needsClone });
   const fork = forkBetween(own, theirs);
-  const isWaived = isAccountedFor(own, theirs, promotions) || predatesList(own, theirs, promotions);
-  return isWaived && hasAcknowledged(overwrite, theirs)
-    ? clear(overwrite, { tailFrom: fork, needsClone })
+  const isWaivedBy = (list: readonly Promotion[]): boolean =>
+    isAccountedFor(own, theirs, list) || predatesList(own, theirs, list);
+  const isInDoubt = !isWaivedBy(promotions.map((each) => (each.needsWitness === true ? { ...each, waives: [] } : each)));
+  return isWaivedBy(promotions) && hasAcknowledged(overwrite, theirs)
+    ? clear(overwrite, { tailFrom: fork, needsClone, isInDoubt })
     : { kept: 'has-more', fork };
 }
 

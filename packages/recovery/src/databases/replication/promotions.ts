@@ -47,6 +47,7 @@ export interface Promoting {
   readonly grounds: Grounds;
   readonly extent: Extent | undefined;
   readonly continues: boolean;
+  /** The synchronous replica has read its data back from its disk since it last streamed. */
   readonly hasRestarted: boolean;
   readonly unseen: readonly string[];
   /** The history in which the last primary wrote, if that is known. */

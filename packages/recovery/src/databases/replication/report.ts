@@ -96,6 +96,7 @@ export function reportOf(step: Step): RoleReport {
     term: term && termReport(step, term),
     watermark: self.watermark,
     isLoading: isLoading(step),
+    hasRestarted: !step.self.hasJoined,
     cannotTakeOver:
       (self.storeFailure ?? view.whyUnfenceable) !== undefined ||
       self.failedTerms > 0 ||

@@ -70,6 +70,13 @@ export class RoleInstance {
         executor.send(subject, { kind: 'leave', reason, how });
       },
       tell: (text) => reporter.tell(subject, `${subject}: ${text}`),
+      page: (text) =>
+        reporter.notify({
+          subject: `copy/${subject}`,
+          key: `${Math.round(host.wall())}`,
+          text: `${subject}: ${text}`,
+          next: `reknit copies ${options.component}`,
+        }),
       onNews: () => options.onNews(this),
       afterStep: (report, failover) => {
         this.#last = { report: this.#withBackup(this.#withFencing(report)), at: clock.now() };
