@@ -5,7 +5,7 @@ import { REKNIT_SCHEMA } from '@reknit/host/components';
 import { expect, test } from 'vitest';
 import { fieldsOf, jsonSchemaOf } from '../../scripts/config-docs.mjs';
 import { drawEdits, type Edit } from '../truth/edits/draw.js';
-import { EXEMPT, OF_DATABASE, OF_FILE, OF_PROGRAM, OUTWARD } from '../truth/edits/fields.js';
+import { OF_DATABASE, OF_FILE, OF_PROGRAM, OUTWARD } from '../truth/edits/fields.js';
 import { runEdits } from '../truth/edits/run.js';
 import { HOSTS } from '../truth/world.js';
 
@@ -24,16 +24,13 @@ const pathsIn = (path: string, value: unknown): string[] =>
     ? [path, ...value.flatMap((each) => pathsIn(path, each))]
     : [path, ...Object.entries(typeof value === 'object' ? value : {}).flatMap(([key, each]) => pathsIn(`${path}.${key}`, each))];
 
-test('each field of the schema is drawn, or exempt for a reason', () => {
+test('each field of the schema is drawn', () => {
   const drawn = [
     ...[OF_FILE, OUTWARD.file].flatMap(Object.entries).flatMap(([path, values]) => pathsIn(path, values)),
     ...pathsIn('components', [OF_PROGRAM, OF_DATABASE, OUTWARD.program, OUTWARD.database]),
-  ].map((path) => path.replace('.placement.a', '.placement').replace(/\.(migrate|team)\b/, ''));
+  ].map((path) => path.replace('.placement.a', '.placement').replace(/\.(carts|migrate|team)\b/, ''));
   const isBelow = (path: string, parent: string) => `${path}.`.startsWith(`${parent}.`);
-  const [fields, exempt] = [fieldsOfSchema(), Object.values(EXEMPT).flat()];
-  const undrawn = fields.filter((field) => !drawn.some((path) => isBelow(path, field)));
-  expect(undrawn.filter((field) => !exempt.some((path) => isBelow(field, path)))).toEqual([]);
-  expect(exempt.filter((path) => !undrawn.includes(path))).toEqual([]);
+  expect(fieldsOfSchema().filter((field) => !drawn.some((path) => isBelow(path, field)))).toEqual([]);
 });
 
 test.each([2, 14, 22, 447, 490])('the edits of seed %i do no harm', async (seed) => {

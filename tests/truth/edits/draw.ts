@@ -124,7 +124,7 @@ function drawOutwardEdit(random: Prng, present: File, all: readonly Host[]): Edi
     text,
     hosts: shuffled(random, all),
     file: JSON.parse(JSON.stringify(file)),
-    way: all.length === 1 ? 'apply' : 'fleet',
+    way: all.length === 1 || text.startsWith('set fleet.store') ? 'apply' : 'fleet',
   };
 }
 

@@ -121,7 +121,7 @@ export const OF_DATABASE: Values = {
 
 const SCHEDULE = { every: '2m', keep: '1d', verifyEvery: '10m' };
 const KEYS = { keyFile: 'key', oldKeyFiles: ['secret'] };
-const S3 = { to: 's3://bucket/db', endpoint: 'http://127.0.0.1:1', region: 'here', envFile: 'edited.env', caFile: 'edited.env' };
+const S3 = { to: 's3://bucket/db', endpoint: 'http://127.0.0.1:1', region: 'here', envFile: 'edited.env' };
 const LADDERS = [[{ run: ['true'], timeout: '5s' }, 'restart', 'page']];
 /** A simulated program fails the last two, so they are edits that must be undone. */
 const PROBES = [
@@ -130,6 +130,7 @@ const PROBES = [
   { grpc: ADDRESS, service: 'shop' },
   { command: ['true'], cwd: '/', env: { LEVEL: 'debug' } },
 ];
+const LIMITS = [{ memory: '512MB', cpu: 1.5 }, { files: 4096 }];
 const PAGE_VALUES = [{ file: 'pager-url' }, { env: 'REKNIT_TRUTH_UNSET' }];
 
 /** These name files, places and other programs. Among all fields they would rarely be drawn, so each seed ends with some of them. */
@@ -140,43 +141,41 @@ export const OUTWARD: Readonly<Record<'file' | 'program' | 'database', Values>> 
       'store-backup',
       { to: 'store-backup', ...SCHEDULE, ...KEYS },
       { to: 'store-backup', keyFile: 'no-such-key' },
+      S3,
     ],
+    'fleet.store': [
+      { endpoints: ['https://etcd:2379'], tls: { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' } },
+      ...['pager-url', 'no-such-file'].map((passwordFile) => ({ endpoints: ['etcd-alias:2379'], user: 'shop', passwordFile })),
+    ],
+    'cluster.keyspaces': [{ carts: { shards: 2, replicas: 1 } }, { carts: { shards: 2, replicas: 5, clientPort: 2479 } }],
     pages: PAGE_VALUES.map((from) => ({ ...from, prefix: 'http://' })).map((value) => [
       { webhook: value, format: 'dingtalk', secret: value, headers: { team: value } },
+      { heartbeat: value, every: '1m' },
     ]),
     'components.migrate': [{ driver: 'process', command: ['true'], cwd: '/', oneShot: true, oncePerFleet: true }],
   },
   program: {
     'recover.ladder': LADDERS,
-    detect: PROBES.map((probe) => [probe]),
+    detect: [...PROBES.map((probe) => [probe]), [{ tcp: ADDRESS }, { metric: 'queue_length > 9', url: URL }]],
+    limits: LIMITS,
+    upstreams: [
+      { ...UPSTREAM, pidFile: 'no-such.pid' },
+      { ...UPSTREAM, reload: undefined, proxy: 'orders' },
+    ],
     verify: PROBES.map((probe) => [probe]),
     'rollout.probe': PROBES,
   },
   database: {
     data: [`moved/\${subject}`, `./data/\${subject}`, `data/\${port}`, 'data/db-2'],
     bin: ['/opt/db/bin'],
+    limits: LIMITS,
     backup: [
       undefined,
       '/mnt/db',
       { to: '/mnt/other', scratch: '/scratch', ...SCHEDULE, ...KEYS },
       { to: '/mnt/db', pgbackrest: { 'process-max': 2 }, verifyQuery: 'select 1' },
       { to: '/mnt/db', keyFile: 'no-such-key' },
-      S3,
+      { ...S3, caFile: 'edited.env' },
     ],
   },
-};
-
-/** The fields that no edit sets, with all below them, by reason. */
-export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'the simulated store has neither TLS nor users': ['tls', 'user', 'passwordFile'].map((field) => `fleet.store.${field}`),
-  'a simulated program has no metrics': ['components.detect.metric', 'components.detect.url'],
-  'a simulated proxy has no workers whose reload could be watched': [
-    'components.upstreams.proxy',
-    'components.upstreams.pidFile',
-  ],
-  'they would reach the real machine: its network or its cgroups': [
-    ...['pages.heartbeat', 'pages.every', 'components.limits'],
-    ...['endpoint', 'region', 'envFile'].map((field) => `backup.${field}`),
-  ],
-  'the model of the store has no shards; the rounds with a keyspace have real members': ['cluster.keyspaces'],
 };

@@ -82,6 +82,7 @@ export class Installation {
       openDatabases: (processes) => databases?.open(runtime.clock, host.name, processes) ?? new ReplicationDrivers(processes),
       launchBackup: backups.launchAt(site),
       channelOf: () => channel,
+      callHeartbeat: async () => undefined,
     };
     const agent = await createAgent(
       { ...parseAgentConfig(readFileSync(configFile, 'utf8')), probeEveryMs: PROBE_EVERY_MS },

@@ -78,7 +78,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     },
   );
   platform.guards?.declare(components);
-  const channels = new AgentChannels(runtime, config.pages ?? [], platform.channelOf);
+  const channels = new AgentChannels(runtime, config.pages ?? [], platform);
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
   const { engine, rollouts, ...core } = createAgentCore({

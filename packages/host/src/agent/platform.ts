@@ -41,6 +41,8 @@ export interface AgentPlatform {
   readonly openDatabases: (processes: () => ProcessDriver) => DatabaseDrivers;
   readonly launchBackup: Launch;
   readonly channelOf: (spec: ChannelSpec) => PageChannel;
+  /** The default calls the real URL. */
+  readonly callHeartbeat?: () => Promise<void>;
   /** Returns what tells proxies where the primaries are. */
   readonly openRoutes?: (engine: Engine) => Pick<PrimaryRoutes, 'declare' | 'close'>;
   /** It is called once the engine has started, and before the agent takes commands. */

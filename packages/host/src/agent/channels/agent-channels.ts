@@ -7,18 +7,26 @@ import { callHeartbeat, channelOf, nameOf } from '../pages.js';
 import { startHeartbeat } from './heartbeat.js';
 import { findPageProblems } from './values.js';
 
+/** The defaults use the real network. */
+interface Outlets {
+  readonly channelOf?: typeof channelOf | undefined;
+  readonly callHeartbeat?: typeof callHeartbeat | undefined;
+}
+
 export class AgentChannels {
   /** The engine reads this list for each page, so it is changed in place. */
   readonly list: PageChannel[] = [];
   readonly #runtime: Pick<Runtime, 'clock' | 'log'>;
   readonly #open: typeof channelOf;
+  readonly #beat: typeof callHeartbeat;
   /** The running heartbeats by the JSON of their declaration. */
   readonly #heartbeats: Map<string, Timer> = new Map();
   #specs: readonly PageSpec[] = [];
   #isStarted = false;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'log'>, specs: readonly PageSpec[], open: typeof channelOf = channelOf) {
-    this.#open = open;
+  constructor(runtime: Pick<Runtime, 'clock' | 'log'>, specs: readonly PageSpec[], outlets: Outlets = {}) {
+    this.#open = outlets.channelOf ?? channelOf;
+    this.#beat = outlets.callHeartbeat ?? callHeartbeat;
     this.#runtime = runtime;
     this.declare(specs);
   }
@@ -52,7 +60,7 @@ export class AgentChannels {
       this.#heartbeats.delete(key);
     }
     for (const [key, spec] of wanted) {
-      const call = (): Promise<void> => callHeartbeat(spec);
+      const call = (): Promise<void> => this.#beat(spec);
       this.#heartbeats.set(key, startHeartbeat({ runtime: this.#runtime, name: nameOf(spec), everyMs: spec.everyMs, call }));
     }
   }
