@@ -254,7 +254,18 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'the replicas of a reverted primary are kept until an operator promotes one',
     'A copy is overwritten whatever it has beyond the primary.',
     REDIS,
-    edit('overwrite.ts', 'return isWaived && hasAcknowledged(overwrite, theirs)', 'return isWaived || fork !== undefined'),
+    edit(
+      'overwrite.ts',
+      'return isWaivedBy(promotions) && hasAcknowledged(overwrite, theirs)',
+      'return isWaivedBy(promotions) || fork !== undefined',
+    ),
+  ),
+  mutant(
+    'restarted-disk-is-trusted',
+    'the last primary is set aside if its synchronous replica has lost writes after the last watermark',
+    'A tail counts as unacknowledged because a restarted replica lacks it.',
+    MODES,
+    edit('overwrite.ts', 'needsClone, isInDoubt })', 'needsClone })'),
   ),
   ofHold('hold-promise-not-kept', 'A guarantor ends the hold of a host although it has promised not to.', {
     file: 'hold-promises.ts',

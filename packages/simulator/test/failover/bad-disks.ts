@@ -21,6 +21,7 @@ import {
 type Host = FailoverSite['primary'];
 
 const powerOffAll = (site: FailoverSite) => site.hosts.map((host) => host.powerOff());
+const pagesOf = ({ world }: FailoverSite, { name }: Host) => world.log.filter((line) => line.includes(`${name} pages:`)).length;
 const isKept = ({ report }: Host) => report?.kept !== undefined && report.observation?.upstream === undefined;
 
 /** Takes a snapshot of a whole machine, and returns the function that reverts it. */
@@ -133,6 +134,28 @@ export const BAD_DISK_SCENARIOS = {
     powerOffAll(site);
     for (const host of replicas(site)) host.startAgent();
     await failsOver(site, 30_000);
+  }),
+  'the last primary is set aside if its synchronous replica has lost writes after the last watermark': scenario(
+    STRICT,
+    async (site) => {
+      site.clients.judge = new OwedWrites(site);
+      const [old, { database }] = [site.primary, synchronous(site)];
+      powerOffAll(site);
+      database.exchangeFiles(withoutTail(database.files, database.log.length - site.clients.acknowledged.at(-1)!.place));
+      synchronous(site).startAgent();
+      await failsOver(site, 30_000);
+      await site.settle();
+      demand(site.approvals === 0 && pagesOf(site, old) === 1, 'it heals, and pages once');
+    },
+  ),
+  'the tail of an ordinary failover is rewound without a page': scenario(STRICT, async (site) => {
+    const old = site.primary;
+    for (const { name } of replicas(site)) site.clients.lagging.add(name);
+    await site.world.run(2000);
+    old.powerOff();
+    await failsOver(site, 30_000);
+    await site.settle();
+    demand(site.world.log.some((line) => line.includes('are rewound')) && pagesOf(site, old) === 0, 'nobody is paged');
   }),
   'a primary whose files no longer load is rebuilt without a crash loop': scenario(STRICT, async (site) => {
     const { database } = site.primary;

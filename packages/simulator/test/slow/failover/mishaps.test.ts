@@ -19,7 +19,7 @@ test.each(Array.from({ length: searchSize({ short: 1, long: 40 }) }, (_, at) => 
 
 test.each([
   ['is kept if the agent has only a later watermark', 1822],
-  ['is rewound if the agent had an earlier watermark', 1037],
+  ['is set aside if the agent had an earlier watermark', 1037],
 ])('a volume that appears over a new copy %s', async (_, seed) => {
   const { violations, log } = await runMishaps(seed);
   expect(log.join('\n')).toMatch(/appear late.*its data are a new copy.*the volume of . appears/s);
