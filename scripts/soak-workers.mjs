@@ -7,21 +7,28 @@ const VARIABLE = 'REKNIT_SOAK_WORKER';
 export const isWorker = () => process.env[VARIABLE] !== undefined;
 
 export class Workers {
+  #script;
   #all = [];
   #idle = [];
 
   /** @param script that answers each message with one */
   constructor(script, count) {
-    this.#all = Array.from({ length: count }, () =>
-      fork(script, process.argv.slice(2), { env: { ...process.env, [VARIABLE]: '1' }, execArgv: SIMULATION_FLAGS }),
-    );
-    this.#idle = [...this.#all];
+    this.#script = script;
+    this.#idle = Array.from({ length: count }, () => this.#start());
   }
 
-  /** There is always an idle one: the frame asks for no more rounds at once than there are workers. */
+  #start() {
+    const worker = fork(this.#script, process.argv.slice(2), {
+      env: { ...process.env, [VARIABLE]: '1' },
+      execArgv: SIMULATION_FLAGS,
+    });
+    this.#all.push(worker);
+    return worker;
+  }
+
+  /** The frame asks for no more rounds at once than there are workers, so a missing one has crashed, and is replaced. */
   run(run) {
-    const worker = this.#idle.pop();
-    if (worker === undefined) throw new Error('no worker is left: all have ended');
+    const worker = this.#idle.pop() ?? this.#start();
     return new Promise((resolve, reject) => {
       const ended = (code) => reject(new Error(`the process of ${JSON.stringify(run)} ended with ${code}`));
       worker.once('exit', ended);

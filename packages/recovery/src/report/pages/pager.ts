@@ -270,10 +270,13 @@ export class Pager {
     if (this.#paused.has(channel)) return false;
     try {
       await channel.send(page);
+      // The journal of an agent that has stopped takes no more entries.
+      if (this.#ended) return true;
       onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
       for (const warning of warningsOf(channel)) onTold(page, warning);
       return true;
     } catch (error) {
+      if (this.#ended) return false;
       this.#pause(channel, retryAfterOf(error));
       const reason = error instanceof Error ? error.message : String(error);
       this.#refusal = `${channel.name} did not accept a page: ${reason}`;
