@@ -1,4 +1,5 @@
 export { assert, InvariantError, unreachable } from './assert.js';
+export { backOffMs, nextBackOffMs } from './back-off.js';
 export type { Brand, Millis } from './brand.js';
 export { ByteReader, ByteWriter, MalformedBytesError } from './byte-codec.js';
 export {

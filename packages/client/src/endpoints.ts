@@ -1,11 +1,10 @@
 // Chooses the endpoint for a call. One that has failed is skipped for a time that doubles with each failure, so that a dead member
 // costs little. When all have failed, the one whose time ends first is tried. While another endpoint works, one whose failure took
 // long (such as a host that is off) is skipped for longer, and then a single call probes it on behalf of all.
-import { assert } from '@reknit/base';
+import { assert, nextBackOffMs } from '@reknit/base';
 
 /** The penalties are short compared with an election, so that the member that comes back first is found at once. */
-const PENALTY_MS_MIN = 10;
-const PENALTY_MS_MAX = 500;
+const PENALTY_MS = { first: 10, max: 500 };
 /** An endpoint is skipped for this multiple of the time that its failure took, up to the maximum. */
 const SKIP_FACTOR = 4;
 const SKIP_MS_MAX = 10_000;
@@ -63,7 +62,7 @@ export class Endpoints {
   failed(endpoint: string, now: number, tookMs: number): void {
     const state = this.#find(endpoint);
     if (state === undefined || state.avoidUntil > now) return;
-    state.penaltyMs = Math.min(Math.max(state.penaltyMs * 2, PENALTY_MS_MIN), PENALTY_MS_MAX);
+    state.penaltyMs = Math.max(PENALTY_MS.first, nextBackOffMs(PENALTY_MS, state.penaltyMs));
     state.avoidUntil = now + state.penaltyMs;
     state.skipUntil = now + Math.min(SKIP_FACTOR * tookMs, SKIP_MS_MAX);
   }

@@ -1,6 +1,6 @@
 // Dials an address until one attempt is answered. Attempts overlap, because TCP repeats a lost packet at doubling intervals: an
 // attempt made during a cut hangs long after the cut has healed, while a new one gets through at once.
-import type { Millis } from '@reknit/base';
+import { type Millis, nextBackOffMs } from '@reknit/base';
 import type { Timer } from './clock.js';
 import type { Session, SessionHandlers } from './network.js';
 import type { Runtime } from './runtime.js';
@@ -12,8 +12,7 @@ const DIAL_EVERY_CONNECTED: Millis = 800;
 /** An attempt is closed after this long without progress, which bounds the attempts under way to about ten. */
 const ATTEMPT_TIMEOUT: Millis = 2000;
 /** The pause after all attempts have failed doubles between these. A restarting process is back within a second. */
-const PAUSE_FIRST: Millis = 20;
-const PAUSE_MAX: Millis = 500;
+const PAUSE_MS = { first: 20, max: 500 };
 
 export class Dialer {
   /** Where the next attempt goes. */
@@ -25,7 +24,7 @@ export class Dialer {
   /** The last attempt that connected or was hastened. */
   #promising: Session | undefined;
   #next: Timer | undefined;
-  #pause: Millis = PAUSE_FIRST;
+  #pause: Millis = PAUSE_MS.first;
 
   /** @param greet gives the handlers of each attempt; they stay those of the session that is kept */
   constructor(
@@ -79,12 +78,12 @@ export class Dialer {
   /** Like `dial`, after a pause that grows until a session is kept. */
   dialAfterPause(): void {
     this.#dialAfter(this.#pause * (0.5 + this.#runtime.random.next() / 2));
-    this.#pause = Math.min(PAUSE_MAX, this.#pause * 2);
+    this.#pause = nextBackOffMs(PAUSE_MS, this.#pause);
   }
 
   /** Makes the next pause the longest: the other end has answered that it does not want a session. */
   slowDown(): void {
-    this.#pause = PAUSE_MAX;
+    this.#pause = PAUSE_MS.max;
   }
 
   /** Closes all attempts but this one. Dialling goes on, since it may still fail. */
@@ -101,7 +100,7 @@ export class Dialer {
   stop(): void {
     this.#next?.cancel();
     this.#next = undefined;
-    this.#pause = PAUSE_FIRST;
+    this.#pause = PAUSE_MS.first;
     for (const session of this.#attempts.keys()) this.#close(session);
   }
 

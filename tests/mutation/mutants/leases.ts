@@ -26,7 +26,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     'lead-returns-without-back-off',
     'the lead returns less often to a member that keeps losing it',
     'A shard keeps giving its lead back to a member that stalls.',
-    { file: 'packages/store/src/shards/lead-return.ts', find: 'WAIT_MIN * 2 **', replace: 'WAIT_MIN * 1 **' },
+    { file: 'packages/store/src/shards/lead-return.ts', find: 'Math.max(0, this.#chances - 1)', replace: '0' },
   ),
   early(
     'lease-age-of-one-voter',

@@ -1,7 +1,7 @@
 // Follows a cluster through the etcd API. A watch on all keys sees every revision, so a gap proves that the history is another one, and
 // a linearizable read of the newest revision proves when the follower has caught up. Progress notifications are not used, because old
 // versions of etcd send them ahead of events.
-import { equalBytes, toHex } from '@reknit/base';
+import { equalBytes, nextBackOffMs, toHex } from '@reknit/base';
 import { type Client, EtcdError, type WatchEvent } from '@reknit/client';
 import { type BackupClock, systemClock } from '../time.js';
 import { FIRST_KEY, isTransient, readAlarms, readAuthStatus, readHead, SCAN_TIMEOUT_MS } from './calls.js';
@@ -31,8 +31,7 @@ export interface FollowOptions {
 /** etcd writes each question about users or alarms to its log, so they are asked only at every fifth mark. */
 const MARKS_PER_STATUS = 5;
 const START_KEYS = 100;
-const RETRY_MS_MIN = 50;
-const RETRY_MS_MAX = 2000;
+const RETRY_MS = { first: 50, max: 2000 };
 
 /** A mark waits until its revision has been delivered. */
 interface PendingMark {
@@ -98,7 +97,7 @@ class Follower {
   async #nextChanges(): Promise<readonly Change[]> {
     const { signal, giveUpAfterMs = 60_000, markIntervalMs = 1000 } = this.#options;
     const giveUpAt = this.#clock.now() + markIntervalMs + giveUpAfterMs;
-    let retryMs = RETRY_MS_MIN;
+    let retryMs = RETRY_MS.first;
     while (!signal?.aborted) {
       try {
         const changes = await this.#step();
@@ -106,7 +105,7 @@ class Follower {
       } catch (error) {
         if (!isTransient(error) || error === this.#feed.failure || this.#clock.now() > giveUpAt) throw error;
         await this.#wait(retryMs);
-        retryMs = Math.min(retryMs * 2, RETRY_MS_MAX);
+        retryMs = nextBackOffMs(RETRY_MS, retryMs);
       }
       if (this.#mark !== undefined && this.#feed.isEmpty && this.#clock.now() > giveUpAt + markIntervalMs) {
         throw new FollowError('unreachable', `the watch does not deliver revision ${this.#delivered + 1}`);

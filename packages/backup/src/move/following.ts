@@ -4,7 +4,7 @@ import { readHead } from '../follow/calls.js';
 import type { Change } from '../follow/changes.js';
 import { follow } from '../follow/follow.js';
 import { headOf } from './history.js';
-import { backOffMs, blame, GIVE_UP_AFTER_MS, Misaligned, MoveError } from './move-error.js';
+import { blame, GIVE_UP_AFTER_MS, Misaligned, MoveError, retryPauseMs } from './move-error.js';
 import { realign } from './realign.js';
 import { SwitchOver } from './switch-over.js';
 import type { TargetLeases } from './target-leases.js';
@@ -60,7 +60,7 @@ export class Following {
               'look at its log, and run this again',
             );
           }
-          await sleep(backOffMs(attempt), undefined, { signal: this.#job.signal });
+          await sleep(retryPauseMs(attempt), undefined, { signal: this.#job.signal });
         }
       }
     } finally {

@@ -1,6 +1,6 @@
 // The errors of a move, and the repetition of reads that fail for a while.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { printable, utf8Decode } from '@reknit/base';
+import { backOffMs, printable, utf8Decode } from '@reknit/base';
 import { EtcdError } from '@reknit/client';
 import { isTransient } from '../follow/calls.js';
 import { FollowError } from '../follow/changes.js';
@@ -77,7 +77,7 @@ export function blame(side: Side, cause: unknown): unknown {
 /** An election or a restart takes less. */
 export const GIVE_UP_AFTER_MS = 60_000;
 
-export const backOffMs = (attempt: number): number => Math.min(50 * 2 ** attempt, 2000);
+export const retryPauseMs = (attempt: number): number => backOffMs({ first: 50, max: 2000 }, attempt);
 
 /** Repeats calls that do no harm when they are repeated. Throws a MoveError that names the side. */
 export async function ask<Result>(side: Side, calls: (attempt: number) => Promise<Result>): Promise<Result> {
@@ -87,7 +87,7 @@ export async function ask<Result>(side: Side, calls: (attempt: number) => Promis
       return await calls(attempt);
     } catch (error) {
       if (!isTransient(error) || performance.now() > giveUpAt) throw blame(side, error);
-      await sleep(backOffMs(attempt));
+      await sleep(retryPauseMs(attempt));
     }
   }
 }

@@ -1,7 +1,7 @@
 // Writes one branch for as long as the cluster can be followed without a gap. Four loops run side by side: one fills the log's
 // buffer from the cluster, one stores it, one takes snapshots and prunes, and one checks that a restore would succeed. So a long
 // upload does not delay the log.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import { type LateSpan, lateNameOf, reachOf, readCatalogue } from '../catalogue.js';
 import { BackupError } from '../errors.js';
 import { follow } from '../follow/follow.js';
@@ -208,7 +208,7 @@ export class BranchWriter {
       new BackupError(fault, `${message} A new snapshot is taken; earlier moments may be lost, so check the storage.`),
     );
     // The first delay lets the problem be reported before it is mended.
-    this.#repairAt = Math.min(this.#repairAt, clock.now() + Math.min(everyMs, (checkEveryMs / 2) * 2 ** this.#repairs));
+    this.#repairAt = Math.min(this.#repairAt, clock.now() + backOffMs({ first: checkEveryMs / 2, max: everyMs }, this.#repairs));
   }
 
   /** The buffered log belongs to a branch of the lost place, so it is dropped. */

@@ -1,3 +1,4 @@
+import { backOffMs } from '@reknit/base';
 import { BackupError, type BackupFault } from '../errors.js';
 import { type BackupClock, pause } from '../time.js';
 import { explainCluster } from './take-snapshot.js';
@@ -80,7 +81,7 @@ export class Problems {
   nextDelayMs(task: Task, delayMsMax: number = DELAY_MS_MAX): number {
     const failures = this.#failures.get(task) ?? 0;
     this.#failures.set(task, failures + 1);
-    return Math.min(delayMsMax, FIRST_DELAY_MS * 2 ** failures);
+    return backOffMs({ first: FIRST_DELAY_MS, max: delayMsMax }, failures);
   }
 
   backOff(task: Task, signal: AbortSignal, delayMsMax?: number): Promise<void> {

@@ -1,12 +1,12 @@
 // Campaigns again whenever the leadership is lost. The work of one leadership has returned before the next campaign begins.
-import { deferred } from '@reknit/base';
+import { deferred, nextBackOffMs } from '@reknit/base';
 import { onAbort } from '../abort.js';
 import type { Caller } from '../caller.js';
 import { EtcdError, isTransient, RETRY_PAUSE_MS } from '../errors.js';
 import type { QueueEntry } from './queue.js';
 
 /** The pause between campaigns doubles up to this, and starts again after a leadership that has lasted as long. */
-const PAUSE_MS_MAX = 3200;
+const PAUSE_MS = { first: RETRY_PAUSE_MS, max: 3200 };
 
 export interface CandidacyOptions {
   /** How many seconds others wait after this client has died. The default is 10. */
@@ -61,12 +61,12 @@ export class RepeatedCampaign implements Candidacy {
 
   async #run(): Promise<void> {
     const { signal } = this.#closing;
-    for (let pauseMs = RETRY_PAUSE_MS; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    for (let pauseMs = PAUSE_MS.first; !signal.aborted; pauseMs = nextBackOffMs(PAUSE_MS, pauseMs)) {
       try {
         this.#entry = await this.#steps.campaign(signal);
         const since = this.#caller.now();
         await this.#lead(this.#entry);
-        if (this.#caller.now() - since >= PAUSE_MS_MAX) pauseMs = RETRY_PAUSE_MS;
+        if (this.#caller.now() - since >= PAUSE_MS.max) pauseMs = PAUSE_MS.first;
       } catch (error) {
         if (!signal.aborted && !mayPass(error)) throw error;
       }

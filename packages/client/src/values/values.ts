@@ -1,5 +1,5 @@
 // Reads and writes single values through a codec, without the messages of the etcd API.
-import { compareBytes } from '@reknit/base';
+import { compareBytes, nextBackOffMs } from '@reknit/base';
 import type { KeyValue, PutResponse, TxnResponse } from '@reknit/etcd-api';
 import type { CallOptions } from '../caller.js';
 import { compare } from '../compare.js';
@@ -16,7 +16,7 @@ import { FollowingMap, type LiveView, type ViewOptions } from './view.js';
 import { fencedTxn, PUT_OPTIONS, type PutOptions, WRITE_OPTIONS, type WriteOptions, withLease } from './writes.js';
 
 /** The pause after a conflict doubles from 1 ms up to this. */
-const CONFLICT_PAUSE_MS_MAX = 32;
+const CONFLICT_PAUSE_MS = { first: 1, max: 32 };
 
 export interface Entry<Value> {
   readonly key: string;
@@ -166,7 +166,7 @@ async function update<Value, Input>(
 ): Promise<Value> {
   const deadline = caller.now() + timeoutMs;
   const remaining = (): CallOptions => ({ ...options, timeoutMs: deadline - caller.now() });
-  for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
+  for (let pauseMs = CONFLICT_PAUSE_MS.first; ; pauseMs = nextBackOffMs(CONFLICT_PAUSE_MS, pauseMs)) {
     const [found] = (await kv.range({ key }, remaining())).kvs;
     const value = change(found && decodeValue(codec, found));
     if (value instanceof Promise) throw new TypeError('update: the function must return the new value, not a promise');

@@ -1,6 +1,6 @@
 // Receives the vitals that one member sends by itself. The stream only ever says that the member runs: whenever it is silent or has
 // ended, the engine probes, and the probe finds out why. An answered probe opens the stream again.
-import type { Millis } from '@reknit/base';
+import { type Millis, nextBackOffMs } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { LineHandlers } from './http-lines.js';
 import { type NodeVitals, parseVitalsLine, type VitalsLine } from './node-vitals.js';
@@ -44,7 +44,7 @@ export class VitalsStream {
     if (isAlive || now < this.#retryAt) return;
     this.close();
     this.#retryAt = now + this.#pause;
-    this.#pause = Math.min(2 * this.#pause, RETRY_MS.max);
+    this.#pause = nextBackOffMs(RETRY_MS, this.#pause);
     const close = connect({
       onLines: (lines) => this.#connection === connection && this.#receive(connection, lines),
       onEnd: () => this.#connection === connection && this.close(),

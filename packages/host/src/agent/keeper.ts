@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, type Millis, messageOf } from '@reknit/base';
+import { attempt, backOffMs, type Millis, messageOf, nextBackOffMs } from '@reknit/base';
 import type { Problem } from '@reknit/recovery';
 import type { Processes, Runtime, Timer } from '@reknit/runtime';
 import { agentDirectory } from './agent-files.js';
@@ -90,13 +90,13 @@ export function startKeeper({ runtime, dataDir, commands, environment }: KeeperO
   const replace = (_code: number | null, signal: NodeJS.Signals | null): void => {
     whyMissing = signal === null ? 'has exited' : `was killed by ${signal}`;
     runtime.log.log('warn', `the shell that replaces a dead agent ${whyMissing}; starting another one`);
-    timer = runtime.clock.after(Math.min(REPLACE_AFTER_MS * 2 ** kills++, RETRY_MS.max), () => start(RETRY_MS.first));
+    timer = runtime.clock.after(backOffMs({ first: REPLACE_AFTER_MS, max: RETRY_MS.max }, kills++), () => start(RETRY_MS.first));
   };
   const start = (retryMs: Millis): void => {
     const retry = (error: unknown): void => {
       whyMissing = `cannot be started (${messageOf(error)})`;
       runtime.log.log('warn', `the shell that replaces a dead agent ${whyMissing}; trying again`);
-      timer = runtime.clock.after(retryMs, () => start(Math.min(2 * retryMs, RETRY_MS.max)));
+      timer = runtime.clock.after(retryMs, () => start(nextBackOffMs(RETRY_MS, retryMs)));
     };
     try {
       keeper = spawn('/bin/sh', args, { env, detached: true, stdio: ['pipe', 'inherit', 'inherit'] }).on('error', retry);

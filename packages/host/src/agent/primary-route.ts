@@ -1,7 +1,7 @@
 // Serves `GET /primary/NAME` for load balancers and proxies: 200 only while an instance of this agent is the serving primary.
 // `GET /replica/NAME` answers 200 while one is a replica that can serve reads, and with `?lag=SIZE` only within that lag.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import { parseBytes } from '@reknit/config';
 import { type PrimaryAddress, type ProcessComponent, ROUTE_WAIT_MS, subjectsOf, waitValueOf } from '@reknit/drivers';
 import type { Notice, ReadableReplica } from '@reknit/recovery';
@@ -103,7 +103,7 @@ class Route {
   #listenLater({ code, message }: NodeJS.ErrnoException): void {
     if (this.#server.listening) return;
     const { component, subject, address, port } = this.#place;
-    const delayMs = Math.min(RETRY_MS.first * 2 ** this.#failures, RETRY_MS.max);
+    const delayMs = backOffMs(RETRY_MS, this.#failures);
     this.#retry = this.#options.clock.after(delayMs, () => this.#listen());
     if (++this.#failures !== REPORT_AT_FAILURE) return;
     this.#options.report({

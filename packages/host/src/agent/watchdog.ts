@@ -6,7 +6,7 @@
 // rounds are long while heartbeats come. The clock only tells how much of a long round came after the last heartbeat.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, type Millis } from '@reknit/base';
+import { attempt, type Millis, nextBackOffMs } from '@reknit/base';
 import { type Processes, type ProcessIdentity, type Runtime, untilMultiple } from '@reknit/runtime';
 import { AgentError } from './agent-error.js';
 import { agentDirectory, agentLogPath } from './agent-files.js';
@@ -164,7 +164,7 @@ export function startWatchdog(options: WatchdogOptions): () => void {
       start();
       beat();
     });
-    restartMs = Math.min(2 * restartMs, RESTART_MS.max);
+    restartMs = nextBackOffMs(RESTART_MS, restartMs);
   };
   start();
   let timer = clock.after(HEARTBEAT_MS, beat);

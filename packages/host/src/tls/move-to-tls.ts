@@ -3,7 +3,7 @@
 //   1. A restarted member changes its own peer URL to https, as `member update` would.
 //   2. While any member still has an http URL, it also accepts peers in plain text. They prove the secret as before.
 //   3. When it knows of no such URL, it closes those sessions and accepts only TLS.
-import type { Millis } from '@reknit/base';
+import { type Millis, nextBackOffMs } from '@reknit/base';
 import { type Network, usesTls } from '@reknit/runtime';
 import type { InitialMember, StoreMember } from '@reknit/store';
 
@@ -44,7 +44,7 @@ export function announceHttps(member: StoreMember, pause: Millis = RETRY.first):
     failed: ({ message }) => {
       if (member.closed) return;
       log.log('warn', 'the peer URLs are not changed to TLS yet; trying again', { cause: message });
-      clock.after(pause, () => announceHttps(member, Math.min(2 * pause, RETRY.max)));
+      clock.after(pause, () => announceHttps(member, nextBackOffMs(RETRY, pause)));
     },
   });
 }

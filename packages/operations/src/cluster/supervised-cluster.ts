@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { shellWord } from '@reknit/base';
+import { nextBackOffMs, shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval, subjectsOf } from '@reknit/drivers';
 import {
@@ -420,7 +420,7 @@ function reminder(tell: (text: string) => void): (text: string) => void {
   let dueAt = performance.now() + pauseMs;
   return (text) => {
     if (performance.now() < dueAt) return;
-    pauseMs = Math.min(2 * pauseMs, REMINDER_MS.max);
+    pauseMs = nextBackOffMs(REMINDER_MS, pauseMs);
     dueAt = performance.now() + pauseMs;
     tell(text);
   };

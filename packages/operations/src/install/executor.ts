@@ -5,7 +5,7 @@
 // 2. Hosts that are stopped, all together because they may need each other for a quorum, and a restart that was interrupted.
 // 3. New members, one at a time.
 // 4. Restarts, one at a time, and for another version in the order of `reknit upgrade`.
-import { attempt } from '@reknit/base';
+import { attempt, nextBackOffMs } from '@reknit/base';
 import { OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep, uptimeMs } from '../common/sleep.js';
@@ -174,7 +174,7 @@ export class Executor {
   /** Repeats `look` until it names no obstacle, or the time is over. */
   async #waitFor(host: RemoteHost, failure: string, look: () => Promise<string | undefined>): Promise<void> {
     const deadline = uptimeMs() + this.#timeoutMs;
-    for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
+    for (let pauseMs = PAUSE_MS.first; ; pauseMs = nextBackOffMs(PAUSE_MS, pauseMs)) {
       const obstacle = await look();
       if (obstacle === undefined) return;
       if (uptimeMs() >= deadline) throw stopAt(host, `${failure} (${obstacle})`);

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { newestLevel, utf8Decode } from '@reknit/base';
+import { newestLevel, nextBackOffMs, utf8Decode } from '@reknit/base';
 import { whyFencingFails } from '@reknit/host/agent';
 import { createNodeRuntime, supervisionObstacle } from '@reknit/runtime/node';
 import { connectTo } from '../cluster/connections.js';
@@ -134,7 +134,7 @@ async function warnOfFencing(onStep: OnStep): Promise<void> {
 /** Repeats `attempt` until it succeeds or the time of a step is over. */
 async function patiently<T>({ options }: Roll, failure: string, attempt: () => Promise<T>): Promise<T> {
   const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
-  for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
+  for (let pauseMs = PAUSE_MS.first; ; pauseMs = nextBackOffMs(PAUSE_MS, pauseMs)) {
     try {
       return await attempt();
     } catch (cause) {

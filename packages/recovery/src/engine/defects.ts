@@ -2,7 +2,7 @@
 //
 // For that subject alone it is as if the agent had died: its supervisor and its role end, and its process, its lease and its fencing
 // watchdog stay as they are. After a pause new ones go on from the journal. If the error lasts, the watchdog fences a primary.
-import { createRedactor, type Millis, messageOf } from '@reknit/base';
+import { backOffMs, createRedactor, type Millis, messageOf } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { Notice } from '../report/pages/pager.js';
 
@@ -71,7 +71,7 @@ export class Defects {
     last?.timer.cancel();
     const count = (last?.count ?? 0) + 1;
     const text = `the agent hit an error while handling it (${createRedactor([])(messageOf(error))}), and is retrying`;
-    const timer = this.#clock.after(Math.min(PAUSE_MS.first * 2 ** (count - 1), PAUSE_MS.max), () => {
+    const timer = this.#clock.after(backOffMs(PAUSE_MS, count - 1), () => {
       defect.isSuspended = false;
       defect.timer = this.#clock.after(FORGOTTEN_AFTER_MS, () => this.forget(subject));
       supervision.executor.add(subject);

@@ -1,7 +1,7 @@
 // Computes when the next reflex restart may begin. The first is immediate; each further one without a healthy soak in
 // between waits twice as long, up to a cap. It staggers restarts of one subject and never weighs one subject against
 // another: nodes that die together are all restarted at once.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { RestartBudget } from '../state/journal/marks.js';
 
 export interface BackOffOptions {
@@ -26,7 +26,7 @@ export function restartDelay(
   options: BackOffOptions = BACK_OFF_DEFAULTS,
 ): Millis {
   if (budget.restarts === 0 || at - budget.lastAt > FORGIVEN_AFTER_MS) return 0;
-  const whole = Math.min(options.capMs, options.baseMs * 2 ** Math.min(budget.restarts - 1, 30));
+  const whole = backOffMs({ first: options.baseMs, max: options.capMs }, Math.min(budget.restarts - 1, 30));
   return Math.round(whole / 2 + (whole / 2) * uniform);
 }
 

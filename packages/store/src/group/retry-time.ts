@@ -1,10 +1,10 @@
 // Reads and lease questions are asked again if no answer comes, because a message may be lost. Each attempt waits twice as long as
 // the one before, so that one outlasts the round trip of a slow link.
-import type { Millis } from '@reknit/base';
+import { type Millis, nextBackOffMs } from '@reknit/base';
 
 /** This is etcd's readIndexRetryTime. */
 export const FIRST_RETRY_AFTER: Millis = 500;
-const RETRY_AFTER_MAX: Millis = 4000;
+const RETRY_AFTER = { first: FIRST_RETRY_AFTER, max: 4000 };
 
 export interface Retried {
   retryAfter: Millis;
@@ -16,5 +16,5 @@ export function isOverdue(requests: readonly Retried[], waited: Millis): boolean
 }
 
 export function backOff(requests: readonly Retried[]): void {
-  for (const request of requests) request.retryAfter = Math.min(2 * request.retryAfter, RETRY_AFTER_MAX);
+  for (const request of requests) request.retryAfter = nextBackOffMs(RETRY_AFTER, request.retryAfter);
 }

@@ -1,10 +1,9 @@
 // Decides when the leader of a shard hands over to the preferred replica. Each time that one fails to take or keep the lead, clients
 // have a pause, so the wait doubles. Every replica counts for itself, because any of them may be the next leader.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 
-const WAIT_MIN: Millis = 15_000;
-const WAIT_MAX: Millis = 16 * 60_000;
+const WAIT_MS = { first: 15_000, max: 16 * 60_000 };
 /** A preferred replica that has led for this long starts again with the shortest wait. */
 const STABLE_AFTER: Millis = 5 * 60_000;
 
@@ -39,7 +38,7 @@ export class LeadReturn {
 
   /** The preferred replica cannot take over now. */
   postpone(now: Millis): void {
-    this.#dueAt = now + WAIT_MIN;
+    this.#dueAt = now + WAIT_MS.first;
   }
 
   onOffered(now: Millis): void {
@@ -56,6 +55,6 @@ export class LeadReturn {
   }
 
   get #wait(): Millis {
-    return Math.min(WAIT_MIN * 2 ** Math.max(0, this.#chances - 1), WAIT_MAX);
+    return backOffMs(WAIT_MS, Math.max(0, this.#chances - 1));
   }
 }

@@ -1,6 +1,6 @@
 // One agent's term as the runner of the backup. It keeps one process storing, and starts another one for each verification. A process that
 // ends or falls silent is started again with back-off. Nothing here touches a member or a component.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
 import { type ProblemKind, problemKindOf } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
@@ -28,13 +28,14 @@ export interface TermOptions {
   readonly changedAt: number;
 }
 
-const RESTART_FIRST_MS: Millis = 1000;
-const RESTART_CAP_MS: Millis = 60_000;
+const RESTART_MS = { first: 1000, max: 60_000 };
 /** The storing process reports every second. */
 const SILENT_MAX_MS: Millis = 60_000;
-const VERIFY_AGAIN_FIRST_MS: Millis = 5000;
-/** An operator who has mended the backup waits this long at most for the incident to close. */
-const VERIFY_AGAIN_CAP_MS: Millis = 10 * 60_000;
+const VERIFY_AGAIN_MS = {
+  first: 5000,
+  /** An operator who has mended the backup waits this long at most for the incident to close. */
+  max: 10 * 60_000,
+};
 /** A verification that takes longer hangs. */
 const VERIFY_MAX_MS: Millis = 6 * 3_600_000;
 /** A fresh snapshot makes the backup whole again. If this many have not, more would only fill the storage. */
@@ -163,10 +164,10 @@ export class Term {
         if (message.kind === 'progress') this.#noteProgress(message);
       },
       onExit: (how) => {
-        if (clock.now() - startedAt > RESTART_CAP_MS) slot.failures = 0;
+        if (clock.now() - startedAt > RESTART_MS.max) slot.failures = 0;
         slot.worker = undefined;
         slot.failure = told ?? crash('stores the backup', how);
-        slot.dueAt = clock.now() + backOff(slot.failures++, RESTART_FIRST_MS, RESTART_CAP_MS);
+        slot.dueAt = clock.now() + backOffMs(RESTART_MS, slot.failures++);
       },
     });
   }
@@ -232,15 +233,13 @@ export class Term {
 
   #noteUnverified(failure: Failure): void {
     const slot = this.#verifying;
-    slot.dueAt = this.#options.clock.now() + backOff(slot.failures++, VERIFY_AGAIN_FIRST_MS, VERIFY_AGAIN_CAP_MS);
+    slot.dueAt = this.#options.clock.now() + backOffMs(VERIFY_AGAIN_MS, slot.failures++);
     // A try that could not look at the backup does not refute the damage that an earlier one has found.
     const saysNothing = INCONCLUSIVE.has(failure.fault);
     if (!saysNothing || slot.failure === undefined) slot.failure = failure;
     this.#hasVerdict ||= !saysNothing;
   }
 }
-
-const backOff = (failures: number, firstMs: Millis, capMs: Millis): Millis => Math.min(capMs, firstMs * 2 ** failures);
 
 const crash = (work: string, how: string): Failure => ({
   fault: 'crashed',

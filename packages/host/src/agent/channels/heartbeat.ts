@@ -1,5 +1,5 @@
 // Calls a URL regularly, so that the service behind it can page when no agent calls any more.
-import { type Millis, messageOf } from '@reknit/base';
+import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import { retryAfterOf } from '@reknit/recovery';
 import type { Runtime, Timer } from '@reknit/runtime';
 
@@ -30,7 +30,7 @@ export function startHeartbeat({ runtime: { clock, log }, name, everyMs, call }:
     if (failure !== undefined && failures === 0) log.log('warn', `${name} has failed and is tried again: ${failure.reason}`);
     if (failure === undefined && failures > 0) log.log('info', `${name} is accepted again`);
     failures = failure === undefined ? 0 : failures + 1;
-    const retryMs = Math.min(Math.min(everyMs, RETRY_FIRST_MS) * 2 ** (failures - 1), Math.max(everyMs, RETRY_CAP_MS));
+    const retryMs = backOffMs({ first: Math.min(everyMs, RETRY_FIRST_MS), max: Math.max(everyMs, RETRY_CAP_MS) }, failures - 1);
     timer = clock.after(failure === undefined ? everyMs : Math.max(retryMs, failure.waitMs), () => void beat());
   };
   void beat();

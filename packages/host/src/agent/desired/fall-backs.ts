@@ -1,6 +1,6 @@
 // When a changed program cannot run, the engine goes back to its earlier command, directory and environment. This makes a revision of
 // that, so that the declaration says what runs, and the next `apply` finds a difference. It needs neither a quorum nor a controller.
-import { attempt, type Millis } from '@reknit/base';
+import { attempt, type Millis, nextBackOffMs } from '@reknit/base';
 import { type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
 import { type Driver, type FallBackReport, RequestRefused, routeDriver } from '@reknit/recovery';
 import type { Change, RolloutExecutor } from '@reknit/recovery/rollout';
@@ -56,7 +56,7 @@ export class FallBacks {
   async record(): Promise<void> {
     if (this.#isRecording || this.#parts.specification.path === undefined) return;
     this.#isRecording = true;
-    for (let waitMs = RETRY_MS.first; (await this.#tryToRecord()) !== 'none left'; waitMs = Math.min(2 * waitMs, RETRY_MS.max))
+    for (let waitMs = RETRY_MS.first; (await this.#tryToRecord()) !== 'none left'; waitMs = nextBackOffMs(RETRY_MS, waitMs))
       await sleep(this.#parts.clock, waitMs);
     this.#isRecording = false;
   }

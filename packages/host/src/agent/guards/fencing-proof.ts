@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { attempt, type Millis, messageOf } from '@reknit/base';
+import { attempt, type Millis, messageOf, nextBackOffMs } from '@reknit/base';
 import { type Runtime, sleep, type Timer } from '@reknit/runtime';
 import { createFencingWatchdog } from '../fencing-watchdog.js';
 
@@ -90,6 +90,6 @@ export class FencingProof {
     this.failure = await whyFencingFails(this.#runtime, this.#directory);
     if (this.#state === 'ended') return;
     if (this.failure === undefined) this.#state = 'proven';
-    else this.#retry = this.#runtime.clock.after(retryMs, () => void this.#prove(Math.min(2 * retryMs, RETRY_MS.max)));
+    else this.#retry = this.#runtime.clock.after(retryMs, () => void this.#prove(nextBackOffMs(RETRY_MS, retryMs)));
   }
 }

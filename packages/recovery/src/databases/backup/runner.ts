@@ -1,6 +1,6 @@
 // Runs the backup during one term of a primary: surveys the place, backs up, has trial restores done, and removes what has expired.
 // The role machine never waits for it. A task that fails is repeated with back-off, and is reported until it succeeds.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { Call } from '../../model/replication-driver.js';
 import { historyOf, MAIN_HISTORY, originOf } from '../replication/generation.js';
 import { NEVER } from '../replication/state.js';
@@ -224,7 +224,7 @@ export class BackupRunner {
         throw error;
       }
       if (count === 0 && !this.#hasEnded) ports.tell(`${ACTIVITIES[task]} has failed: ${failure.message}`);
-      const retryAt = ports.clock.now() + Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** count);
+      const retryAt = ports.clock.now() + backOffMs(RETRY_MS, count);
       this.#failed.set(task, { failure, count: count + 1, retryAt });
       throw error;
     } finally {

@@ -3,7 +3,7 @@
 // There are two proofs of fencing. The primary's own agent knows that its process is gone. Another agent knows that the leased key is
 // gone and that its own last promise has run out: the primary's deadline has then passed, and its term can never serve again.
 
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { Observation } from '../../model/replication-driver.js';
 import { sameAsk } from '../../state/promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
@@ -34,7 +34,7 @@ const LOADING_MS_MAX: Millis = 30_000;
 const FIRST_REPORTS_MS: Millis = 2500;
 /** Reports come every second. */
 const SILENT_MS: Millis = 1500;
-const FAILED_TERM_PAUSE_MS_MAX: Millis = 60_000;
+const FAILED_TERM_PAUSE_MS = { first: 500, max: 60_000 };
 
 export function promise(step: Step): void {
   const { self, record } = step;
@@ -179,9 +179,7 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
   const since = known?.since ?? step.now;
   const turnMs = timeOfBetterCopies(step, ranking, own);
   const pauseMs =
-    failedTerms === 0
-      ? 0
-      : Math.max(0, (ended?.at ?? since) - since) + Math.min(FAILED_TERM_PAUSE_MS_MAX, 500 * 2 ** failedTerms);
+    failedTerms === 0 ? 0 : Math.max(0, (ended?.at ?? since) - since) + backOffMs(FAILED_TERM_PAUSE_MS, failedTerms);
   const isHandingOver = election.to !== undefined || (election.cause === 'stop' && step.current?.canResume !== true);
   const yieldMs = timeOfSuccessor(step, election, ranking);
   if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver ? TURN_MS : 0);

@@ -10,7 +10,7 @@
 //  6. Data are replaced only by those of the recorded primary, and only if all that they hold is accounted for (overwrite.ts).
 //  7. A failed call kills no server (primary.ts), and no copy is ended for a cause that the others share (hung-disk.ts, last-copy.ts).
 //  8. Data from before a restore are never promoted after it (restore.ts).
-import { assert, type Millis } from '@reknit/base';
+import { assert, backOffMs, type Millis } from '@reknit/base';
 import type { Observation } from '../../model/replication-driver.js';
 import type {
   Command,
@@ -286,10 +286,7 @@ function noteCall(step: Step, { kind, outcome }: Answered): void {
   // One failure is usual while the primary changes.
   if ('error' in outcome && (count === 2 || (count > 2 && outcome.error !== self.failure?.text)))
     step.tell(`${kind} has failed: ${outcome.error}`);
-  self.failure =
-    'error' in outcome
-      ? { text: outcome.error, count, retryAt: now + Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** count) }
-      : undefined;
+  self.failure = 'error' in outcome ? { text: outcome.error, count, retryAt: now + backOffMs(RETRY_MS, count) } : undefined;
 }
 
 function answered(step: Step, answer: Answered): void {

@@ -1,6 +1,6 @@
 // One agent's attempt at one step. It gathers the facts for `reconcile`, and turns each decision and each answer into the next
 // command, until the step has an outcome. Nothing here is durable: the next agent makes a new attempt.
-import { type Millis, unreachable } from '@reknit/base';
+import { backOffMs, type Millis, unreachable } from '@reknit/base';
 import type { Policy } from '../../model/actions.js';
 import type { Incident } from '../../model/incident.js';
 import { isWell, type SubjectStatus } from '../../report/status.js';
@@ -305,7 +305,7 @@ export class Attempt {
       const before = this.#probes.kind === 'bad' ? this.#probes.times : 0;
       this.#probes = { kind: 'bad', times: before + 1, detail };
       this.#failingSince ??= view.now;
-      return wait(Math.min(PROBE_PAUSE_MS.first * 2 ** before, PROBE_PAUSE_MS.max));
+      return wait(backOffMs(PROBE_PAUSE_MS, before));
     }
     const command = this.#traffic.undrain() ?? this.#traffic.probe();
     this.#failingSince = undefined;

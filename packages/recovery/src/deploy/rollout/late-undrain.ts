@@ -1,6 +1,6 @@
 // A rollout can end while an instance is drained: it has failed, or its undrain command has. Such an instance is undrained once it
 // serves again, whoever has repaired it.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import { isWell } from '../../report/status.js';
 import type { Command, RolloutView } from './contract.js';
 import { drainedSubjects, type RolloutRecord } from './record.js';
@@ -9,7 +9,7 @@ import { restraintOn } from './restraint.js';
 const LOOK_EVERY_MS: Millis = 1000;
 
 /** The retries have no end, because the instance is degraded meanwhile, and so somebody is paged. */
-export const undrainPause = (failures: number): Millis => Math.min(10_000 * 2 ** failures, 300_000);
+export const undrainPause = (failures: number): Millis => backOffMs({ first: 10_000, max: 300_000 }, failures);
 
 /** Returns undefined if no instance is left that could be undrained. */
 export function nextLateUndrain(view: RolloutView, { declaration, previous, rollout }: RolloutRecord): Command | undefined {

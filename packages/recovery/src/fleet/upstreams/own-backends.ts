@@ -1,6 +1,6 @@
 // Decides which instances of this host may get requests. A process is admitted once it passes its probes and `verify`, and accepts
 // connections at the address that the proxies will use.
-import { type Millis, messageOf } from '@reknit/base';
+import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { sameProcess } from '../../model/incident.js';
 import type { Backend } from '../../report/health/upstreams-report.js';
@@ -115,7 +115,7 @@ export class OwnBackends {
     if (slot.candidate !== candidate) return;
     if ('refusal' in admission) {
       candidate.refusal = admission.refusal;
-      candidate.dueAt = clock.now() + Math.min(ADMISSION_PAUSE_MS.first * 2 ** candidate.tries++, ADMISSION_PAUSE_MS.max);
+      candidate.dueAt = clock.now() + backOffMs(ADMISSION_PAUSE_MS, candidate.tries++);
       return;
     }
     const id = Math.floor(random.next() * 2 ** 48).toString(36);
@@ -128,7 +128,7 @@ export class OwnBackends {
 function newCandidate(now: Millis, { failures }: Slot): Candidate {
   const count = failures !== undefined && now - failures.lastAt < FLAP_WINDOW_MS ? failures.count : 0;
   if (count < 2) return { since: now, dueAt: now, tries: 0, refusal: 'it is being verified' };
-  const holdMs = Math.min(HOLD_DOWN_MS.first * 2 ** (count - 2), HOLD_DOWN_MS.max);
+  const holdMs = backOffMs(HOLD_DOWN_MS, count - 2);
   const refusal = `it has failed ${count} times in a row, and must stay healthy for ${holdMs / 1000} s`;
   return { since: now, dueAt: now + holdMs, tries: 0, refusal };
 }

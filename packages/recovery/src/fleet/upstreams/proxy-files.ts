@@ -1,5 +1,5 @@
 // Keeps the files of one proxy written and loaded. One reload runs at a time, and the next covers all changes that came meanwhile.
-import { type Millis, messageOf } from '@reknit/base';
+import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
 import type { Backend, FileReport } from '../../report/health/upstreams-report.js';
 import type { UpstreamFile, UpstreamsDriver } from './contract.js';
@@ -151,7 +151,7 @@ export class ProxyFiles {
     } else {
       const count = this.#failure?.count ?? 0;
       if (count === 0) log.log('warn', `a proxy keeps its old list of instances: ${text}`);
-      this.#failure = { text, count: count + 1, retryAt: clock.now() + Math.min(RETRY_MS.first * 2 ** count, RETRY_MS.max) };
+      this.#failure = { text, count: count + 1, retryAt: clock.now() + backOffMs(RETRY_MS, count) };
     }
     onChange();
   }

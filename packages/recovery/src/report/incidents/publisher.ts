@@ -1,7 +1,7 @@
 // Carries incidents from the journal into `_system` as soon as the store can be written, and never waits for it: the
 // journal is the truth until then. Each write compares the key's revision, so that a record there never goes backwards
 // and another writer's further copy is taken over instead of overwritten.
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import { type Incident, isFinal } from '../../model/incident.js';
 import { incidentKey } from '../../model/incident-id.js';
@@ -19,8 +19,7 @@ export interface PublisherCallbacks {
 }
 
 const CALL_TIMEOUT_MS: Millis = 1000;
-const RETRY_FIRST_MS: Millis = 50;
-const RETRY_CAP_MS: Millis = 2000;
+const RETRY_MS = { first: 50, max: 2000 };
 
 export class Publisher {
   readonly #clock: Clock;
@@ -80,7 +79,7 @@ export class Publisher {
   }
 
   #retryLater(): void {
-    const delay = Math.min(RETRY_CAP_MS, RETRY_FIRST_MS * 2 ** Math.min(this.#failures++, 10));
+    const delay = backOffMs(RETRY_MS, this.#failures++);
     this.#state = { kind: 'waiting', timer: this.#clock.after(delay, () => void this.#drain()) };
   }
 

@@ -1,7 +1,7 @@
 // Delivers pages to humans. A page is journalled before it is sent and again once it was accepted, so that it arrives at
 // least once. Its key lets the receiver drop duplicates.
 
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { describeRootCause } from '../../model/advice.js';
 import { isFinal } from '../../model/incident.js';
@@ -44,9 +44,11 @@ export interface PagerOptions {
   readonly onTold: (page: Page, text: string) => void;
 }
 
-const RETRY_FIRST_MS: Millis = 1000;
-/** A human is not reached sooner by asking more often. */
-const RETRY_CAP_MS: Millis = 5 * 60_000;
+const RETRY_MS = {
+  first: 1000,
+  /** A human is not reached sooner by asking more often. */
+  max: 5 * 60_000,
+};
 /** Prometheus repeats its alerts as often. */
 const REPEAT_EVERY_MS: Millis = 60_000;
 
@@ -62,8 +64,6 @@ export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | '
 /** Puts the root cause in front of a supervisor's page. */
 export const withRootCause = (page: Page, rootCause: RootCause | undefined): Page =>
   rootCause === undefined ? page : { ...page, rootCause, text: `${describeRootCause(rootCause)}; ${page.text}` };
-
-const backOffMs = (failures: number): Millis => Math.min(RETRY_CAP_MS, RETRY_FIRST_MS * 2 ** Math.min(failures - 1, 20));
 
 const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
 
@@ -199,7 +199,7 @@ export class Pager {
     this.#scheduleRepeat();
     this.#failures = failed ? this.#failures + 1 : 0;
     if (!failed || this.#ended) return;
-    this.#timer = runtime.clock.after(backOffMs(this.#failures), () => this.begin());
+    this.#timer = runtime.clock.after(backOffMs(RETRY_MS, this.#failures - 1), () => this.begin());
   }
 
   /** The delivered pages of incidents that are open and that nobody has acknowledged. */
@@ -237,7 +237,7 @@ export class Pager {
   /** Sending resumes when the pause is over, unless the back-off is longer. */
   #pause(channel: PageChannel, forMs: Millis): void {
     if (forMs === 0 || this.#ended) return;
-    const outlastsBackOff = forMs >= backOffMs(this.#failures + 1);
+    const outlastsBackOff = forMs >= backOffMs(RETRY_MS, this.#failures);
     const timer = this.#options.runtime.clock.after(forMs, () => {
       this.#paused.delete(channel);
       if (outlastsBackOff) this.begin();

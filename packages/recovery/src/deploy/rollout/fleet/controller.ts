@@ -5,7 +5,7 @@
 //     has, and a new controller first stamps that with a higher term, which ends the orders of the old one.
 //  3. Every host that answers has the outcome of a step before the next one begins.
 //  4. Each round starts from a survey of the hosts, so whatever a failed call has left undone is done by the next round.
-import { type Millis, messageOf } from '@reknit/base';
+import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
 import type { PlannedStop } from '../../../fleet/serving.js';
 import { RequestRefused } from '../../../model/request-refused.js';
@@ -66,7 +66,7 @@ const SOON: Next = { waitMs: 500 };
 /** An idle round compares what gossip has brought, and makes no call. */
 const IDLE: Next = { waitMs: 1000 };
 /** A host that cannot catch up is a condition that is paged, so its retries have no end. */
-const RETRY_MS_MAX: Millis = 15_000;
+const RETRY_MS = { first: 500, max: 15_000 };
 /** This is two revisions in which every component of the largest file changes. */
 const DIGESTS_MAX = 200;
 
@@ -368,7 +368,7 @@ export class FleetController {
   }
 
   #backOff(): Next {
-    return { waitMs: Math.min(500 * 2 ** this.#retries++, RETRY_MS_MAX) };
+    return { waitMs: backOffMs(RETRY_MS, this.#retries++) };
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
