@@ -115,7 +115,9 @@ describe('a failed sync', () => {
     bench.settle();
     expect(calls).toBe(0);
     expect(bench.fatal).toHaveLength(1);
-    expect(wal.statistics().pendingSince).toBeGreaterThanOrEqual(0);
+    const { pendingSince } = wal.statistics();
+    bench.world.run(bench.world.now + 100);
+    expect(wal.statistics().pendingSince).toBeCloseTo(pendingSince + 100);
   });
 
   it('leaves a page cache that is not believed: what is read after it survives the next loss of power', () => {
