@@ -2,7 +2,7 @@
 import { type Summary, summarize } from '@reknit/drill';
 import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
 import type { ProtocolName } from '@reknit/host/embedded';
-import { invalidError, OperationError, plural, sleep } from '@reknit/operations/common';
+import { invalidError, OperationError, plural, poll, sleep } from '@reknit/operations/common';
 import { createNodeClock, createNodeProcesses } from '@reknit/runtime/node';
 import { type LocalCluster, startCluster } from '../embed/start-cluster.js';
 import { EXIT } from '../exit-codes.js';
@@ -71,10 +71,9 @@ async function loseLeader(cluster: LocalCluster, demo: EmbeddedDemo): Promise<Su
 }
 
 async function waitFor<Value>(what: string, find: () => Value | undefined): Promise<Value> {
-  for (const deadline = performance.now() + STEP_WITHIN_MS; performance.now() < deadline; await sleep(POLL_EVERY_MS)) {
-    const found = find();
-    if (found !== undefined) return found;
-  }
+  await poll(STEP_WITHIN_MS, () => find() !== undefined, POLL_EVERY_MS);
+  const found = find();
+  if (found !== undefined) return found;
   throw new OperationError(`there was no ${what} within ${STEP_WITHIN_MS / 1000} s`, 'try again when the machine is less busy');
 }
 

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { killQuietly } from '@reknit/drill/rig';
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { build } from 'rolldown';
+import { assert, vi } from 'vitest';
 import { freePorts } from '../../../../../tests/support/ports.js';
 import { fakeNode, NODE_SECRET } from '../../../../drivers/test/support/fake-node.js';
 import type { AgentConnection } from '../../../src/agent/agent-connection.js';
@@ -172,14 +173,5 @@ function livingIn(event: EngineEvent): readonly { process: { pid: number } }[] {
 }
 
 export async function eventually(condition: () => Promise<boolean>): Promise<void> {
-  let last: unknown;
-  for (const end = Date.now() + 180_000; Date.now() < end; ) {
-    try {
-      if (await condition()) return;
-    } catch (error) {
-      last = error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  throw new Error('not within three minutes', { cause: last });
+  await vi.waitFor(async () => assert(await condition(), 'not within three minutes'), { timeout: 180_000, interval: 20 });
 }
