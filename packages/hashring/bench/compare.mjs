@@ -2,14 +2,13 @@
 // Contenders take turns within each round, and ratios are taken within a round, so that a busy machine slows all of them alike.
 // Times are medians of processor time. A turn begins with a collection and some untimed lookups, so that nobody pays for the
 // garbage of the one before. Peak/mean includes a sampling noise of up to 0.03 (0.10 for skeleton-rendezvous, with fewer keys).
-// jump-consistent-hash takes eight bytes, so its time includes our hash of the string. consistent-hash places its points at random.
+// consistent-hash places its points at random.
 // Run after a build: node packages/hashring/bench/compare.mjs
 import { createHash } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { BoundedLoads, hash64, JumpHash, Maglev, measureMovement, Rendezvous, Ring } from '@reknit/hashring';
+import { BoundedLoads, JumpHash, Maglev, measureMovement, Rendezvous, Ring } from '@reknit/hashring';
 import { HashRing } from '@reknit/hashring/ketama';
-import jump from '@subspace/jump-consistent-hash';
 import ConsistentHash from 'consistent-hash';
 import NpmHashRing from 'hashring';
 import SkeletonRendezvous from 'skeleton-rendezvous';
@@ -32,15 +31,6 @@ function npmConsistentHash(names) {
   return hash;
 }
 
-function subspaceKey(key) {
-  const { high, low } = hash64(key);
-  const bytes = new Uint8Array(8);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, high);
-  view.setUint32(4, low);
-  return bytes;
-}
-
 /** By the old and the new names: consistent-hash places at random, so it must be the same ring that grows. */
 const contenders = [
   { name: '`Ring`', make: (names) => new Ring(names.map((id) => ({ id }))), get: (hash, key) => hash.locate(key) },
@@ -61,11 +51,6 @@ const contenders = [
         _keyMap: { ...hash._keyMap },
       }).add(name),
     get: (hash, key) => hash.get(key),
-  },
-  {
-    name: 'npm `@subspace/jump-consistent-hash` 1.1.1',
-    make: (names) => names,
-    get: (names, key) => names[jump.jumpConsistentHash(subspaceKey(key), names.length)],
   },
   {
     name: 'npm `skeleton-rendezvous` 1.1.3',

@@ -1,6 +1,5 @@
 // Tests the common guarantees on each algorithm.
 import { spawnSync } from 'node:child_process';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
@@ -22,7 +21,6 @@ import { build, expectRefusal, keysNamed, nodesNamed, someIds } from '../support
 
 const KEYS = keysNamed(300);
 const MANY = keysNamed(100_000);
-const require = createRequire(import.meta.url);
 
 describe.each(HASH_KINDS)('%s', (kind) => {
   test('every key has one owner among the nodes, the first of its replicas, which are distinct', () => {
@@ -220,14 +218,29 @@ test('the deviation of a ring is the square root of (1 - 1/n) / V', () => {
   expect(deviation / Math.sqrt((1 - 1 / n) / virtualNodes)).toBeLessThan(1.07);
 });
 
-test('jump is the function of the paper: it agrees with another implementation on every key', () => {
-  const { jumpConsistentHash } = require('@subspace/jump-consistent-hash') as {
-    jumpConsistentHash(key: Uint8Array, buckets: number): number;
-  };
+/** The loop of Lamping and Veach in 64-bit integers, which `jump` computes in halves. */
+function jumpInBigInts(key: bigint, buckets: number): number {
+  let bucket = -1;
+  for (let next = 0, state = key; next < buckets; ) {
+    bucket = next;
+    state = BigInt.asUintN(64, state * 2862933555777941757n + 1n);
+    next = Math.floor((bucket + 1) * (2 ** 31 / Number((state >> 33n) + 1n)));
+  }
+  return bucket;
+}
+
+test('jump gives the recorded answers of @subspace/jump-consistent-hash 1.1.1', () => {
+  const words = [0, 1, 0xdeadbeef, 0xffffffff];
+  expect(words.flatMap((high) => words.map((low) => jump(high, low, 100_000)))).toEqual([
+    0, 94075, 64244, 23215, 30364, 94876, 41673, 24227, 61699, 14160, 68402, 53479, 84501, 54671, 55027, 18311,
+  ]);
+});
+
+test('jump is the function of the paper on every key', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 8, maxLength: 8 }), fc.integer({ min: 1, max: 100_000 }), (key, buckets) => {
       const view = new DataView(key.buffer);
-      expect(jump(view.getUint32(0), view.getUint32(4), buckets)).toBe(jumpConsistentHash(key, buckets));
+      expect(jump(view.getUint32(0), view.getUint32(4), buckets)).toBe(jumpInBigInts(view.getBigUint64(0), buckets));
     }),
     { numRuns: 2000 },
   );
