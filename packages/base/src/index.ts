@@ -65,6 +65,7 @@ export {
 export { lowerBound } from './lower-bound.js';
 export { ownValue } from './own-value.js';
 export { escapedJson, printable, printableJson } from './printable.js';
+export { readJson } from './read-json.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';
 export { RisingIdMap } from './rising-id-map.js';
 export { sharedLookup } from './shared-lookup.js';

@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { attempt, type Millis, newestLevel, ownValue, speaks } from '@reknit/base';
+import { type Millis, newestLevel, ownValue, readJson, speaks } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import * as v from 'valibot';
 import type { Layout } from './layout.js';
@@ -34,7 +34,7 @@ const LOOKUP_MS: Millis = 1000;
 const stateFile = (layout: Layout): string => layout.inOwn('access.json');
 
 export const readAccessState = (layout: Layout): AccessState =>
-  attempt(() => v.parse(STATE, JSON.parse(layout.readText(stateFile(layout))))) ?? LEGACY;
+  readJson(STATE, () => layout.readText(stateFile(layout))) ?? LEGACY;
 
 export function changeAccessState(layout: Layout, change: Partial<AccessState>): void {
   const state = readAccessState(layout);

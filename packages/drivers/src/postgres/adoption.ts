@@ -1,6 +1,6 @@
 // The configuration of a server that is adopted. Debian keeps it outside the data, where no clone would find it, so it is copied in.
 import { dirname, join, resolve } from 'node:path';
-import { attempt } from '@reknit/base';
+import { attempt, readJson } from '@reknit/base';
 import * as v from 'valibot';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { linesOf, readRules } from './access-rules.js';
@@ -106,7 +106,7 @@ function recordOriginals(layout: Layout, found: Found | undefined): void {
 
 /** Names the originals with an edit that their copies lack. Debian's files for these data count on every host. */
 export function editedOriginals(layout: Layout): readonly string[] {
-  const known = attempt(() => v.parse(ORIGINALS, JSON.parse(layout.readText(recordFile(layout)))));
+  const known = readJson(ORIGINALS, () => layout.readText(recordFile(layout)));
   if (known === undefined) {
     const [file] = attempt(() => debianFilesOf(layout)) ?? [];
     recordOriginals(

@@ -7,11 +7,14 @@ import { createHash } from 'node:crypto';
 import { attempt } from '@reknit/base';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
+import * as v from 'valibot';
 import { isFront } from '../proxy/proxy-component.js';
 import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import type { ProcessPlatform } from './process-platform.js';
-import { keep, readStateFile } from './state-file.js';
+import { keep, readStateFile, recordWith } from './state-file.js';
+
+const KEPT = recordWith<Kept>({ declared: v.string() });
 
 /** The settings that decide how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
 type RunSettings = Pick<ProcessComponent, 'command' | 'cwd' | 'env'>;
@@ -51,7 +54,7 @@ export class ChangeHistory {
     this.#component = component;
     this.#options = options;
     const declared = digestOf(component);
-    const kept = keptIn(readStateFile(disk, file));
+    const kept = readStateFile(disk, file, KEPT);
     if (kept?.declared === declared && !hasLinkMoved(kept, component)) {
       this.#kept = kept;
       if (kept.isRolledBack && kept.undoneRelease !== component.release) attempt(() => this.rollBack());
@@ -160,7 +163,3 @@ export const digestOf = (way: RunSettings): string =>
   createHash('sha256')
     .update(JSON.stringify(wayOf(way)))
     .digest('hex');
-
-/** Only this file writes the record, and it does so atomically. */
-const keptIn = (value: unknown): Kept | undefined =>
-  typeof value === 'object' && value !== null && 'declared' in value ? (value as Kept) : undefined;

@@ -4,8 +4,14 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { HookOutcome } from '@reknit/recovery';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
+import * as v from 'valibot';
 import { listDirectory, machineBoot } from './proc-table.js';
-import { keep, readStateFile } from './state-file.js';
+import { keep, PROCESS, readStateFile, recordWith } from './state-file.js';
+
+const RECORD = recordWith<CommandRecord>({
+  running: v.optional(v.object({ process: PROCESS })),
+  orders: v.optional(v.array(v.object({ key: v.string() }))),
+});
 
 const SUFFIX = '.command.json';
 /** The engine repeats only the order that was under way, so a few are plenty. */
@@ -66,7 +72,7 @@ export class CommandRecords {
   }
 
   #read(slot: string): CommandRecord {
-    return Object(readStateFile(this.#disk, join(this.#directory, slot + SUFFIX)));
+    return readStateFile(this.#disk, join(this.#directory, slot + SUFFIX), RECORD) ?? {};
   }
 
   /** Orders must survive a power failure, because the engine's journal does and would repeat them. */

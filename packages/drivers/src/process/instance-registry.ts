@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+import * as v from 'valibot';
 import { RECORD_VARIABLE } from '../proxy/peers.js';
 import { gainedPeers, isFront } from '../proxy/proxy-component.js';
 import { ChangeHistory } from './change-history.js';
@@ -15,7 +16,14 @@ import type { InstanceSlot } from './instantiate.js';
 import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration, ownOutputFrom } from './managed-instance.js';
 import { PortAssignments } from './port-assignments.js';
 import type { ProcessPlatform } from './process-platform.js';
-import { keep, readStateFile } from './state-file.js';
+import { keep, PROCESS, readStateFile, recordWith } from './state-file.js';
+
+const START_RECORD = recordWith<StartRecord>({
+  component: v.object({}),
+  place: v.object({}),
+  process: PROCESS,
+  files: v.object({}),
+});
 
 export interface InstanceRegistryOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
@@ -200,8 +208,7 @@ export class InstanceRegistry {
   }
 
   #lastRecord(subject: string): StartRecord | undefined {
-    const record = readStateFile(this.#options.runtime.disk, this.#recordPath(subject));
-    return isStartRecord(record) ? record : undefined;
+    return readStateFile(this.#options.runtime.disk, this.#recordPath(subject), START_RECORD);
   }
 
   #livingRecord(subject: string): StartRecord | undefined {
@@ -258,7 +265,3 @@ function fieldDrift(
   if (update === undefined) return { outdatedFields };
   return { outdatedFields, update: update === 'reload' && fields.some(({ cost }) => cost === 'restart') ? 'restart' : update };
 }
-
-/** Only this file writes the record, and it does so atomically. */
-const isStartRecord = (value: unknown): value is StartRecord =>
-  typeof value === 'object' && value !== null && ['component', 'place', 'process', 'files'].every((key) => key in value);

@@ -5,10 +5,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
 import { type Signal, sameProcess, steadyStamp } from '@reknit/recovery';
 import { type ProcessIdentity, type Runtime, type Timer, untilMultiple } from '@reknit/runtime';
+import * as v from 'valibot';
 import { anonymousBytesAbove } from './anonymous-memory.js';
 import type { ManagedInstance } from './managed-instance.js';
 import type { ProcessTrees } from './process-trees.js';
 import { keep, readStateFile } from './state-file.js';
+
+const EXEMPTION = v.object({ exemptFrom: v.optional(v.number()) });
 
 const POLL_MS: Millis = 2000;
 /** A peak that the next garbage collection removes is no reason for a restart. */
@@ -122,8 +125,8 @@ export class MemoryLimits {
 
   /** Returns undefined if no agent has ever polled this instance. */
   #recallExemption(subject: string, limitBytes: number): boolean | undefined {
-    const record = readStateFile(this.#options.runtime.disk, this.#pathOf(subject));
-    return record ? Object(record).exemptFrom === limitBytes : undefined;
+    const record = readStateFile(this.#options.runtime.disk, this.#pathOf(subject), EXEMPTION);
+    return record && record.exemptFrom === limitBytes;
   }
 
   #pathOf(subject: string): string {

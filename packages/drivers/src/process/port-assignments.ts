@@ -1,9 +1,12 @@
 // Assigns a port to each instance of one component. By default instance i has the i-th port. An instance that is moved
 // takes a free one and keeps it across restarts of the agent.
 import type { Disk } from '@reknit/runtime';
+import * as v from 'valibot';
 import { type ProcessComponent, subjectsOf } from './component.js';
 import type { InstanceSlot } from './instantiate.js';
 import { keep, readStateFile } from './state-file.js';
+
+const MOVE = v.object({ port: v.number(), order: v.string() });
 
 interface Move {
   readonly port: number;
@@ -23,7 +26,7 @@ export class PortAssignments {
     this.#component = component;
     this.#disk = disk;
     this.#file = file;
-    this.#moves = movesIn(readStateFile(disk, file));
+    this.#moves = movesIn(readStateFile(disk, file, v.record(v.string(), v.unknown())));
     this.#settle();
   }
 
@@ -64,11 +67,5 @@ export class PortAssignments {
 }
 
 /** The result is empty if no instance was ever moved or the file has another format. */
-const movesIn = (kept: unknown): Map<string, Move> =>
-  new Map(Object.entries(kept ?? {}).filter((entry): entry is [string, Move] => isMove(entry[1])));
-
-function isMove(value: unknown): value is Move {
-  if (typeof value !== 'object' || value === null) return false;
-  const { port, order } = value as Readonly<Record<string, unknown>>;
-  return typeof port === 'number' && typeof order === 'string';
-}
+const movesIn = (kept: object | undefined): Map<string, Move> =>
+  new Map(Object.entries(kept ?? {}).filter((entry): entry is [string, Move] => v.is(MOVE, entry[1])));

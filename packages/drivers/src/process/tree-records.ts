@@ -6,12 +6,23 @@ import { statSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
-import type { Disk, ProcessIdentity } from '@reknit/runtime';
+import type { Disk } from '@reknit/runtime';
 import { noteProcessOfThisBoot } from '@reknit/runtime/proc';
+import * as v from 'valibot';
 import { ownerMark } from './owner-variables.js';
 import { listDirectory, machineBoot } from './proc-table.js';
-import { keep, readStateFile } from './state-file.js';
+import { keep, PROCESS, readStateFile, recordWith } from './state-file.js';
 import { ownerTag, type Tree } from './tree-processes.js';
+
+type TreeRecord = Tree & { readonly boot: string };
+
+const TREE = recordWith<TreeRecord>({
+  token: v.string(),
+  leader: PROCESS,
+  cgroup: v.optional(v.string()),
+  legacyCgroups: v.optional(v.array(v.string())),
+  seen: v.array(PROCESS),
+});
 
 const SUFFIX = '.processes.json';
 
@@ -20,8 +31,8 @@ export function readTrees(disk: Disk, directory: string): Map<string, Tree> {
   const trees = new Map<string, Tree>();
   for (const name of listDirectory(directory).filter((each) => each.endsWith(SUFFIX))) {
     const subject = name.slice(0, -SUFFIX.length);
-    const record = readStateFile(disk, join(directory, name));
-    if (!isTreeOf(ownerMark(subject, directory), record)) continue;
+    const record = readStateFile(disk, join(directory, name), TREE);
+    if (record === undefined || !isTreeOf(ownerMark(subject, directory), record)) continue;
     trees.set(subject, record);
     if (machineBoot() !== '' || isWrittenSinceBoot(join(directory, name))) noteProcessOfThisBoot(record.leader);
   }
@@ -37,15 +48,7 @@ export function writeTree(disk: Disk, directory: string, subject: string, tree: 
   attempt(() => (tree === undefined ? disk.remove(path) : keep(disk, path, { ...tree, boot: machineBoot() })));
 }
 
-function isTreeOf(expectedMark: string, record: unknown): record is Tree {
-  const { boot, mark, token, leader, cgroup, legacyCgroups = [], seen }: Readonly<Record<string, unknown>> = Object(record);
-  if (boot !== machineBoot() || mark !== expectedMark || typeof token !== 'string') return false;
-  const isOwn = (path: unknown): boolean => typeof path === 'string' && path.includes(ownerTag(expectedMark));
-  const hasOwnCgroups = (cgroup === undefined || isOwn(cgroup)) && Array.isArray(legacyCgroups) && legacyCgroups.every(isOwn);
-  return hasOwnCgroups && Array.isArray(seen) && [leader, ...seen].every(isIdentity);
-}
-
-function isIdentity(value: unknown): value is ProcessIdentity {
-  const { pid, startTime }: Readonly<Record<string, unknown>> = Object(value);
-  return Number.isInteger(pid) && Number.isInteger(startTime);
+function isTreeOf(expectedMark: string, { boot, mark, cgroup, legacyCgroups = [] }: TreeRecord): boolean {
+  const isOwn = (path: string | undefined): boolean => path === undefined || path.includes(ownerTag(expectedMark));
+  return boot === machineBoot() && mark === expectedMark && [cgroup, ...legacyCgroups].every(isOwn);
 }

@@ -1,14 +1,18 @@
 // The data directory of one instance. Redis has no identity for a dataset, so a file beside its data holds one.
 
 import { join } from 'node:path';
-import { attempt } from '@reknit/base';
+import { readJson } from '@reknit/base';
 import type { Observation } from '@reknit/recovery';
+import * as v from 'valibot';
 import { guardedFs as fs, makeDirectory } from '../files/guarded-fs.js';
 import { datasetOfCopy, HOME_FILE, homeOf, isHomeNoted } from '../kinds/backup-histories.js';
 import type { Launch } from '../process/launch.js';
+import { recordWith } from '../process/state-file.js';
 import { examine } from './data-files.js';
 import { type FoundFiles, servedFrom } from './served-data.js';
 import type { Persistence } from './settings.js';
+
+const LABEL = recordWith<Label>({ dataset: v.string() });
 
 const { link, lstat, open, readdir, readFile, realpath, rename, rm, stat, statfs } = fs.promises;
 
@@ -57,8 +61,8 @@ export class DataDirectory {
   async label(): Promise<Label | undefined> {
     const text = await this.read(LABEL_FILE);
     if (text === undefined) return undefined;
-    const label = attempt(() => JSON.parse(text) as Label | null);
-    if (typeof label?.dataset === 'string') return label;
+    const label = readJson(LABEL, () => text);
+    if (label !== undefined) return label;
     throw new Error(`${join(this.path, LABEL_FILE)} is damaged; copy it from another instance, or move ${this.path} away`);
   }
 

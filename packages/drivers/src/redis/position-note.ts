@@ -1,7 +1,7 @@
 // The file that tells how far the files of a Redis reach. Redis forgets its offset with its process, so the agent notes which offset
 // went with which size of the append-only file. The position is then computed from the files as they are, and so shrinks with them.
 import { basename } from 'node:path';
-import { attempt } from '@reknit/base';
+import { readJson } from '@reknit/base';
 import { type Extent, isWithin, type Position } from '@reknit/recovery';
 import * as v from 'valibot';
 import { bytesOf, type StoredFiles } from './stored-files.js';
@@ -59,7 +59,7 @@ const NOTE = v.object({
 });
 
 /** A note that cannot be read counts as none, so the position is unknown. */
-export const parseNote = (text = ''): Note | undefined => attempt(() => v.parse(NOTE, JSON.parse(text.trim())));
+export const parseNote = (text = ''): Note | undefined => readJson(NOTE, () => text);
 
 export const nameOfBase = ({ base, header }: StoredFiles): string => `${basename(base.path)} ${base.bytes} ${header.savedAt}`;
 

@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { attempt, createRedactor } from '@reknit/base';
 import type { Instruments, UpstreamsDriver, UpstreamsMemory } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
+import * as v from 'valibot';
 import { createDirectory, guardedFs, readBytes } from '../files/guarded-fs.js';
 import { CommandRunner } from '../process/command-runner.js';
 import { createProcessGroups } from '../process/process-group.js';
@@ -46,7 +47,7 @@ export function createUpstreamsDriver(options: UpstreamsDriverOptions): Upstream
         : undefined,
     accepts: async (address, timeoutMs) =>
       (await instruments.ask({ kind: 'tcp', name: 'upstream', address }, timeoutMs)).outcome === 'good',
-    recall: () => [readStateFile(runtime.disk, memoryFile)].find(isMemory),
+    recall: () => readStateFile(runtime.disk, memoryFile, v.custom<UpstreamsMemory>(isMemory)),
     remember: (memory) => void attempt(() => keep(runtime.disk, memoryFile, memory)),
     end: () => runner.end(),
   };

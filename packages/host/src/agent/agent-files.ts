@@ -4,11 +4,13 @@ import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { attempt, messageOf } from '@reknit/base';
+import { attempt, messageOf, readJson } from '@reknit/base';
 import type { KillSwitchReader } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import * as v from 'valibot';
 import { SECRET_BYTES_MIN } from '../secret-file.js';
 import { AgentError } from './agent-error.js';
+import { PROCESS_IDENTITY } from './process-identity.js';
 import { replaceSmallFile } from './small-file.js';
 
 export interface AgentFile {
@@ -24,6 +26,16 @@ export interface AgentFile {
   /** Its network and pid namespaces, which `writeAgentFile` adds. */
   readonly namespaces?: string | undefined;
 }
+
+const AGENT_FILE = v.object({
+  process: PROCESS_IDENTITY,
+  address: v.string(),
+  secretFile: v.string(),
+  followsSecret: v.exactOptional(v.boolean()),
+  metricsUrl: v.exactOptional(v.string()),
+  dashboardUrl: v.exactOptional(v.string()),
+  namespaces: v.exactOptional(v.string()),
+} satisfies Record<keyof AgentFile, unknown>);
 
 /** The kernel's `sun_path`, with its closing zero. */
 const SOCKET_PATH_MAX = 107;
@@ -53,9 +65,8 @@ export function writeAgentFile(dataDir: string, file: AgentFile): void {
   replaceSmallFile(path, `${JSON.stringify({ ...file, namespaces: ownNamespaces() })}\n`, ' ');
 }
 
-/** The content is not checked, because only `writeAgentFile` writes this file, and it does so atomically. */
 export const readAgentFile = (dataDir: string): AgentFile | undefined =>
-  attempt(() => JSON.parse(readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8')));
+  readJson(AGENT_FILE, () => readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8'));
 
 const ownNamespaces = (): string | undefined =>
   attempt(() => ['net', 'pid'].map((kind) => readlinkSync(`/proc/self/ns/${kind}`)).join());

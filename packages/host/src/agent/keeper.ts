@@ -6,10 +6,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, backOffMs, type Millis, messageOf, nextBackOffMs } from '@reknit/base';
+import { attempt, backOffMs, type Millis, messageOf, nextBackOffMs, readJson } from '@reknit/base';
 import type { Problem } from '@reknit/recovery';
 import type { Processes, Runtime, Timer } from '@reknit/runtime';
 import { agentDirectory } from './agent-files.js';
+import { PROCESS_IDENTITY } from './process-identity.js';
 import { replaceSmallFile } from './small-file.js';
 import { STOP_MARK } from './stop-mark.js';
 import { BECOME, quoted, SUCCESSOR } from './watchdog.js';
@@ -124,5 +125,7 @@ export function startKeeper({ runtime, dataDir, commands, environment }: KeeperO
 }
 
 /** Whether the last keeper of this directory still runs, as a shell or as the agent that it has become. */
-export const hasKeeper = (dataDir: string, processes: Processes): boolean =>
-  attempt(() => processes.state(JSON.parse(readFileSync(recordPath(dataDir), 'utf8'))) !== 'gone') === true;
+export function hasKeeper(dataDir: string, processes: Processes): boolean {
+  const keeper = readJson(PROCESS_IDENTITY, () => readFileSync(recordPath(dataDir), 'utf8'));
+  return attempt(() => keeper !== undefined && processes.state(keeper) !== 'gone') === true;
+}

@@ -1,7 +1,7 @@
 // Gives the engine the drivers, the fencing watchdogs and the small files of this host's database instances.
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, messageOf } from '@reknit/base';
+import { attempt, messageOf, readJson } from '@reknit/base';
 import { ownerMark, type ProcessDriver } from '@reknit/drivers';
 import type { FencingWatchdog, ReplicationOptions, RoleMemory } from '@reknit/recovery';
 import * as v from 'valibot';
@@ -30,7 +30,7 @@ export function openReplication(
   const drivers = openDatabases(processes);
   const watchdogs = new Map<string, FencingWatchdog>();
   const read = <Value>(name: string, schema: v.GenericSchema<Value>): Value | undefined =>
-    attempt(() => v.parse(schema, JSON.parse(readFileSync(join(directory, name), 'utf8'))));
+    readJson(schema, () => readFileSync(join(directory, name), 'utf8'));
   /** The last content of each file, or undefined if it could not be written. */
   const written = new Map<string, string | undefined>();
   const write = (name: string, value: object, what: string): void => {

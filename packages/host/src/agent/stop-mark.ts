@@ -3,15 +3,19 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '@reknit/base';
+import { readJson } from '@reknit/base';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
+import * as v from 'valibot';
 import { agentDirectory } from './agent-files.js';
+import { PROCESS_IDENTITY } from './process-identity.js';
 
 export interface StopRequest {
   readonly by: string;
   readonly handsOver?: boolean | undefined;
   readonly process: ProcessIdentity;
 }
+
+const STOP_REQUEST = v.object({ by: v.string(), handsOver: v.optional(v.boolean()), process: PROCESS_IDENTITY });
 
 export const STOP_MARK = 'stopping';
 
@@ -31,6 +35,6 @@ export function markStopping(dataDir: string, request?: StopRequest): void {
 
 /** Returns the request only while the command that made it is still alive. */
 export function pendingStop(dataDir: string, processes: Processes): StopRequest | undefined {
-  const request = attempt((): StopRequest => JSON.parse(readFileSync(pathOf(dataDir), 'utf8')));
-  return request?.process && processes.state(request.process) !== 'gone' ? request : undefined;
+  const request = readJson(STOP_REQUEST, () => readFileSync(pathOf(dataDir), 'utf8'));
+  return request && processes.state(request.process) !== 'gone' ? request : undefined;
 }

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { attempt } from '@reknit/base';
+import { attempt, readJson } from '@reknit/base';
 import { valuesOf, withSectionsOf } from '@reknit/config/read';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
 import { replaceNodeFile } from '@reknit/runtime/node';
@@ -134,7 +134,7 @@ export const areEquivalent = (left: string, right: string): boolean => isDeepStr
 export function readLogin(dir: string): Login {
   const path = join(dir, 'ssh.json');
   if (!existsSync(path)) return {};
-  const login = attempt(() => v.parse(LOGIN, JSON.parse(readReknitText(path))));
+  const login = readJson(LOGIN, () => readReknitText(path));
   if (login !== undefined) return login;
   throw invalidError(`${path} is damaged`, 'delete it, and give --user or --ssh-config to  reknit install  again');
 }

@@ -1,6 +1,6 @@
 // Which WAL the archive may still lack. PostgreSQL knows that only on the primary, so the primary notes it where it replicates: in
 // the comment on Reknit's role, which no publication and no event trigger sees. An outdated ledger names too much, never too little.
-import { attempt } from '@reknit/base';
+import { readJson } from '@reknit/base';
 import * as v from 'valibot';
 import { REPLICATION_USER, sqlText } from '../names.js';
 import { historyFile, type Lineage, segmentStart, tipOf } from '../timelines.js';
@@ -58,7 +58,7 @@ export function encodeLedger({ writer, timeline, next, queued, unqueued }: Ledge
 
 /** Returns undefined for any other comment. */
 export function decodeLedger(text: string | null, segmentBytes: number): Ledger | undefined {
-  const stored = attempt(() => v.parse(STORED, JSON.parse(text ?? '')));
+  const stored = readJson(STORED, () => text ?? undefined);
   if (stored === undefined) return undefined;
   const namesOf = (runs: readonly Run[]): readonly string[] =>
     runs.flatMap(([name, length]) => Array.from({ length }, (_, at) => nameAfter(name, at, segmentBytes)));

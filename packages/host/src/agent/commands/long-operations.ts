@@ -2,7 +2,7 @@
 // Each has a file, from which the next agent tells its outcome, or continues it after its last checkpoint.
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, messageOf, toHex } from '@reknit/base';
+import { attempt, messageOf, readJson, toHex } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
@@ -65,7 +65,7 @@ export class LongOperations {
 
   /** Takes over the operations of earlier agents. */
   resume(workAfter: (checkpoint: Checkpoint) => Work): void {
-    const read = (file: string) => attempt(() => v.parse(RECORD, JSON.parse(readFileSync(join(this.#directory, file), 'utf8'))));
+    const read = (file: string) => readJson(RECORD, () => readFileSync(join(this.#directory, file), 'utf8'));
     const files = (attempt(() => readdirSync(this.#directory)) ?? []).filter((file) => file.endsWith('.json'));
     for (const record of files.flatMap((file) => read(file) ?? []).sort((a, b) => a.at - b.at)) {
       const { name, latest, checkpoint } = record;

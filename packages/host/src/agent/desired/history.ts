@@ -2,9 +2,10 @@
 // an agent works without it. It is a file of its own, because `reknit up` and older agents rewrite the configuration.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { attempt } from '@reknit/base';
+import { attempt, readJson } from '@reknit/base';
 import type { Change, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
 import { type Release, withDeploy } from './releases.js';
 import type { Declaration } from './rollout.js';
 
@@ -27,23 +28,23 @@ type Shares = { readonly shares: readonly WantedShare<Declaration>[] };
 
 const REVISIONS_MAX = 20;
 
+/** Entries are checked one by one, so that a damaged one does not take the others with it. */
+const ENTRIES = v.array(v.unknown());
+const REVISION = v.object({ revision: v.pipe(v.number(), v.integer()), components: ENTRIES });
+const RELEASE = v.object({ path: v.string() });
+
 export const historyPath = (configPath: string): string => join(dirname(configPath), 'history.json');
 
 /** The oldest comes first. A missing or damaged file is an empty history. */
 export function readHistory(configPath: string): readonly Revision[] {
-  try {
-    const revisions: readonly Revision[] = JSON.parse(readFileSync(historyPath(configPath), 'utf8')).revisions;
-    return revisions.filter(({ revision, components }) => Number.isInteger(revision) && Array.isArray(components));
-  } catch {
-    return [];
-  }
+  const file = readJson(v.object({ revisions: ENTRIES }), () => readFileSync(historyPath(configPath), 'utf8'));
+  return file?.revisions.filter((each): each is Revision => v.is(REVISION, each)) ?? [];
 }
 
 /** An older agent has stored none, or has dropped them. They then follow from the revisions that are left. */
 export function readReleases(configPath: string): readonly Release[] {
-  const stored = attempt((): readonly Release[] =>
-    JSON.parse(readFileSync(historyPath(configPath), 'utf8')).releases.filter(({ path }: Release) => typeof path === 'string'),
-  );
+  const file = readJson(v.object({ releases: ENTRIES }), () => readFileSync(historyPath(configPath), 'utf8'));
+  const stored = file?.releases.filter((each): each is Release => v.is(RELEASE, each));
   return stored ?? attempt(() => readHistory(configPath).reduce(withReleasesOf, [])) ?? [];
 }
 

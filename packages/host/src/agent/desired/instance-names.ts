@@ -3,7 +3,7 @@
 // without its component: the data directory that is named after the instance is still there.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, speaks } from '@reknit/base';
+import { attempt, readJson, speaks } from '@reknit/base';
 import { type Component, numberOf, type RolloutRecord } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
@@ -33,8 +33,7 @@ export const instanceNamesPath = (dataDir: string): string => join(agentDirector
 
 /** A missing or damaged file knows nothing. The declaration and the other hosts make up for it. */
 function readNames(dataDir: string): RememberedNames {
-  const { isUpgraded = false, names = [] } =
-    attempt(() => v.parse(FILE, JSON.parse(readFileSync(instanceNamesPath(dataDir), 'utf8')))) ?? {};
+  const { isUpgraded = false, names = [] } = readJson(FILE, () => readFileSync(instanceNamesPath(dataDir), 'utf8')) ?? {};
   return { isUpgraded, names };
 }
 
