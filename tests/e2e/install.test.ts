@@ -19,6 +19,7 @@ import { deadLinksIn } from '../support/links.js';
 import { installOneHost } from '../support/machines/one-host.js';
 import { canHaveMachines } from '../support/machines/site.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
+import { packagesImportedBy, releasedPrograms } from '../support/released-programs.js';
 import { followTutorial } from '../support/tutorial.js';
 
 const clone = join(scratch, 'clone');
@@ -49,6 +50,14 @@ describe('the tarball', () => {
     for (const file of ['typed.cts', 'typed.mts']) writeFileSync(join(project, file), code);
     await compile(project, 'node16', 'node16', ['typed.cts', 'typed.mts']);
     await compile(project, 'esnext', 'bundler', ['typed.mts']);
+  });
+
+  test('programs that were written against earlier releases still compile, for all five entry points', async () => {
+    const programs = releasedPrograms();
+    expect(new Set(programs.flatMap(({ code }) => packagesImportedBy(code))).size).toBe(5);
+    for (const { file, code } of programs) writeFileSync(join(project, file), code);
+    const files = programs.map(({ file }) => file);
+    await compile(project, 'nodenext', 'nodenext', files);
   });
 
   test('reknit/driver has types, and resolves through import and require beside the paths inside the package', async () => {
