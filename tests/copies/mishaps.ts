@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HOSTS, type Host } from '../failover/machines.js';
 import type { Plan } from './draw.js';
 import type { Disk } from './judge.js';
-import type { Site } from './site.js';
+import type { CopySite } from './site.js';
 
 /** A volume stays away for a lease and this long, so that Reknit acts without it. */
 const AWAY_MS = 8000;
@@ -15,7 +15,7 @@ export interface Aftermath {
 }
 
 /** @param ranked the hosts, with the primary first */
-export async function strike(site: Site, plan: Plan, ranked: readonly Host[]): Promise<Aftermath> {
+export async function strike(site: CopySite, plan: Plan, ranked: readonly Host[]): Promise<Aftermath> {
   const { machines, volumes, writes: old } = site;
   const { mishap, parts } = plan;
   const victims = plan.victims.map((rank) => ranked[rank]!);
@@ -76,7 +76,7 @@ export async function strike(site: Site, plan: Plan, ranked: readonly Host[]): P
   }
 }
 
-async function renew(site: Site, host: Host, { parts }: Plan): Promise<void> {
+async function renew(site: CopySite, host: Host, { parts }: Plan): Promise<void> {
   await site.machines.powerOff([host]);
   for (const part of parts) site.volumes.erase(host, part);
   site.machines.note(`${host} starts empty`);
@@ -85,7 +85,7 @@ async function renew(site: Site, host: Host, { parts }: Plan): Promise<void> {
 }
 
 /** Returns the writes of that time which have reached a mounted volume. */
-async function runWithoutVolumes(site: Site, spared: readonly Host[]): Promise<readonly number[]> {
+async function runWithoutVolumes(site: CopySite, spared: readonly Host[]): Promise<readonly number[]> {
   site.boot();
   const ids: number[] = [];
   for (const end = performance.now() + site.reknit.leaseMs + AWAY_MS; performance.now() < end; await sleep(1000)) {

@@ -5,7 +5,7 @@ import type { Report } from '../failover/round.js';
 import { drawPlan, mustHeal, type Plan } from './draw.js';
 import { type Fate, judgeCopies } from './judge.js';
 import { type Aftermath, strike } from './mishaps.js';
-import { GIVE_UP_AFTER_MS, type Site } from './site.js';
+import { type CopySite, GIVE_UP_AFTER_MS } from './site.js';
 
 /** Reknit is taken to wait for a person once no condition has changed its state for this long. */
 const AT_REST_MS = 20_000;
@@ -19,7 +19,7 @@ export interface CopiesReport extends Report {
 }
 
 interface Scene extends Aftermath {
-  readonly site: Site;
+  readonly site: CopySite;
   readonly plan: Plan;
   readonly beganAt: number;
   readonly approved: string[];
@@ -31,7 +31,7 @@ interface Outcome {
 }
 
 /** @param wanted a plan, or the seed to draw one from */
-export async function runRound(site: Site, wanted: Plan | string): Promise<CopiesReport> {
+export async function runRound(site: CopySite, wanted: Plan | string): Promise<CopiesReport> {
   const plan = typeof wanted === 'string' ? drawPlan(site.kind, wanted) : wanted;
   const ranked = [site.primary, ...HOSTS.filter((host) => host !== site.primary)];
   const [story, beganAt] = [describe(site, plan, ranked), Date.now()];
@@ -60,7 +60,7 @@ export async function runRound(site: Site, wanted: Plan | string): Promise<Copie
   }
 }
 
-const describe = ({ kind }: Site, { mishap, parts, victims, outage, laggard }: Plan, ranked: readonly Host[]): string =>
+const describe = ({ kind }: CopySite, { mishap, parts, victims, outage, laggard }: Plan, ranked: readonly Host[]): string =>
   [
     `${mishap} of ${parts.join('+')} on ${victims.map((rank) => ranked[rank]).join('+')}`,
     ...(kind === 'store' ? [] : [`primary ${ranked[0]}`]),

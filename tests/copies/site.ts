@@ -23,7 +23,7 @@ export interface SiteOptions {
   readonly leaseMs: number;
 }
 
-export class Site {
+export class CopySite {
   readonly kind: Kind;
   readonly machines: Machines;
   readonly volumes: Volumes;
@@ -35,8 +35,8 @@ export class Site {
   readonly #client: DataClient;
   #nextId = 1;
 
-  static async open(options: SiteOptions): Promise<Site> {
-    const site = new Site(await Machines.create(options.directory), options);
+  static async open(options: SiteOptions): Promise<CopySite> {
+    const site = new CopySite(await Machines.create(options.directory), options);
     site.boot();
     site.writes = await site.writeBatch(HOSTS);
     await site.waitFor('a healthy site', async () => (await site.complaints()).length === 0);

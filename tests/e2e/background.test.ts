@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { describe } from 'vitest';
 import { childrenOf, readProcFile } from '../../packages/drivers/src/process/proc-table.js';
-import { type Site, test } from '../support/apply-site.js';
+import { type ApplySite, test } from '../support/apply-site.js';
 
-const detach = (site: Site) => site.command('up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit'));
-const keepers = (site: Site): readonly number[] => site.processes('keeper of reknit up');
-const agents = (site: Site): readonly number[] => site.processes(' agent --config ');
+const detach = (site: ApplySite) => site.command('up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit'));
+const keepers = (site: ApplySite): readonly number[] => site.processes('keeper of reknit up');
+const agents = (site: ApplySite): readonly number[] => site.processes(' agent --config ');
 const parentOf = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
 
 describe.concurrent('after up -d', () => {

@@ -3,7 +3,7 @@ import { cpSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Incident } from '@reknit/recovery';
 import { test as base, describe, vi } from 'vitest';
-import { type Applied, Site } from '../support/apply-site.js';
+import { type Applied, ApplySite } from '../support/apply-site.js';
 import type { Running } from '../support/reknit-command.js';
 
 const inRepository = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
@@ -29,14 +29,14 @@ export default {
 };`;
 
 /** The server's path is absolute, so that closing the site finds its process. */
-function declare(site: Site, from = '', to = ''): void {
+function declare(site: ApplySite, from = '', to = ''): void {
   const text = `${example('reknit.yaml')}    command: [node, ${site.path('server.mjs')}]\n`;
   site.write('reknit.yaml', text.replace('7811', `${site.port}`).replace(from, to));
 }
 
-const test = base.extend<{ site: Site }>({
+const test = base.extend<{ site: ApplySite }>({
   site: async ({ task: _ }, use) => {
-    const site = await Site.create();
+    const site = await ApplySite.create();
     for (const name of ['driver.mjs', 'server.mjs']) cpSync(inRepository(`examples/custom-driver/${name}`), site.path(name));
     symlinkSync(inRepository('node_modules'), site.path('node_modules'));
     declare(site);
@@ -45,19 +45,19 @@ const test = base.extend<{ site: Site }>({
   },
 });
 
-const stats = async ({ port }: Site): Promise<{ pid: number; garbage: number }> =>
+const stats = async ({ port }: ApplySite): Promise<{ pid: number; garbage: number }> =>
   (await fetch(`http://127.0.0.1:${port}/stats`)).json();
 
-async function overwrite({ port }: Site, times: number): Promise<void> {
+async function overwrite({ port }: ApplySite, times: number): Promise<void> {
   for (let at = 0; at < times; at++) await fetch(`http://127.0.0.1:${port}/key`, { method: 'PUT', body: 'value' });
 }
 
-const incidents = async (site: Site): Promise<readonly Incident[]> =>
+const incidents = async (site: ApplySite): Promise<readonly Incident[]> =>
   JSON.parse((await site.command('incidents', '--json')).output).incidents;
 const actionsOf = (all: readonly Incident[]): readonly string[] =>
   all.map(({ runs, phase }) => `${runs.map(({ action }) => action).join()} ${phase.kind}`).toSorted();
-const apply = (site: Site): Promise<Applied> => site.change('apply', '-f', 'reknit.yaml');
-const agentLog = (site: Site): string => site.read('.reknit/agent/agent.log');
+const apply = (site: ApplySite): Promise<Applied> => site.change('apply', '-f', 'reknit.yaml');
+const agentLog = (site: ApplySite): string => site.read('.reknit/agent/agent.log');
 
 /** Returns when the incident that `cause` leads to is resolved. */
 async function repaired(up: Running, cause: () => unknown): Promise<void> {

@@ -1,11 +1,11 @@
 // The commands of daily operation on real processes. Each test has a directory of its own, and they run side by side.
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { describe } from 'vitest';
-import { type Site, TOKEN, test } from '../support/apply-site.js';
+import { type ApplySite, TOKEN, test } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
 import { COMMAND_PACE, expectFailure, LAUNCHER } from '../support/reknit-command.js';
 
-async function answer(site: Site, schema: Parameters<typeof requireShape>[0], ...words: readonly string[]) {
+async function answer(site: ApplySite, schema: Parameters<typeof requireShape>[0], ...words: readonly string[]) {
   const { code, output, errors } = await site.command(...words, '--json');
   if (output === '') throw new Error(`${words.join(' ')} ended with ${code}: ${errors}`);
   requireShape(schema, JSON.parse(output));

@@ -6,13 +6,13 @@ import { gunzipSync } from 'node:zlib';
 import { agentLogPath, connectAgent, readAgentFile } from '@reknit/host/agent';
 import { readAgentConfig } from '@reknit/operations/cluster';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Site } from '../support/apply-site.js';
+import { ApplySite } from '../support/apply-site.js';
 import { launchBrowser } from '../support/browser.js';
 import { button, card, expectAccessible, go, logInLink, visit } from '../support/dashboard-page.js';
 import { requireShape } from '../support/json-shapes.js';
 import { COMMAND_PACE, type Ended, expectFailure, type Running, useBench } from '../support/reknit-command.js';
 
-const site = useBench(await Site.create());
+const site = useBench(await ApplySite.create());
 let hostB: Running;
 
 function declare(version: string, fleet: object = {}, ofNote: object = {}): void {

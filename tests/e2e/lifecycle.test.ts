@@ -29,7 +29,7 @@ function isAlive(pid: number): boolean {
 const childrenOf = (parent: number): readonly number[] =>
   findProcesses((pid) => textOf(`/proc/${pid}/status`).includes(`\nPPid:\t${parent}\n`));
 
-class Site extends Workbench {
+class LifecycleSite extends Workbench {
   constructor() {
     super();
     this.isDetached = true;
@@ -73,9 +73,9 @@ class Site extends Workbench {
 
 const until = (holds: () => boolean): Promise<unknown> => vi.waitUntil(holds, { timeout: 180_000, interval: 100 });
 
-const test = base.extend<{ site: Site }>({
+const test = base.extend<{ site: LifecycleSite }>({
   site: async ({ task: _ }, use) => {
-    const site = new Site();
+    const site = new LifecycleSite();
     await use(site);
     await site.close();
   },

@@ -2,19 +2,19 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe } from 'vitest';
 import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
-import { type Site, test } from '../support/apply-site.js';
+import { type ApplySite, test } from '../support/apply-site.js';
 import { COMMAND_PACE, LAUNCHER, type Running } from '../support/reknit-command.js';
 import { PASSWORD, send } from '../support/sentinel-site.js';
 
 const UP = ['up', '-f', 'reknit.yaml'];
-const status = async (site: Site): Promise<string> => (await site.command('status')).output;
-const keepers = (site: Site): readonly number[] => site.processes('keeper of reknit up');
+const status = async (site: ApplySite): Promise<string> => (await site.command('status')).output;
+const keepers = (site: ApplySite): readonly number[] => site.processes('keeper of reknit up');
 
 /** Runs the command in a mount namespace of its own. */
-const afterMount = (site: Site, mount: string, ...words: readonly string[]): Running =>
+const afterMount = (site: ApplySite, mount: string, ...words: readonly string[]): Running =>
   site.startProgram('unshare', '--mount', 'sh', '-ec', `mount ${mount}; exec "$@"`, 'sh', process.execPath, LAUNCHER, ...words);
 
-function declareRedis(site: Site): void {
+function declareRedis(site: ApplySite): void {
   site.write('db.env', `REDIS_PASSWORD=${PASSWORD}\n`);
   const db = { driver: 'redis', instances: 2, ports: site.port + 2, data: `var/\${subject}`, envFile: 'db.env' };
   site.declare({ db: { ...db, replication: { proxy: site.port + 4 } } }, { cluster: { nodes: 1, clientPort: site.port } });

@@ -7,7 +7,7 @@ import type { HumanPage, Incident } from '@reknit/recovery';
 import { expect, onTestFinished, test } from 'vitest';
 import { killQuietly, Workbench } from '../support/reknit-command.js';
 
-class Site extends Workbench {
+class SupervisionSite extends Workbench {
   /** With the directory among its arguments, by which it is found and ended after the test. */
   sh(script: string): readonly string[] {
     return ['sh', '-c', script, this.path('script')];
@@ -31,7 +31,7 @@ const FOR_EVER = 'while :; do sleep 0.05; done';
 const QUICK = { verify: [{ soak: '100ms' }] };
 
 test('hooks surround each life, and a failing check keeps a process from a restart and a reload', async () => {
-  const site = new Site();
+  const site = new SupervisionSite();
   site.declare({
     web: {
       ...QUICK,
@@ -64,7 +64,7 @@ test('hooks surround each life, and a failing check keeps a process from a resta
 });
 
 test('a ladder goes on after a failed command, and runs the next one once although the agent is killed in it', async () => {
-  const site = new Site();
+  const site = new SupervisionSite();
   const repair = 'cat >> repairs; until [ -e go ]; do sleep 0.05; done; echo still here; rm sick';
   site.declare({
     web: {
@@ -88,7 +88,7 @@ test('a ladder goes on after a failed command, and runs the next one once althou
 });
 
 test('a reload that takes a moment is not taken for futile, and one that does not help is', async () => {
-  const site = new Site();
+  const site = new SupervisionSite();
   const reloading = (sick: string, onReload: string, timeout: string): object => ({
     ...QUICK,
     command: site.sh(`trap "${onReload}" HUP; echo >> starts; ${FOR_EVER}`),
@@ -110,7 +110,7 @@ test('a reload that takes a moment is not taken for futile, and one that does no
 });
 
 test('a one-shot job is retried until it succeeds and then lets its dependant start; restart decides what stays down', async () => {
-  const site = new Site();
+  const site = new SupervisionSite();
   site.declare({
     migrate: { ...QUICK, oneShot: true, command: site.sh('echo migrate >> events; test -e tried || { echo > tried; exit 1; }') },
     api: { command: site.sh(`echo api >> events; ${FOR_EVER}`), recover: { dependsOn: 'migrate' } },
@@ -141,7 +141,7 @@ test('a one-shot job is retried until it succeeds and then lets its dependant st
 });
 
 test('a program runs with its user, env file and limits; its page names an OOM kill and no secret', async () => {
-  const site = new Site();
+  const site = new SupervisionSite();
   chmodSync(site.directory, 0o755);
   const [uid, gid] = process.geteuid?.() === 0 ? [65_534, 65_534] : [process.geteuid?.(), process.getegid?.()];
   writeFileSync(site.path('.env'), '\ufeffexport GREETING="violet-horse"\r\n', { mode: 0o600 });

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { termOf } from '@reknit/drill/kit';
 import type { Undo } from '@reknit/drill/rig';
 import { both, HOSTS, type Host, MACHINES, othersOf } from './machines.js';
-import type { Site } from './site.js';
+import type { DatabaseSite } from './site.js';
 import { AGENT, type Reknit } from './systems/reknit.js';
 
 /** The default lease is 10 s, so whatever follows from its end has happened by then. */
@@ -13,7 +13,7 @@ const beyondLease = ({ leaseMs }: Reknit): number => leaseMs + 4000;
 const BEYOND_MAX_LAG_BYTES = 2 * 2 ** 20;
 
 export interface Scene {
-  readonly site: Site;
+  readonly site: DatabaseSite;
   readonly reknit: Reknit;
   readonly primary: Host;
   /** The synchronous one comes first. */

@@ -4,6 +4,6 @@ import { measureProxy, runPgbench } from './pgbench.js';
 import { runRestores } from './restores.js';
 import { runRound } from './round.js';
 import { serveSite } from './serve.js';
-import { Site } from './site.js';
+import { DatabaseSite } from './site.js';
 
-serveSite(Site.open, { round: runRound, measure, pgbench: runPgbench, proxy: measureProxy, restores: runRestores });
+serveSite(DatabaseSite.open, { round: runRound, measure, pgbench: runPgbench, proxy: measureProxy, restores: runRestores });

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Undo } from '@reknit/drill/rig';
 import { both, HOSTS, type Host } from './machines.js';
-import type { Site } from './site.js';
+import type { DatabaseSite } from './site.js';
 import { Reknit } from './systems/reknit.js';
 
 /** The store is stopped for this much longer than the contender's lease. */
@@ -38,10 +38,10 @@ const FAULTS = {
   },
   isolated: (site, primary) => until(site.machines.isolate(primary), site.service(without(primary))),
   store: (site) => until(site.system.stopStore(), sleep(site.system.leaseMs + BEYOND_LEASE_MS)),
-} satisfies Record<string, (site: Site, primary: Host) => Promise<void>>;
+} satisfies Record<string, (site: DatabaseSite, primary: Host) => Promise<void>>;
 
 /** @returns the longest pause between two kept writes, in milliseconds */
-export async function measure(site: Site, fault: keyof typeof FAULTS): Promise<number> {
+export async function measure(site: DatabaseSite, fault: keyof typeof FAULTS): Promise<number> {
   await sleep(Math.random() * JITTER_MS);
   const from = performance.now();
   site.machines.note(`fault: ${fault} on ${site.primary}`);

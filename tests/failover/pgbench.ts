@@ -4,7 +4,7 @@ import { PASSWORD } from './databases.js';
 import { HAPROXY_PORT, startHaproxy, writeThroughHaproxy } from './haproxy.js';
 import { measure } from './measure.js';
 import type { Report } from './round.js';
-import type { Site } from './site.js';
+import type { DatabaseSite } from './site.js';
 import { PROXY_PORT } from './systems/reknit.js';
 
 const SCALE = '4';
@@ -12,7 +12,7 @@ const CLIENTS_PER_CORE = 8;
 /** pgbench may take this much longer than it was asked to. */
 const SLACK_MS = 600_000;
 
-async function pgbench(site: Site, port: number, seconds: number, words: readonly string[]): Promise<string> {
+async function pgbench(site: DatabaseSite, port: number, seconds: number, words: readonly string[]): Promise<string> {
   const server = ['-h', site.machines.addressOf(site.primary), '-p', String(port), '-U', 'postgres', 'postgres'];
   const command = ['env', `PGPASSWORD=${PASSWORD}`, 'pgbench', ...words, ...server];
   const { code, output, errors } = await site.machines.run('store', command, seconds * 1000 + SLACK_MS);
@@ -20,10 +20,10 @@ async function pgbench(site: Site, port: number, seconds: number, words: readonl
   return output;
 }
 
-const initialize = (site: Site): Promise<string> => pgbench(site, site.database.port, 0, ['-i', '-q', '-s', SCALE]);
+const initialize = (site: DatabaseSite): Promise<string> => pgbench(site, site.database.port, 0, ['-i', '-q', '-s', SCALE]);
 
 /** @returns the transactions per second */
-async function rateOf(site: Site, port: number, seconds: number, words: readonly string[]): Promise<number> {
+async function rateOf(site: DatabaseSite, port: number, seconds: number, words: readonly string[]): Promise<number> {
   return Number(/^tps = ([\d.]+)/m.exec(await pgbench(site, port, seconds, ['-n', '-T', String(seconds), ...words]))![1]);
 }
 
@@ -34,7 +34,7 @@ function processorTimes(): { idle: number; all: number } {
 }
 
 /** Any promotion, and any write that the primary fails, is an objection. */
-export async function runPgbench(site: Site, minutes: number): Promise<Report> {
+export async function runPgbench(site: DatabaseSite, minutes: number): Promise<Report> {
   const { primary } = site;
   const [from, failures] = [performance.now(), site.checker.failuresOn(primary)];
   await initialize(site);
@@ -69,7 +69,10 @@ const PROXY_LOADS = {
 };
 
 /** The paths take turns, so that other work on the machine hits all. HAProxy must then follow a switchover. */
-export async function measureProxy(site: Site, { rounds, seconds }: { rounds: number; seconds: number }): Promise<ProxySample[]> {
+export async function measureProxy(
+  site: DatabaseSite,
+  { rounds, seconds }: { rounds: number; seconds: number },
+): Promise<ProxySample[]> {
   await initialize(site);
   const host = site.primary;
   startHaproxy(site, host);

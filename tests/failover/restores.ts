@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { objectionsToRestore } from '@reknit/drill/kit';
 import { PASSWORD } from './databases.js';
 import { HOSTS, type Host } from './machines.js';
-import type { Site } from './site.js';
+import type { DatabaseSite } from './site.js';
 import type { Reknit } from './systems/reknit.js';
 
 /** It fills a segment of the WAL. */
@@ -20,18 +20,18 @@ const psql = (host: string, text: string): string =>
     stdio: 'pipe',
   }).trim();
 
-const judge = (site: Site, ids: string, moment: number): string[] =>
+const judge = (site: DatabaseSite, ids: string, moment: number): string[] =>
   objectionsToRestore(site.checker.writes, new Set(ids.split('\n').map(Number)), moment).map(
     (text) => `the restore to ${new Date(moment).toISOString()}: ${text}`,
   );
 
-async function ofDatabase(site: Site, host: Host, ...words: readonly string[]): Promise<{ startCommand: string }> {
+async function ofDatabase(site: DatabaseSite, host: Host, ...words: readonly string[]): Promise<{ startCommand: string }> {
   const { code, output, errors } = await (site.system as Reknit).run(host, [...words, '--component', 'db', '--json']);
   if (code !== 0) throw new Error(`reknit ${words.join(' ')} on ${host}: ${output}${errors}`);
   return JSON.parse(output);
 }
 
-export async function runRestores(site: Site, { seed, count }: { readonly seed: string; readonly count: number }) {
+export async function runRestores(site: DatabaseSite, { seed, count }: { readonly seed: string; readonly count: number }) {
   await ofDatabase(site, 'a', 'backup', 'now');
   const from = Date.now();
   await failOverTwice(site);
@@ -54,7 +54,7 @@ export async function runRestores(site: Site, { seed, count }: { readonly seed: 
 }
 
 /** The first primary is lost with a backlog, and stays away until its successor has archived that. */
-async function failOverTwice(site: Site): Promise<void> {
+async function failOverTwice(site: DatabaseSite): Promise<void> {
   const { machines, checker } = site;
   const place = machines.path('backup');
   await sleep(3000);
@@ -74,12 +74,12 @@ async function failOverTwice(site: Site): Promise<void> {
   await site.settle();
 }
 
-async function losePrimary(site: Site): Promise<void> {
+async function losePrimary(site: DatabaseSite): Promise<void> {
   await site.machines.powerOff([site.primary]);
   await site.service();
 }
 
-async function readSideCopy(site: Site, host: Host, moment: number): Promise<string> {
+async function readSideCopy(site: DatabaseSite, host: Host, moment: number): Promise<string> {
   const into = `${site.machines.diskOf(host)}/copy`;
   const { startCommand } = await ofDatabase(site, host, 'restore', '--to', new Date(moment).toISOString(), '--into', into);
   execSync(startCommand, { cwd: '/' });
@@ -90,7 +90,7 @@ async function readSideCopy(site: Site, host: Host, moment: number): Promise<str
 }
 
 /** The synchronous replica has the most WAL of all, and returns when the restored primary is lost. */
-async function restoreWithoutOneReplica(site: Site, moment: number): Promise<readonly string[]> {
+async function restoreWithoutOneReplica(site: DatabaseSite, moment: number): Promise<readonly string[]> {
   const { machines, primary } = site;
   const [absent, present] = (await site.replicas()) as [Host, Host];
   const ask = (host: Host, text: string): string => psql(machines.addressOf(host), text);

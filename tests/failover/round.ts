@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { objectionsTo } from '@reknit/drill/kit';
 import { FAULTS } from './faults.js';
 import { HOSTS, type Host } from './machines.js';
-import type { Site } from './site.js';
+import type { DatabaseSite } from './site.js';
 import { PROXY_PORT, type Reknit } from './systems/reknit.js';
 
 /** The operator looks for approvals once clients have waited this long, which is longer than an ordinary failover. */
@@ -16,7 +16,7 @@ export interface Report {
   readonly figures: Readonly<Record<string, number>>;
 }
 
-export async function runRound(site: Site, { fault, seed }: { fault: string; seed: string }): Promise<Report> {
+export async function runRound(site: DatabaseSite, { fault, seed }: { fault: string; seed: string }): Promise<Report> {
   const reknit = site.system as Reknit;
   const [story, objections, approved]: [string[], string[], string[]] = [[], [], []];
   const say = (text: string): void => {
@@ -54,14 +54,14 @@ export async function runRound(site: Site, { fault, seed }: { fault: string; see
   }
 }
 
-async function checkProxy(site: Site, host: Host): Promise<void> {
+async function checkProxy(site: DatabaseSite, host: Host): Promise<void> {
   await site.waitFor(`the proxy on ${host}`, async () => {
     const id = await site.checker.writeThrough(host, PROXY_PORT);
     return (await site.checker.ask(site.primary, (connection) => connection.has(id))) ? undefined : 'the primary lacks its write';
   });
 }
 
-async function approveWhileDown(site: Site, reknit: Reknit, approved: string[], signal: AbortSignal): Promise<void> {
+async function approveWhileDown(site: DatabaseSite, reknit: Reknit, approved: string[], signal: AbortSignal): Promise<void> {
   for (let turn = 0; !signal.aborted; await sleep(500)) {
     if (site.checker.writeAfter(performance.now() - OPERATOR_AFTER_MS) !== undefined) continue;
     const host = HOSTS[turn++ % HOSTS.length]!;

@@ -31,7 +31,7 @@ interface Verdict extends WriteFindings {
   readonly pauseMs: number;
 }
 
-export class Site {
+export class DatabaseSite {
   readonly machines: Machines;
   readonly database: Database;
   readonly system: System;
@@ -40,8 +40,8 @@ export class Site {
   readonly #reported = { lost: new Set<Write>(), doubled: new Set<Write>() };
 
   /** Resolves once it is settled. */
-  static async open(options: SiteOptions): Promise<Site> {
-    const site = new Site(await Machines.create(options.directory), options);
+  static async open(options: SiteOptions): Promise<DatabaseSite> {
+    const site = new DatabaseSite(await Machines.create(options.directory), options);
     site.boot();
     await site.waitFor('the first primary', () =>
       Promise.any(HOSTS.map((host) => site.checker.ask(host, (connection) => connection.prepare()))).then(

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { watchWorkers } from '../../packages/drivers/src/upstreams/workers.js';
 import { NGINX, nginxConfig, startLoad } from '../../scripts/deploy-site.mjs';
-import { request, type Site, test } from '../support/apply-site.js';
+import { type ApplySite, request, test } from '../support/apply-site.js';
 
 const haproxyConfig = (port: number): string => `
 defaults
@@ -17,9 +17,9 @@ frontend front
 `;
 
 /** Its workers outlive a killed master, so they must not hold the pipes of the test. */
-const startNginx = (site: Site) => site.startProgram('sh', '-c', 'exec "$@" >nginx.log 2>&1', 'sh', ...NGINX);
+const startNginx = (site: ApplySite) => site.startProgram('sh', '-c', 'exec "$@" >nginx.log 2>&1', 'sh', ...NGINX);
 
-function componentsOf(site: Site, version: string): object {
+function componentsOf(site: ApplySite, version: string): object {
   const upstreams = [
     { file: 'lists/web', format: 'nginx', reload: [...NGINX, '-s', 'reload'], pidFile: 'nginx.pid', options: 'max_fails=0' },
     { file: 'lists/web.cfg', format: 'haproxy', proxy: 'edge', options: 'maxconn 100' },

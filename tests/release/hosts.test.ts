@@ -1,6 +1,6 @@
 // Hosts come and go on real processes. Three agents on this machine, each with a member of the store, stand for three hosts.
 import { expect } from 'vitest';
-import { type Site, test } from '../support/apply-site.js';
+import { type ApplySite, test } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
 import { expectFailure, killQuietly } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
@@ -16,14 +16,14 @@ const worker = (name: string, more: object): object => ({
   ...more,
 });
 
-async function answer(site: Site, schema: 'hosts' | 'down', host: string, ...words: readonly string[]): Promise<object> {
+async function answer(site: ApplySite, schema: 'hosts' | 'down', host: string, ...words: readonly string[]): Promise<object> {
   const { code, output, errors } = await site.on(host, ...words, '--json');
   expect(output, errors).not.toBe('');
   requireShape(schema, JSON.parse(output));
   return { code, ...JSON.parse(output) };
 }
 
-const whenHealthy = (site: Site, host: string): Promise<void> =>
+const whenHealthy = (site: ApplySite, host: string): Promise<void> =>
   expect.poll(async () => (await site.on(host, 'status')).code, { timeout: 60_000 }).toBe(0);
 
 test('instances follow a drain, a rebalance and the stops of hosts', { timeout: 280_000 }, async ({ site }) => {

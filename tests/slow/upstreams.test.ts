@@ -8,7 +8,7 @@ const ALL = ['a:1111', 'b:1112', 'c:1113'];
 /** The reload command takes 300 ms here, and the proxy then gets 500 ms to settle. */
 const RELOAD_MS = 750;
 
-class Site {
+class UpstreamSite {
   readonly world = new VirtualWorld({ seed: 1, hosts: HOSTS, store: 'external', workload: 'programs', steps: [] });
 
   declare(web: object = {}): void {
@@ -52,9 +52,9 @@ class Site {
   }
 }
 
-function scenario(title: string, web: object, run: (site: Site, world: VirtualWorld) => Promise<void>): void {
+function scenario(title: string, web: object, run: (site: UpstreamSite, world: VirtualWorld) => Promise<void>): void {
   test(title, async () => {
-    const site = new Site();
+    const site = new UpstreamSite();
     const { world } = site;
     site.declare(web);
     try {

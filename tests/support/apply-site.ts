@@ -56,7 +56,7 @@ export const request = (port: number): Promise<Served> =>
     }).on('error', reject);
   });
 
-export class Site extends Fleet {
+export class ApplySite extends Fleet {
   /** The first of a block of free ones. */
   readonly port: number;
 
@@ -66,8 +66,8 @@ export class Site extends Fleet {
     this.write('server.cjs', SERVER);
   }
 
-  static async create(): Promise<Site> {
-    return new Site(await freePortBlock());
+  static async create(): Promise<ApplySite> {
+    return new ApplySite(await freePortBlock());
   }
 
   /** Two instances on the first two ports. */
@@ -117,9 +117,9 @@ export class Site extends Fleet {
 }
 
 /** Gives each test a site of its own. */
-export const test = base.extend<{ site: Site }>({
+export const test = base.extend<{ site: ApplySite }>({
   site: async ({ task: _ }, use) => {
-    const site = await Site.create();
+    const site = await ApplySite.create();
     await use(site);
     await site.close();
   },

@@ -40,7 +40,7 @@ certificate() {
 }
 `;
 
-class Site {
+class FaultSite {
   readonly fault: Fault;
   readonly port: number;
   readonly directory: string;
@@ -113,7 +113,7 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
       env,
       maxBuffer: 2 ** 26,
     }).catch((error) => error);
-  const sites = faults.map((fault, index) => new Site(fault, index, directory));
+  const sites = faults.map((fault, index) => new FaultSite(fault, index, directory));
   const components = {};
   for (const site of sites) Object.assign(components, await site.prepare());
   // Healthy neighbours keep the faults from looking like one failure of the host.
@@ -123,7 +123,7 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
   const up = await reknit('up', '-d', '-f', 'reknit.yaml');
   if (up.code !== undefined) throw new Error(`the programs are not healthy before their faults:\n${up.stdout}${up.stderr}`);
   await Promise.all(sites.map((site) => site.shell(site.fault.warm)));
-  const ask = ({ port }: Site): unknown =>
+  const ask = ({ port }: FaultSite): unknown =>
     get(`http://127.0.0.1:${port}/work`, { agent: false, signal: AbortSignal.timeout(3000) }, (answer) => answer.resume()).on(
       'error',
       () => undefined,

@@ -71,7 +71,7 @@ export type { EngineEvent, EventAbout } from './engine/events.js';
 export { EXAMINATION_MS_MAX } from './engine/examiner.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
-export { type MendRequest, type ModeRequest, type PauseRequest } from './engine/requests.js';
+export type { MendRequest, ModeRequest, PauseRequest } from './engine/requests.js';
 export type { Copies, CopyOrder, CopyState } from './engine/roles/copy-order.js';
 export type { ReplicationOptions } from './engine/roles/options.js';
 export type { ReadableReplica } from './engine/roles/readable-replica.js';
@@ -286,7 +286,7 @@ export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './rep
 export type { Notice, PageChannel } from './report/pages/pager.js';
 export { RefusalError, retryAfterOf } from './report/pages/refusal.js';
 export type { EngineStatus, SubjectStatus } from './report/status.js';
-export { type ControllerRecord, type KnownController } from './state/controller-record.js';
+export type { ControllerRecord, KnownController } from './state/controller-record.js';
 export type {
   Decision,
   Halt,

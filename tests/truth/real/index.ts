@@ -4,7 +4,7 @@ import { judge } from '../judge.js';
 import { runPlan } from '../run.js';
 import type { History, Plan } from '../world.js';
 import { RealWorld } from './real-world.js';
-import { Site } from './site.js';
+import { TruthSite } from './site.js';
 
 export interface RealOptions {
   /** The `reknit.mjs` of the version to check. */
@@ -14,7 +14,7 @@ export interface RealOptions {
 }
 
 export async function runReal(plan: Plan, { launcher, onKept }: RealOptions): Promise<History> {
-  const site = await Site.create(plan);
+  const site = await TruthSite.create(plan);
   const world = new RealWorld(site, plan, launcher);
   let hasPassed = false;
   try {

@@ -5,18 +5,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Hosts } from '@reknit/drill/rig';
 import { type Data, DECLARED, KEYSPACE } from '../world.js';
 import { disarm, eventually, keysOf, put } from './requests.js';
-import type { Answer, Site } from './site.js';
+import type { Answer, TruthSite } from './site.js';
 
 const FLOOD = { value: 'x'.repeat(1e6), pauseMs: 80, timeoutMs: 10_000 };
 
 export class KeyspaceData {
-  readonly #site: Site;
+  readonly #site: TruthSite;
   readonly #hosts: Hosts;
   #isMounted = false;
   #hasFirstWrite = false;
   #sizeMb = 300;
 
-  constructor(site: Site, hosts: Hosts) {
+  constructor(site: TruthSite, hosts: Hosts) {
     this.#site = site;
     this.#hosts = hosts;
   }

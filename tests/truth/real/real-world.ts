@@ -30,7 +30,7 @@ import { Place } from './place.js';
 import { RedisData } from './redis.js';
 import { answerOf, eventually, keysOf, knock, put } from './requests.js';
 import { keyOfWrite, memberFlags, Restores, WORKSTATION } from './restores.js';
-import { type Answer, newKey, type Site } from './site.js';
+import { type Answer, newKey, type TruthSite } from './site.js';
 
 const WRITE_MS = 2000;
 
@@ -59,7 +59,7 @@ function routingOf({ name, fleet }: Command, host: Host): readonly string[] {
 }
 
 export class RealWorld implements World {
-  readonly #site: Site;
+  readonly #site: TruthSite;
   readonly #plan: Plan;
   readonly #machines: Hosts;
   readonly #data: RedisData | KeyspaceData | undefined;
@@ -70,7 +70,7 @@ export class RealWorld implements World {
   #faults: Faults = NO_FAULTS;
   #originalKey = '';
 
-  constructor(site: Site, plan: Plan, launcher: string) {
+  constructor(site: TruthSite, plan: Plan, launcher: string) {
     this.#site = site;
     this.#plan = plan;
     this.#machines = new Hosts({

@@ -3,17 +3,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { directoryOf, findProcesses, killQuietly } from '@reknit/drill/rig';
 import { Redis } from 'ioredis';
 import { type Data, DECLARED, instancesOf } from '../world.js';
-import type { Answer, Site } from './site.js';
+import type { Answer, TruthSite } from './site.js';
 
 const INSTANCES = instancesOf('db');
 /** A script that has begun to write may pass `maxmemory`, so that no freed buffer makes room again. */
 const FILL = "for i = 1, 24000 do redis.call('rpush', 'filler', string.rep('x', 1000)) end";
 
 export class RedisData {
-  readonly #site: Site;
+  readonly #site: TruthSite;
   #hasFirstWrite = false;
 
-  constructor(site: Site) {
+  constructor(site: TruthSite) {
     this.#site = site;
   }
 

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import type { Hosts } from '@reknit/drill/rig';
 import type { Restored } from '../world.js';
 import { eventually, keysOf, put } from './requests.js';
-import type { Site } from './site.js';
+import type { TruthSite } from './site.js';
 
 export const keyOfWrite = (number: number): string => `write/${number}`;
 /** The operator's own machine has the backup's share, but no cluster. */
@@ -16,7 +16,7 @@ interface Branch {
 }
 
 /** The flags of a member that runs alone on a machine. */
-export function memberFlags(site: Site, machine: 'store' | 'restored'): { restore: string[]; node: string[] } {
+export function memberFlags(site: TruthSite, machine: 'store' | 'restored'): { restore: string[]; node: string[] } {
   const [client, peer] = [site.clientUrl(machine), site.peerUrl(machine)];
   const identity = ['--name', machine, '--data-dir', machine];
   const restore = [...identity, '--initial-cluster', `${machine}=${peer}`, '--initial-advertise-peer-urls', peer];
@@ -27,11 +27,11 @@ export function memberFlags(site: Site, machine: 'store' | 'restored'): { restor
 }
 
 export class Restores {
-  readonly #site: Site;
+  readonly #site: TruthSite;
   readonly #machines: Hosts;
   readonly #trialBranches: Set<string> = new Set();
 
-  constructor(site: Site, machines: Hosts) {
+  constructor(site: TruthSite, machines: Hosts) {
     this.#site = site;
     this.#machines = machines;
   }

@@ -55,7 +55,7 @@ listen();
 
 export const newKey = (): string => `${randomBytes(32).toString('hex')}\n`;
 
-export class Site {
+export class TruthSite {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'reknit-truth-'));
   readonly place: string = this.path('share', 'vault');
   readonly keyFile: string = this.path('backup.key');
@@ -65,8 +65,8 @@ export class Site {
   /** All of reknit.yaml but the components. */
   #sections: object = {};
 
-  static async create(deployment: Deployment): Promise<Site> {
-    return new Site(deployment, await freePortBlock(10));
+  static async create(deployment: Deployment): Promise<TruthSite> {
+    return new TruthSite(deployment, await freePortBlock(10));
   }
 
   private constructor(deployment: Deployment, firstPort: number) {
