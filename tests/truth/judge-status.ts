@@ -33,9 +33,14 @@ function judgeConditions(timeline: Timeline, { from, to, host, status }: Asked):
   const add = (kind: Violation['kind'], text: string): void => void violations.push({ kind, at: from, text: `${host} ${text}` });
   const stayed = (id: string, states: readonly string[], extraMs = 0): boolean =>
     timeline.held({ from: from - lagOf(id) - extraMs, to }, (moment) => states.includes(timeline.stateOf(id, moment)));
-  // A database that takes no writes may be called down.
+  // A database that takes no writes may be called down. The pause of a switchover can fall between two samples.
+  const nextPrimary = timeline.moments.find((moment) => moment.from >= to)?.data?.primary;
   const isUseful = (id: string): boolean =>
-    id !== 'component/db' || timeline.held({ from: from - lagOf(id), to }, ({ data }) => data?.serves === 'writes');
+    id !== 'component/db' ||
+    timeline.held(
+      { from: from - lagOf(id), to },
+      ({ data }) => data?.serves === 'writes' && data.primary === (nextPrimary ?? data.primary),
+    );
   const isAdopting = timeline.stepsDuring({ from: from - ADOPTION_MS, to }).some(({ kind }) => kind === 'start-hosts');
   // A host that was cut off still has its own evidence from that time.
   const wasCutOff = timeline.faultsDuring({ from: from - lagOf('store'), to }).some(({ cutOff }) => cutOff.includes(host));
