@@ -180,3 +180,18 @@ it('a held page outlasts a power failure, but does not come back once its incide
   pager.resolve(2, () => true);
   expect([afterPowerFailure().held(), channel.got]).toEqual([[], []]);
 });
+
+it('a page that is taken after the end of its pager is noted nowhere', async () => {
+  const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk: new MemoryDisk() };
+  const [channel, told] = [post('a'), [] as string[]];
+  const pager = new Pager({
+    runtime,
+    journal: Journal.open(runtime, '/agent'),
+    channels: [channel],
+    onTold: (_, text) => told.push(text),
+  });
+  pager.page({ key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down' });
+  pager.end();
+  await pager.whenTried(1000);
+  expect([channel.got.length, told]).toEqual([1, []]);
+});
