@@ -51,14 +51,18 @@ test.each(titled)('%s compiles', (_title, { page, line, code }) => {
   expect(mine).toEqual([]);
 });
 
-test.concurrent.each(titled.filter(([, { use }]) => use === 'run'))('%s runs', async (_title, snippet) => {
-  const { status, stderr } = await new Promise((resolve) => {
-    const words = ['--enable-source-maps', scriptOf(snippet)];
-    const child = execFile(process.execPath, words, { cwd: home, timeout: RUN_MS_MAX }, (_error, _output, errors) =>
-      resolve({ status: child.exitCode, stderr: errors }),
+const runNode = (...words: string[]) =>
+  new Promise((resolve) => {
+    const child = execFile(process.execPath, words, { cwd: home, timeout: RUN_MS_MAX }, (_error, _output, stderr) =>
+      resolve({ status: child.exitCode, stderr }),
     );
   });
-  expect({ status, stderr: inPages(stderr) }).toEqual({ status: 0, stderr: '' });
+
+test.each(titled.filter(([, { use }]) => use === 'run'))('%s runs', async (_title, snippet) => {
+  const first = await runNode(scriptOf(snippet));
+  // Source maps are dear to load, and only an error needs them.
+  const mapped = first.stderr === '' ? first : await runNode('--enable-source-maps', scriptOf(snippet));
+  expect(first, inPages(mapped.stderr)).toEqual({ status: 0, stderr: '' });
 });
 
 test('the compiler has nothing else to say', () => {

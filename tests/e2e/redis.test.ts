@@ -78,7 +78,8 @@ test('apply says why a start is refused, and goes on once it is not', async () =
   await apply.said(/waiting for it to be ready: it cannot be started: .*permission: No such file/);
   await expect.poll(async () => JSON.stringify(await condition()), PATIENCE).toMatch(/permission: No such file/);
   site.write('permission');
-  expect(await apply.ended()).toMatchObject({ code: 0 });
+  const { code, output, errors } = await apply.ended();
+  expect(code, output + errors).toBe(0);
 });
 
 test('the snapshot of an existing server is adopted, and data that were not adopted are left alone', async () => {
