@@ -124,6 +124,7 @@ test('status says that a page has bypassed its proxy, and a channel on the loopb
   await expect.poll(() => bodies['/bare'] ?? '', { timeout: 60_000 }).toContain('new-error');
   expect([bodies['/full'].includes('Ada'), bodies['/bare'].includes('Ada')]).toEqual([true, false]);
   expect(asked).toEqual(['CONNECT inside.test']);
+  expect(bodies['/bare']).toContain('"code":"cause.new-error');
   expect((await site.command('status')).output).toContain('the proxy in https_proxy has failed (status 403)');
 });
 

@@ -1,3 +1,4 @@
+import { createClient } from '@reknit/client';
 import { beforeEach, expect, test } from 'vitest';
 import { requireShape } from '../../../tests/support/json-shapes.js';
 import { capture } from '../../../tests/support/output.js';
@@ -48,6 +49,12 @@ test('a change that is under way is listed, and can be taken back', async () => 
   output = '';
   expect(await reknit('member', 'list')).toBe(0);
   expect(output).toMatch(/under way .*adding member .*: planned/);
+  await using client = createClient({ endpoints: cluster.endpoints });
+  await expect(
+    client.configuration.change({ kind: 'add', peerUrls: ['http://127.0.0.1:2'] }, { id: 'second' }),
+  ).rejects.toMatchObject({
+    detailCode: 'store.change-under-way',
+  });
   expect(await reknit('member', 'cancel')).toBe(0);
   output = '';
   expect(await reknit('member', 'list', '--json')).toBe(0);

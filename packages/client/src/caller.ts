@@ -351,13 +351,16 @@ function failure(
   connectFailure: string | undefined,
 ): EtcdError {
   switch (attempt.kind) {
-    case 'status':
-      return new EtcdError(
+    case 'status': {
+      const error = new EtcdError(
         attempt.code,
         attempt.message,
         'refused',
         attempt.message.includes(COMPACTED) ? 'compacted' : 'status',
       );
+      if (attempt.detailCode !== undefined) error.detailCode = attempt.detailCode;
+      return error;
+    }
     case 'unsent':
     case 'lost':
       return new EtcdError(Code.unavailable, `${endpoint}: ${attempt.cause}`, 'refused', 'unreachable');

@@ -1,4 +1,5 @@
 // The errors with which a call can end.
+import { PHRASES } from '@reknit/base';
 
 /** The status codes of gRPC. */
 export const Code = {
@@ -35,7 +36,7 @@ export const isLearnersRefusal = ({ message }: { readonly message: string }): bo
   message.includes('rpc not supported for learner');
 
 /** A shard refuses calls while it is filled from a backup. A single call fails with that, and what has no time limit waits. */
-export const isBeingRestored = ({ message }: { readonly message: string }): boolean => message.includes(' is being restored');
+export const isBeingRestored = ({ message }: { readonly message: string }): boolean => message.includes(PHRASES.isBeingRestored);
 
 /** The lease or the keyspace does not exist. */
 export const isNotFound = (error: unknown): error is EtcdError => error instanceof EtcdError && error.code === Code.notFound;
@@ -70,6 +71,8 @@ export class EtcdError extends Error {
   readonly code: number;
   readonly outcome: FailedOutcome;
   readonly reason: FailureReason;
+  /** Some of Reknit's own refusals have one, such as `store.change-under-way`. */
+  detailCode?: string;
 
   constructor(code: number, message: string, outcome: FailedOutcome, reason: FailureReason = 'status') {
     super(message);

@@ -3,7 +3,7 @@
 export type CallOutcome =
   | { readonly kind: 'response'; readonly message: Uint8Array }
   /** The server answered with this status. */
-  | { readonly kind: 'status'; readonly code: number; readonly message: string }
+  | { readonly kind: 'status'; readonly code: number; readonly message: string; readonly detailCode?: string }
   /** No server has seen the request, and none will. */
   | { readonly kind: 'unsent'; readonly cause: string }
   /** The request may have reached a server; nothing came back. */

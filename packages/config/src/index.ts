@@ -22,6 +22,7 @@ export type { DeclaredCommand } from './schema/commands.js';
 export type { ComponentFields } from './schema/component.js';
 export type { Limits, OutputLog } from './schema/execution.js';
 export type { Fleet } from './schema/fleet.js';
+export type { FieldProblem } from './schema/kinds.js';
 export type { ChannelSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource } from './schema/pages.js';
 export { whyOptionIsReserved } from './schema/pgbackrest.js';
 export type { ReloadSignal, StopSignal } from './schema/signals.js';

@@ -26,6 +26,8 @@ export type StatusCode = (typeof Status)[keyof typeof Status];
 export interface Failure {
   readonly code: StatusCode;
   readonly message: string;
+  /** Names a refusal more exactly than its status does. It is sent in the trailer `reknit-code`. */
+  readonly detailCode?: string;
 }
 
 /** The metadata, the deadline and the state of a call. */

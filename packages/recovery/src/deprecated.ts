@@ -1,5 +1,6 @@
 // The earlier names of renamed exports. Reknit's own code uses the new names.
 
+import { say } from '@reknit/base/codes';
 import type { ProbeTiming } from './detect/spec.js';
 import {
   ControllerElection,
@@ -10,6 +11,9 @@ import type { Detects, Driver, Inspects, Repairs, Verifies } from './model/drive
 import { type ContextFacts, NO_CONTEXT_FACTS } from './model/facts.js';
 import type { FencingWatchdog } from './model/fencing-watchdog.js';
 import { describePlan } from './recover/plan.js';
+
+/** @deprecated The cause of such an incident has the code `incident.fenced`. */
+export const fenceEvidence = (subject: string, how: string): string => say('incident.fenced', { subject, how }).text;
 
 /** @deprecated Use `ControllerElection`. */
 export const Candidacy: typeof ControllerElection = ControllerElection;

@@ -1,5 +1,6 @@
 // Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
 
+import { means } from '@reknit/base/codes';
 import { clockTime } from '@reknit/operations/common';
 import { classOf, type EngineEvent, type PhaseKind } from '@reknit/recovery';
 import { evidenceRows } from './causes.js';
@@ -79,7 +80,7 @@ export function tell(terminal: Terminal, { at, label, colour, subject, text }: T
 export function printEvent(terminal: Terminal, event: EngineEvent): void {
   const subject = event.subject ?? '';
   const { about } = event;
-  const isCause = about.kind === 'progress' && event.text.startsWith(`${subject}: root cause: `);
+  const isCause = about.kind === 'progress' && means(event, 'incident.root-cause');
   const label = isCause ? 'diagnose' : labelOf(event);
   const text = withoutPrefix(verdictOf(event) ?? withoutPrefix(event.text, `${subject}: `), SAID_BY_LABEL[label] ?? '');
   tell(terminal, { at: event.at, label, colour: colourOf(terminal.paint, label), subject, text });
@@ -88,9 +89,9 @@ export function printEvent(terminal: Terminal, event: EngineEvent): void {
 }
 
 /** The text of a diagnosis lists all its evidence, which is left to `reknit incident --evidence`. */
-function verdictOf({ about, subject, text }: EngineEvent): string | undefined {
+function verdictOf({ about }: EngineEvent): string | undefined {
   const diagnosis = about.kind === 'decision' ? undefined : about.incident.diagnosis;
-  if (diagnosis === undefined || !withoutPrefix(text, `${subject}: `).startsWith('diagnosed ')) return undefined;
+  if (diagnosis === undefined || about.kind !== 'phase' || about.phase !== 'diagnosed') return undefined;
   const title = classOf(diagnosis.verdict)?.title;
   return title === undefined ? undefined : `diagnosed ${diagnosis.verdict}: ${title}`;
 }

@@ -1,5 +1,5 @@
 // Campaigns again whenever the leadership is lost. The work of one leadership has returned before the next campaign begins.
-import { deferred, nextBackOffMs } from '@reknit/base';
+import { deferred, nextBackOffMs, PHRASES } from '@reknit/base';
 import { onAbort } from '../abort.js';
 import type { Caller } from '../caller.js';
 import { EtcdError, isTransient, RETRY_PAUSE_MS } from '../errors.js';
@@ -111,4 +111,4 @@ const mayPass = (error: unknown): boolean =>
   (error instanceof EtcdError &&
     (error.reason === 'lease-lost' ||
       error.outcome === 'unknown' ||
-      /requested lease not found|was restored|by a restore/.test(error.message)));
+      ['requested lease not found', PHRASES.wasRestored, PHRASES.byRestore].some((phrase) => error.message.includes(phrase))));

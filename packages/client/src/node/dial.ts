@@ -1,6 +1,8 @@
 // Makes one session from overlapping attempts. TCP repeats a lost SYN only after a second or more, so an attempt made during a
 // cut still hangs when a new one would get through.
+
 import type { ClientHttp2Session } from 'node:http2';
+import { PHRASES } from '@reknit/base';
 import type { Timer } from '../transport.js';
 import { after } from './timer.js';
 
@@ -48,7 +50,7 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
     attemptAfter(DIAL_EVERY_MS);
     let cause = 'the connection was closed';
     session.on('error', (error: NodeJS.ErrnoException) => {
-      cause = error.code === 'ECONNREFUSED' ? 'connection refused' : error.message;
+      cause = error.code === 'ECONNREFUSED' ? PHRASES.connectionRefused : error.message;
     });
     const onConnected = (): void => {
       if (!attempts.has(session)) return;

@@ -16,10 +16,12 @@ export interface EndedStream {
 export function endOf({ headers, trailers, rstCode, cause }: EndedStream): StreamEnd {
   const status = headerOf('grpc-status', trailers, headers);
   if (status !== undefined) {
+    const detailCode = headerOf('reknit-code', trailers, headers);
     return {
       kind: 'status',
       code: Number(status),
       message: decodeStatusMessage(headerOf('grpc-message', trailers, headers) ?? ''),
+      ...(detailCode !== undefined && { detailCode }),
     };
   }
   if (rstCode === constants.NGHTTP2_REFUSED_STREAM) return { kind: 'unsent', cause: 'the server refused the stream' };

@@ -1,9 +1,10 @@
 // The certificates of a client, and the reasons why a handshake fails. Files are read again for each new connection, so a renewed
 // certificate is used without a restart. One that a server would refuse leaves the working one in use.
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
-import { type CertificateSet, renewalDefect } from '@reknit/base';
+import { type CertificateSet, PHRASES, renewalDefect } from '@reknit/base';
 
 /** Each of `ca`, `cert` and `key` is PEM as text or bytes, or the path of a file. */
 export interface TlsOptions {
@@ -143,7 +144,7 @@ const reasonOf = (error: Error & { readonly reason?: string }): string => error.
 const CURES: readonly (readonly [code: RegExp, cure: string])[] = [
   [/ALTNAME/, 'connect by a name in the certificate, or set tls.servername'],
   [UNKNOWN_AUTHORITY, "set tls.ca to the authority of the server's certificate"],
-  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's certificate, or correct this machine's clock"],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, `${PHRASES.renewCertificate}, or correct this machine's clock`],
   [/ALERT.*(CERTIFICATE|UNKNOWN_CA|DECRYPT)/, 'set tls.cert and tls.key to a valid certificate that the server trusts'],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|ECONNRESET/, 'if the server does not use TLS, connect with http://'],
 ];
@@ -151,5 +152,5 @@ const CURES: readonly (readonly [code: RegExp, cure: string])[] = [
 /** Describes an error that came after the socket had connected and before the server's first HTTP/2 frame. */
 export function describeHandshakeFailure(error: NodeJS.ErrnoException): string {
   const cure = CURES.find(([code]) => code.test(error.code ?? ''))?.[1];
-  return `TLS handshake failed: ${reasonOf(error)}${cure === undefined ? '' : `; ${cure}`}`;
+  return `${PHRASES.handshakeFailed}: ${reasonOf(error)}${cure === undefined ? '' : `; ${cure}`}`;
 }

@@ -5,7 +5,7 @@ import { type ComponentFields, componentFields } from './component.js';
 import { didYouMean, text } from './scalars.js';
 import { anyMap, field, named, type Schema, type Scope } from './schema.js';
 
-interface KindProblem {
+export interface FieldProblem {
   /** The keys that lead from the component to the wrong value. */
   readonly path: readonly (string | number)[];
   readonly message: string;
@@ -20,7 +20,7 @@ export interface Kinds<Component> {
     readonly directory: string;
     readonly fields: Readonly<Record<string, unknown>>;
   }):
-    | { readonly ok: false; readonly problems: readonly KindProblem[] }
+    | { readonly ok: false; readonly problems: readonly FieldProblem[] }
     | {
         readonly ok: true;
         readonly ownFields: readonly string[];

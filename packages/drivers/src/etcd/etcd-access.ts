@@ -1,7 +1,8 @@
 // How to get into an existing etcd, and what to tell an operator when it refuses. The password stays in its file until a client is
 // created, so no configuration, argument or message holds it.
+
 import { readFileSync } from 'node:fs';
-import { shellWord } from '@reknit/base';
+import { PHRASES, shellWord } from '@reknit/base';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import type { TlsFiles } from '../node/cluster-tls.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
@@ -51,7 +52,7 @@ export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd
   }
   if (failure.includes('database space exceeded'))
     return 'etcd has exceeded its quota and refuses writes; compact and defragment it, and then disarm its alarm';
-  const handshake = /TLS handshake failed: ([^;]*)(?:; (.*))?/.exec(failure);
+  const handshake = new RegExp(`${PHRASES.handshakeFailed}: ([^;]*)(?:; (.*))?`).exec(failure);
   if (handshake === null) return undefined;
   const [, reason, hint = ''] = handshake;
   if (hint.includes('tls.ca'))
@@ -63,7 +64,7 @@ export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd
   if (hint.includes('tls.servername'))
     return `etcd's certificate does not name its endpoint (${reason}); write a name from the certificate under fleet.store.endpoints`;
   // A member that exits also resets a handshake, so the other hints prove no wrong setting.
-  return hint.includes('renew')
+  return hint.includes(PHRASES.renewCertificate)
     ? `etcd's certificate is not valid now (${reason}); renew it, or correct this host's clock`
     : undefined;
 }

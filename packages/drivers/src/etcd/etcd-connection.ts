@@ -1,6 +1,6 @@
 // The agent's connection to an existing etcd. It is made anew after a refusal and after a change of the settings, so a corrected password,
 // a new certificate and other endpoints take effect while the agent runs.
-import { messageOf, newestLevel, utf8Encode } from '@reknit/base';
+import { messageOf, newestLevel, PHRASES, utf8Encode } from '@reknit/base';
 import { type Client, type ClientOptions, compare } from '@reknit/client';
 import { LEVEL_KEY, StoreError } from '@reknit/recovery';
 import { connectToEtcd, type ExistingEtcd, explainRefusal } from './etcd-access.js';
@@ -74,7 +74,10 @@ export class EtcdConnection {
 
   /** After a missing permission or a full quota the session goes on, because it still keeps the leases alive. */
   #needsOtherFiles(failure: string): boolean {
-    return /authentication failed|TLS handshake/.test(failure) && explainRefusal(this.#etcd, failure) !== undefined;
+    return (
+      ['authentication failed', PHRASES.handshakeFailed].some((phrase) => failure.includes(phrase)) &&
+      explainRefusal(this.#etcd, failure) !== undefined
+    );
   }
 
   #refuse(message: string): void {

@@ -1,5 +1,7 @@
 // Runs the code of a kind. Arguments and results are JSON, so that a module's kind can run in a process of its own.
+
 import { type Millis, messageOf } from '@reknit/base';
+import type { FieldProblem } from '@reknit/config';
 import type { DriverTarget, ProbeAnswer } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
 import {
@@ -10,12 +12,6 @@ import {
   type KindContext,
   type ProcessFields,
 } from './kind.js';
-
-export interface FieldProblem {
-  /** The keys that lead from the component to the field. */
-  readonly path: readonly (string | number)[];
-  readonly message: string;
-}
 
 export interface Refusal {
   readonly ok: false;

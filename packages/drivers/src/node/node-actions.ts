@@ -3,8 +3,11 @@
 //
 // A rebuilt member is a new member. Its data directory is set aside and kept, the old member leaves the configuration,
 // and the process that starts with the empty directory joins as a learner with a new identity.
+
 import { type Millis, messageOf } from '@reknit/base';
+import { means } from '@reknit/base/codes';
 import type { Client, ConfiguredMember } from '@reknit/client';
+import { EtcdError } from '@reknit/client';
 import type { Action, ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
 import type { MemberAddress, WithClient } from './clients.js';
@@ -82,7 +85,8 @@ export class NodeActions {
       }
     } catch (error) {
       const detail = messageOf(error);
-      return { kind: detail.includes('a reconfiguration is under way') ? 'busy' : 'retry', detail };
+      const code = error instanceof EtcdError ? error.detailCode : undefined;
+      return { kind: means({ text: detail, code }, 'store.change-under-way') ? 'busy' : 'retry', detail };
     }
   }
 

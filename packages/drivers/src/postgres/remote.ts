@@ -1,5 +1,5 @@
 // What an instance asks of other servers, over TCP and with a password.
-import { type Millis, messageOf } from '@reknit/base';
+import { type Millis, messageOf, PHRASES } from '@reknit/base';
 import { type Call, originOf, type Peer } from '@reknit/recovery';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { usesTls } from './configuration.js';
@@ -49,7 +49,7 @@ export async function withRemote<Result>(
 
 function explain(error: unknown, server: string, user: User): string {
   if (codeOf(error) === WRONG_PASSWORD)
-    return `${server} refuses the password of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file`;
+    return `${server} ${PHRASES.refusesPassword} of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file`;
   const cure = codeOf(error) === NOT_ADMITTED ? `: let  hba:  admit ${user} from this host to  postgres,replication` : '';
   return `cannot connect to ${server} (${messageOf(error)})${cure}`;
 }

@@ -1,5 +1,5 @@
 // One connection to a server, which is opened when a command needs it. Nothing is queued or sent again.
-import { messageOf } from '@reknit/base';
+import { messageOf, PHRASES } from '@reknit/base';
 import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
@@ -177,7 +177,7 @@ export class Connection {
     }
     throw new RedisError(
       'password',
-      `the server at ${textOfEndpoint(this.#endpoint)} refuses the password ${WHITE_SPACE_HINT}; put the one that it has into REDIS_PASSWORD`,
+      `the server at ${textOfEndpoint(this.#endpoint)} ${PHRASES.refusesPassword} ${WHITE_SPACE_HINT}; put the one that it has into REDIS_PASSWORD`,
     );
   }
 

@@ -1,5 +1,7 @@
 // Turns the errors with which a server refuses all its clients into a cause and a cure.
-export const AT_MAXCLIENTS = 'has reached maxclients and refuses new connections; close idle ones, or raise  maxclients';
+import { PHRASES } from '@reknit/base';
+
+export const AT_MAXCLIENTS: string = `has reached maxclients and ${PHRASES.refusesConnections}; close idle ones, or raise  maxclients`;
 
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/\bOOM /, 'has reached maxmemory and refuses writes; delete keys, raise  maxmemory , or set a  maxmemory-policy  that evicts'],

@@ -289,7 +289,11 @@ export class FramedStream implements CallWire, HttpOutput {
     const fields =
       failure === undefined
         ? { 'grpc-status': '0' }
-        : { 'grpc-status': String(failure.code), 'grpc-message': encodeStatusMessage(failure.message) };
+        : {
+            'grpc-status': String(failure.code),
+            'grpc-message': encodeStatusMessage(failure.message),
+            ...(failure.detailCode !== undefined && { 'reknit-code': failure.detailCode }),
+          };
     return encoder.other(this.#headersSent ? fields : { ':status': '200', 'content-type': CONTENT_TYPE, ...fields });
   }
 }

@@ -2,21 +2,22 @@
 // other methods are shorthands that programs know from earlier versions, and a new command needs none.
 
 import { deferred } from '@reknit/base';
+import { codeAndValues, means } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { EngineEvent, MemberAnswers } from '@reknit/recovery';
-import { AgentError } from './agent-error.js';
+import { AgentError, detailOf } from './agent-error.js';
 import type { Caller } from './commands/entry.js';
 import { type CommandTarget, openSession } from './commands/session.js';
 import type { CommandKind, InputOf, ResultOf } from './commands/table.js';
-import { type FromAgent, UNKNOWN_COMMAND } from './control-protocol.js';
+import type { FromAgent } from './control-protocol.js';
 
 interface Transport {
   send(request: { readonly id: number; readonly command: { readonly kind: string } }): void;
   close(): void;
 }
 
-/** Every version knows these, so `UNKNOWN_COMMAND` is about their arguments. */
+/** Every version knows these, so `command.unknown` is about their arguments. */
 const OF_FIRST_VERSION: ReadonlySet<string> = new Set([
   ...['status', 'incidents', 'incident', 'why', 'subscribe', 'planned-stop', 'restart', 'mend'],
   ...['approve', 'reject', 'acknowledge', 'mode', 'pause', 'resume', 'stop-all'],
@@ -45,7 +46,7 @@ export class AgentClient {
     });
     this.#pending.delete(id);
     if (answer === undefined) throw new AgentError('lost', 'the connection to the agent ended, so the outcome is unknown');
-    if (answer.error !== undefined) throw new AgentError('refused', answer.error);
+    if (answer.error !== undefined) throw new AgentError('refused', { text: answer.error, ...codeAndValues(answer) });
     // The agent has proved the secret, so what it sends has the shape that the table gives it.
     return answer.result as Result;
   }
@@ -80,7 +81,7 @@ export function connectionOf(client: AgentClient, name: string) {
   /** @throws AgentError 'refused', 'outdated' or 'lost' */
   const call = <Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> =>
     client.request<ResultOf<Kind>>(kind, input).catch((error: Error) => {
-      throw error.message === UNKNOWN_COMMAND && !OF_FIRST_VERSION.has(kind) ? outdated('this command') : error;
+      throw means(detailOf(error), 'command.unknown') && !OF_FIRST_VERSION.has(kind) ? outdated('this command') : error;
     });
   async function checkPages(pages: readonly PageSpec[]): Promise<readonly string[]> {
     const { problems, knowsFormats } = await call('check-pages', { pages });

@@ -1,3 +1,6 @@
+import { messageOf } from '@reknit/base';
+import { type Said, said, textOf, type Wording } from '@reknit/base/codes';
+
 export type AgentErrorCode =
   | 'bad-config'
   | 'already-running'
@@ -11,9 +14,16 @@ export type AgentErrorCode =
 export class AgentError extends Error {
   override readonly name: string = 'AgentError';
   readonly code: AgentErrorCode;
+  /** The message with its own code, which tells one refusal from another. */
+  readonly detail: Said;
 
-  constructor(code: AgentErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
+  constructor(code: AgentErrorCode, message: Wording, options?: ErrorOptions) {
+    super(textOf(message), options);
+    this.detail = said(message);
     this.code = code;
   }
 }
+
+/** It does not ask for the class, because each bundle has its own copy of that. */
+export const detailOf = (error: unknown): Said =>
+  error instanceof Error && error.name === 'AgentError' ? (error as AgentError).detail : { text: messageOf(error) };

@@ -4,16 +4,15 @@
 import type { X509Certificate } from 'node:crypto';
 import { type CertificateSet, certificationPath, type Millis } from '@reknit/base';
 import type { CertificateFiles } from '@reknit/config';
+import type { OngoingProblem } from '@reknit/recovery';
 import { versionOfFiles } from '@reknit/runtime/node';
 import { DAY } from '../tls/issue.js';
 import { type FilesVerdict, judgeCertificateFiles, pathsOf, renewCommand, showCommand } from '../tls/judge-files.js';
 import type { AgentConfig } from './agent-config.js';
 
-export interface CertificateProblem {
+export interface CertificateProblem extends OngoingProblem {
   /** `expired` means that no valid certificate is left. A renewal that has expired is `unusable` while the working one lasts. */
   readonly kind: 'expired' | 'expiring' | 'unusable';
-  /** The cause and the remedy. */
-  readonly text: string;
   /** A command that works as printed. */
   readonly next: string;
 }

@@ -1,7 +1,9 @@
 // Reports a certificate 30, 7 and 1 days before it ends, and when it has ended. A file in the agent's directory records what
 // was reported, so that a restart of the agent does not page anybody again.
+
 import { readFileSync } from 'node:fs';
 import { attempt, type Millis } from '@reknit/base';
+import type { MessageCode } from '@reknit/base/codes';
 import type { Notice } from '@reknit/recovery';
 import type { Clock, Timer } from '@reknit/runtime';
 import { TlsError, writeOwnFile } from '@reknit/runtime/node';
@@ -27,7 +29,7 @@ export function watchExpiry({ clock, files, stateFile, report }: ExpiryOptions):
     const due = files.flatMap(certificatesIn).flatMap((certificate) => noticeOf(certificate, clock.wall()) ?? []);
     const fresh = due.filter(({ key }) => !reported.includes(key));
     if (fresh.length === 0) return;
-    for (const notice of fresh) report(notice);
+    for (const notice of fresh) report({ ...notice, code: 'certificates.expiring' satisfies MessageCode });
     reported = due.map(({ key }) => key);
     try {
       writeOwnFile(stateFile, reported.join('\n'));

@@ -5,8 +5,10 @@
 //   client → {id, command}    agent → {id, result} or {id, error}    agent → {event}, once subscribed
 //
 // commands/table.ts lists the commands.
+
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
+import { type Coded, TEXTS } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/recovery';
 
 export interface ToAgent {
@@ -16,16 +18,14 @@ export interface ToAgent {
   readonly command?: object;
 }
 
-export interface FromAgent extends Omit<ToAgent, 'command'> {
+export interface FromAgent extends Omit<ToAgent, 'command'>, Coded {
   readonly result?: unknown;
   readonly error?: string;
   readonly event?: EngineEvent;
 }
 
-/** The answer to a command that the agent does not know. Clients recognise an older agent by it, so it must not change. */
-export const UNKNOWN_COMMAND = 'unknown command, or one with wrong arguments';
-/** A follower waits after this answer, so it must not change either. */
-export const STILL_STARTING = 'the agent is still starting; try again';
+/** @deprecated Compare the code in `AgentError.detail`. */
+export const STILL_STARTING: string = TEXTS['command.still-starting'];
 
 export type Role = 'agent' | 'client';
 

@@ -9,6 +9,7 @@
 // before each kill, because the agent may renew it and start an instance during the search.
 //
 // The shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left to kill.
+import { PHRASES } from '@reknit/base';
 import { MARKER_DESCRIPTOR } from '@reknit/runtime';
 
 export const SCRIPT_VARIABLE = 'REKNIT_FENCING_SCRIPT';
@@ -132,7 +133,7 @@ kill_chosen() {
   chosen=
 }
 report() {
-  for process in $killed; do echo "the agent has not renewed its deadline: killed pid $process"; done
+  for process in $killed; do echo "the agent has not renewed its deadline: ${PHRASES.killed} $process"; done
   killed=
 }
 trap start_over EXIT

@@ -3,9 +3,10 @@
 // file that the agent rewrites at each renewal. Both work on a full disk: their two files are created early and never removed.
 //
 // The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
+
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, type Millis } from '@reknit/base';
+import { attempt, type Millis, PHRASES } from '@reknit/base';
 import { ownerTag } from '@reknit/drivers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
@@ -99,7 +100,7 @@ function isKilling(file: string, process: ProcessIdentity): boolean {
 /** A log from before the start of the process is about an earlier one with its pid. */
 function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolean {
   const startedAt = Date.now() - sinceBootMs() + startTime * TICK_MS;
-  return statSync(log).mtimeMs > startedAt && readFileSync(log, 'utf8').includes(`killed pid ${pid}\n`);
+  return statSync(log).mtimeMs > startedAt && readFileSync(log, 'utf8').includes(`${PHRASES.killed} ${pid}\n`);
 }
 
 /** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */

@@ -14,7 +14,7 @@ export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';
 export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
 export { type AgentConnection, connectInProcess, type ModeSetting, type PauseScope } from './agent-connection.js';
-export { AgentError, type AgentErrorCode } from './agent-error.js';
+export { AgentError, type AgentErrorCode, detailOf } from './agent-error.js';
 export {
   agentLogPath,
   componentsDirectory,

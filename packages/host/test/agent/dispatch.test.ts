@@ -11,7 +11,6 @@ import { createDispatch } from '../../src/agent/commands/dispatch.js';
 import { type AgentParts, type Caller, command } from '../../src/agent/commands/entry.js';
 import { OPERATION, type Operation } from '../../src/agent/commands/long-operations.js';
 import { COMMANDS } from '../../src/agent/commands/table.js';
-import { UNKNOWN_COMMAND } from '../../src/agent/control-protocol.js';
 import { EventLog } from '../../src/agent/event-log.js';
 import { VirtualHost } from './support/virtual-host.js';
 
@@ -54,7 +53,9 @@ async function startAgent(config: object = { dataDir: scratchDirectory() }) {
 
 test('one entry gives a new command its checks, its rights, its client, its outcome and its JSON schema', async () => {
   const { host, later, read, dispatch } = await startAgent();
-  await expect(dispatch({ kind: 'restart-later', subject: 'web-1', inMs: 'soon' }, 'socket')).rejects.toThrow(UNKNOWN_COMMAND);
+  await expect(dispatch({ kind: 'restart-later', subject: 'web-1', inMs: 'soon' }, 'socket')).rejects.toThrow(
+    'unknown command, or one with wrong arguments',
+  );
   await expect(later({ inMs: 1, subject: 'db-1' })).rejects.toThrow('no component "db-1" is known here');
   await expect(later({ inMs: 1 }, 'page')).rejects.toThrow('not open to the caller "page"');
   const begun = await later({ inMs: 1000 }, 'peer');
@@ -104,7 +105,7 @@ test.each([
   { kind: 'toString' },
   null,
 ])('%j is refused as no command', async (sent) => {
-  await expect((await startAgent()).dispatch(sent, 'socket')).rejects.toThrow(UNKNOWN_COMMAND);
+  await expect((await startAgent()).dispatch(sent, 'socket')).rejects.toThrow('unknown command, or one with wrong arguments');
 });
 
 test('a handler gets the known fields of a command and no others', () => {

@@ -33,7 +33,7 @@ const ROLLED_BACK = [
 test('a withdrawal outlasts the revisions, and ends with a new deploy of that release', () => {
   const { note, releases } = openHistory();
   note(2, '42', { by: 'second' });
-  note(3, '41', { by: 'third (rollback to 1)' });
+  note(3, '41', { by: 'third', code: 'revision.rollback' });
   for (let revision = 4; revision < 30; revision++) note(revision, '41', { by: 'scaler' });
   expect(releases()).toEqual(ROLLED_BACK);
   note(30, '42', { by: 'fourth' });

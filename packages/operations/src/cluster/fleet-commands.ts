@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { means } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/drivers';
 import {
   type AgentConfig,
@@ -15,7 +16,6 @@ import {
   peerAt,
   type RemoteCommand,
   type Rollout,
-  STILL_STARTING,
 } from '@reknit/host/agent';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { hasCode, invalidError, OperationError, systemReason } from '../common/operation-error.js';
@@ -138,7 +138,8 @@ async function askPeer<Answer>(config: AgentConfig, host: string, request: (peer
     return await request(peerAt(config, address, givenPlatform()));
   } catch (error) {
     // A refusal names its own cure.
-    if (!(error instanceof AgentError) || (error.code === 'refused' && error.message !== STILL_STARTING)) throw error;
+    if (!(error instanceof AgentError) || (error.code === 'refused' && !means(error.detail, 'command.still-starting')))
+      throw error;
     const code = error.code === 'not-running' || error.code === 'lost' ? 'unreachable' : 'failed';
     throw new OperationError(`host ${host} (${address}): ${error.message}`, `see  reknit why host/${host}`, code);
   }

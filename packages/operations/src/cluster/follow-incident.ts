@@ -1,14 +1,16 @@
 // Follows one incident until the engine has finished with it.
 
 import { EventEmitter, on } from 'node:events';
+import { means } from '@reknit/base/codes';
 import { type AgentConnection, AgentError } from '@reknit/host/agent';
-import { type EngineEvent, type Incident, isClosed, SUPERSEDED } from '@reknit/recovery';
+import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { sleep } from '../common/sleep.js';
 import { ONLY_NEW_EVENTS } from './agent-launcher.js';
 import { asLost, follow } from './follow.js';
 import type { Site } from './site.js';
 
-const isSuperseded = ({ phase }: Incident): boolean => phase.kind === 'expired' && phase.reason === SUPERSEDED;
+const isSuperseded = ({ phase }: Incident): boolean =>
+  phase.kind === 'expired' && means({ text: phase.reason, ...phase }, 'incident.superseded');
 const isOver = (incident: Incident): boolean => isClosed(incident) && !isSuperseded(incident);
 
 const LOOK_EVERY_MS = 250;

@@ -1,7 +1,9 @@
 // The one way to follow long work: a rollout, an incident, moves or an operation, on this host or another. Each has a record that
 // outlives its agent, so after the loss of the agent the follower waits for the next one, and reads on from the last state.
+
 import { shellWord } from '@reknit/base';
-import { type AgentConnection, AgentError, isStopping, type Operation, STILL_STARTING } from '@reknit/host/agent';
+import { means } from '@reknit/base/codes';
+import { type AgentConnection, AgentError, detailOf, isStopping, type Operation } from '@reknit/host/agent';
 import { hasCode, reasonOf, unreachableError } from '../common/operation-error.js';
 import { sleep, uptimeMs } from '../common/sleep.js';
 import { type AgentAddress, agentAt } from './site.js';
@@ -29,7 +31,7 @@ export async function follow<State>(site: AgentAddress, work: Work<State>, first
       for await (last of work.watch(agent, last)) lostAt = undefined;
       return last;
     } catch (error) {
-      if (!hasCode(error, 'lost') && reasonOf(error) !== STILL_STARTING) throw error;
+      if (!hasCode(error, 'lost') && !means(detailOf(error), 'command.still-starting')) throw error;
       const recorded = lostAt === undefined ? work.onAgentLost?.() : undefined;
       if (recorded !== undefined) return recorded;
       lostAt ??= uptimeMs();

@@ -1,5 +1,7 @@
 // Joins what the agent knows of the fleet with what the members have just answered, as the input of the model of health.
+
 import { hostname } from 'node:os';
+import { say } from '@reknit/base/codes';
 import type { AgentStatus } from '@reknit/host/agent';
 import type { HealthEvidence, HostEvidence, MemberEvidence, SubjectReport, SubjectStatus } from '@reknit/recovery';
 import { readAgentConfig } from './agent-config.js';
@@ -41,9 +43,9 @@ function withoutAgent({ dataDir, silentPid }: Answers): readonly HostEvidence[] 
   const problem =
     silentPid === undefined
       ? {
-          text: `no agent runs, so nothing is watched or repaired here; ${lastRefusal(dataDir) ?? 'start Reknit again as before'}`,
+          ...say('host.no-agent', { advice: lastRefusal(dataDir) ?? say('host.start-again') }),
         }
-      : { text: `its agent (pid ${silentPid}) does not answer` };
+      : say('host.agent-silent', { pid: silentPid });
   return [{ name: localName(dataDir), isLocal: true, problem }];
 }
 

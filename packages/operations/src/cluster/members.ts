@@ -1,5 +1,6 @@
 // Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
 // for which etcd's Status has no fields.
+import { PHRASES } from '@reknit/base';
 import { type Client, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { reasonOf } from '../common/operation-error.js';
@@ -103,7 +104,7 @@ export async function currentEndpoints(
 }
 
 /** A member that answers so may be healthy, and must not be shown as one without a leader. */
-const NOT_ADMITTED = /user name is empty|authentication failed|permission denied|cluster secret/;
+const NOT_ADMITTED = new RegExp(`user name is empty|authentication failed|permission denied|${PHRASES.clusterSecret}`);
 
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   try {

@@ -1,4 +1,5 @@
 // Lists the revisions that a host remembers, and goes back to one of them.
+import { say } from '@reknit/base/codes';
 import { type ProcessComponent, withReleases } from '@reknit/drivers';
 import {
   agentConfigPath,
@@ -90,7 +91,8 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
   ];
   const shares = withUnknownHosts(restored(target), present);
   const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
-  return await change(hosts, request, { ...options, by: `${options.by} (rollback to ${target.revision})` });
+  const { text: by, code } = say('revision.rollback', { by: options.by, revision: target.revision });
+  return await change(hosts, { ...request, code }, { ...options, by });
 }
 
 /** A host that has just been removed has no share, but the others' components still name it. */

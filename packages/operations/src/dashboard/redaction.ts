@@ -1,6 +1,8 @@
 // Removes secrets from all that the dashboard sends, by the rules of `reknit bundle`.
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createRedactor } from '@reknit/base';
+import { type Coded, cleanedValues } from '@reknit/base/codes';
 import type { DashboardSources } from '@reknit/host/agent';
 import { secretsOf } from '../bundle/secrets.js';
 
@@ -46,7 +48,10 @@ export class Redaction {
       if (typeof part === 'string') return redact(part);
       if (Array.isArray(part)) return part.map((item) => clean(item, ''));
       if (typeof part !== 'object' || part === null) return part;
-      return Object.fromEntries(Object.entries(part).map(([name, item]) => [name, clean(item, name)]));
+      const { code } = part as Coded;
+      const cleanField = (name: string, item: unknown): unknown =>
+        name === 'values' && code !== undefined ? cleanedValues(part, redact) : clean(item, name);
+      return Object.fromEntries(Object.entries(part).map(([name, item]) => [name, cleanField(name, item)]));
     };
     return JSON.stringify(clean(value, ''));
   }

@@ -1,5 +1,5 @@
 // Lets the shards of a keyspace take writes again after the alarm NOSPACE.
-import { messageOf } from '@reknit/base';
+import { messageOf, PHRASES } from '@reknit/base';
 import { compactHistory } from '@reknit/drivers';
 import { connectTo } from '../cluster/connections.js';
 import { findCluster } from '../cluster/find-cluster.js';
@@ -22,7 +22,9 @@ export interface Disarmed {
 export async function disarmKeyspace(name: string, { compact, onDisarmed, ...access }: DisarmOptions): Promise<Disarmed> {
   const { id, shards } = await describeKeyspace(name, access);
   const troubled = shards.filter(({ error }) => error !== undefined);
-  const disarmed = troubled.filter(({ error = '' }) => /^alarm NOSPACE(, NOSPACE)*$/.test(error)).map(({ index }) => index);
+  const disarmed = troubled
+    .filter(({ error = '' }) => new RegExp(`^${PHRASES.alarm} NOSPACE(, NOSPACE)*$`).test(error))
+    .map(({ index }) => index);
   for (const index of disarmed) {
     await using shard = connectTo(findCluster(access.endpoints), { keyspace: `${name}#${id}/${index}` });
     try {

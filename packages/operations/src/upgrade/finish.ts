@@ -1,5 +1,7 @@
 // Finishes an upgrade: the cluster may use what came with the version that all its members and agents run.
+
 import { randomUUID } from 'node:crypto';
+import { means } from '@reknit/base/codes';
 import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
 import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
@@ -59,7 +61,8 @@ async function finishMembers(client: Client, cluster: FoundCluster): Promise<Fin
 }
 
 const mayPass = (error: unknown): boolean =>
-  error instanceof EtcdError && (error.outcome === 'unknown' || error.message.includes('cannot be reached'));
+  error instanceof EtcdError &&
+  (error.outcome === 'unknown' || means({ text: error.message, code: error.detailCode }, 'store.upgrade-unreachable'));
 
 /** A member of an older version cannot finish it, and does not know who else is old. */
 async function finishingEndpoints(

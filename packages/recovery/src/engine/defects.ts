@@ -3,6 +3,7 @@
 // For that subject alone it is as if the agent had died: its supervisor and its role end, and its process, its lease and its fencing
 // watchdog stay as they are. After a pause new ones go on from the journal. If the error lasts, the watchdog fences a primary.
 import { backOffMs, createRedactor, type Millis, messageOf } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { Notice } from '../report/pages/pager.js';
 
@@ -83,7 +84,8 @@ export class Defects {
     supervision.roles?.suspend(subject);
     if (!supervision.executor.suspend(subject)) return this.forget(subject);
     const key = `defect ${Math.round(this.#clock.wall())}`;
-    if (count === 1) supervision.reporter.notify({ subject, key, text: `${subject}: ${text}`, next: DEFECT_NEXT });
+    if (count === 1)
+      supervision.reporter.notify({ subject, key, ...say('page.defect', { reason: `${subject}: ${text}` }), next: DEFECT_NEXT });
   }
 
   isSuspended(subject: string): boolean {

@@ -1,7 +1,8 @@
+import type { Coded } from '@reknit/base/codes';
 import type { Incident, PhaseKind } from '../model/incident.js';
 
 /** An event for a person who follows the engine. `text` is complete; `incident` is the record as it stands after the event. */
-export interface EngineEvent {
+export interface EngineEvent extends Coded {
   /** It rises by one for each event and starts again with each agent process. */
   readonly sequence: number;
   readonly at: number;

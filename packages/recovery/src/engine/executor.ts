@@ -2,6 +2,7 @@
 // change, watches the process that a state names, and cancels the commands that a supervisor no longer awaits.
 
 import { assert, messageOf, unreachable } from '@reknit/base';
+import { said } from '@reknit/base/codes';
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import type { ProcessEnd } from '../model/driver.js';
 import { sameProcess } from '../model/incident.js';
@@ -229,11 +230,11 @@ export class Executor {
         return this.#isAnnouncing ? undefined : this.#sync();
       case 'publish':
         this.#isSynced = false;
-        return this.#reporter.publish(effect.incident, effect.change, effect.text);
+        return this.#reporter.publish(effect.incident, effect.change, said(effect));
       case 'tell':
         return this.#reporter.tell(subject, effect.text);
       case 'page':
-        return this.#reporter.page(effect.incident, effect.text, effect.turn, effect.next);
+        return this.#reporter.page(effect.incident, said(effect), effect.turn, effect.next);
       case 'withdraw-pages':
         return this.#reporter.pager.forget(effect.incident);
       case 'respond':

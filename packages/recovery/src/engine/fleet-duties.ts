@@ -2,6 +2,7 @@
 // and to end, and the controller's orders.
 
 import { type Millis, messageOf } from '@reknit/base';
+import { withCode } from '@reknit/base/codes';
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../fleet/controller/election.js';
 import type { FleetLink } from '../fleet/fleet-link.js';
@@ -105,7 +106,7 @@ export class Placement {
       objectionTo: (subject) =>
         whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
       policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),
-      page: (incident, text, next) => reporter.page(incident, text, 'stranded', next),
+      page: (incident, text, next) => reporter.page(incident, withCode(text, 'page.stranded'), 'stranded', next),
       onWritten: (incident, text) => reporter.tellForeign(incident, text),
       tell: (subject, text) => reporter.tell(subject, text),
     });

@@ -35,7 +35,7 @@ export function pause(
   const at = host.stamp();
   const restraint: Restraint = { scope: subject, mode: 'maintenance', until: at + forMs, by, command: 'pause' };
   host.restraints.set(restraint);
-  reporter.tell(subjectOf(subject).subject, describeMaintenance(restraint, at));
+  reporter.tell(subjectOf(subject).subject, describeMaintenance(restraint, at).text);
   return host.restraints.pauses();
 }
 

@@ -1,28 +1,24 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
 
+import { said, say } from '@reknit/base/codes';
 import { describeRootCause } from '../model/advice.js';
 import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../model/incident.js';
 import { incidentId } from '../model/incident-id.js';
 import type { RootCause } from '../model/root-cause.js';
 import type { HealthCondition } from '../report/health/condition.js';
+import type { Problem } from '../report/health/evidence.js';
 import type { PageScope } from '../report/pages/pager.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
 
 /** Something that is wrong until somebody says that it is over. */
-export interface OngoingProblem {
+export interface OngoingProblem extends Problem {
   /** One word that tells it from the other problems of its subject. Each kind has at most one open incident. */
   readonly kind: string;
-  /** Its cause and its cure. */
-  readonly text: string;
-  /** The command that its page names. */
-  readonly next?: string;
 }
 
-export interface ConditionPage {
-  readonly text: string;
-  readonly next: string;
+export interface ConditionPage extends Problem {
   readonly onsetAgoMs: number;
   readonly scope: PageScope;
 }
@@ -44,7 +40,7 @@ export class ProblemIncidents {
     const open = this.#host.incidents().filter((incident) => incident.subject === subject && !isFinal(incident));
     for (const problem of problems)
       if (!open.some((each) => kindOf(each) === problem.kind))
-        this.#open(subject, problem, { ...problem, text: `${subject}: ${problem.text}` });
+        this.#open(subject, problem, { next: problem.next, code: 'backup.failing', text: `${subject}: ${problem.text}` });
     for (const incident of open) {
       const kind = kindOf(incident);
       if (!problems.some((problem) => problem.kind === kind) && !isUndecided(kind))
@@ -61,7 +57,7 @@ export class ProblemIncidents {
     this.#reporter.publish(
       amend(incident, { rootCause }),
       'progress',
-      `${incident.subject}: root cause: ${describeRootCause(rootCause)}`,
+      say('incident.root-cause', { subject: incident.subject, cause: describeRootCause(rootCause) }),
     );
   }
 
@@ -90,7 +86,7 @@ export class ProblemIncidents {
     );
     const rootCause = page.scope?.rootCause;
     const escalated = enter({ ...detected, ...(rootCause && { rootCause }) }, { kind: 'escalated', at, reason: text });
-    this.#reporter.page(escalated, page.text, kind, page.next, page.scope);
+    this.#reporter.page(escalated, said(page), kind, page.next, page.scope);
     this.#reporter.publish(escalated, 'phase', page.text);
   }
 

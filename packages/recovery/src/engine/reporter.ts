@@ -1,5 +1,6 @@
 // Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
 
+import { said, textOf, type Wording, withCode } from '@reknit/base/codes';
 import { SKEW_MIN_MS } from '../detect/stamp.js';
 import { commandByHand, lastWordsOf } from '../model/advice.js';
 import { formatSeconds } from '../model/format.js';
@@ -101,7 +102,7 @@ export class Reporter {
   }
 
   /** Journals the record, tells it, and sends it on its way to the store. */
-  publish(stamped: Incident, change: 'phase' | 'progress', text: string): void {
+  publish(stamped: Incident, change: 'phase' | 'progress', text: Wording): void {
     const { journal, runtime, repairLock } = this.#host;
     const known = journal.memory.incidents.get(stamped.id);
     if (known !== undefined && compareProgress(stamped, known) <= 0) return;
@@ -135,7 +136,7 @@ export class Reporter {
   }
 
   /** Tells a human at least once, unless one has acknowledged the incident. */
-  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident, text), scope?: PageScope): void {
+  page(incident: Incident, text: Wording, turn: string, next: string = commandByHand(incident, text), scope?: PageScope): void {
     const { id, subject, diagnosis, acknowledged } = incident;
     const key = `${id}/${turn}`;
     if (acknowledged !== undefined || this.#paged.has(key)) return;
@@ -148,7 +149,8 @@ export class Reporter {
       at: this.#host.wall(),
       incident: id,
       subject,
-      text,
+      text: textOf(text),
+      code: withCode(text, 'page.repair-failed').code,
       host: this.#hostName,
       next,
       ...(diagnosis === undefined ? {} : { verdict: diagnosis.verdict }),
@@ -176,7 +178,7 @@ export class Reporter {
     this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, host: this.#hostName, ...scope });
   }
 
-  notify({ subject, key, text, next }: Notice): void {
+  notify({ subject, key, text, code = 'page.notice', next }: Notice): void {
     this.tell(undefined, text);
     const at = this.#host.wall();
     this.pager.page({
@@ -185,6 +187,7 @@ export class Reporter {
       incident: subject,
       subject,
       text,
+      code,
       host: this.#hostName,
       next,
     });
@@ -214,8 +217,8 @@ export class Reporter {
     return skewMs - clock.skewMs;
   }
 
-  #emit(subject: string | undefined, text: string, about: EventAbout): void {
-    const event = { sequence: ++this.#sequence, at: this.#host.wall(), text, about };
+  #emit(subject: string | undefined, text: Wording, about: EventAbout): void {
+    const event = { sequence: ++this.#sequence, at: this.#host.wall(), ...said(text), about };
     this.#onEvent?.(subject === undefined ? event : { ...event, subject });
   }
 }

@@ -1,5 +1,6 @@
 // Reads a subject's status from its supervisor.
 
+import { codeAndValues, joined, say, textOf, type Wording } from '@reknit/base/codes';
 import type { Incident } from '../model/incident.js';
 import { describeSlowness } from '../model/signal.js';
 import { describeReasons, type Reason } from '../recover/why-not.js';
@@ -12,7 +13,8 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   const { subject, state, incident, handedOver } = supervisor;
   const process = processOf(state);
   const reasons = state.kind === 'elsewhere' ? host.places.whyNotMoved(subject) : supervisor.heldBy(view);
-  const reason = whyDown(host, supervisor, reasons);
+  const why = whyDown(host, supervisor, reasons);
+  const reason = why && textOf(why);
   const slow = state.kind === 'living' ? describeSlowness(host.signals(subject)) : undefined;
   const unlisted = state.kind === 'living' ? host.upstreams?.whyUnlisted(subject) : undefined;
   const next = reasons[0]?.next;
@@ -28,6 +30,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...(handedOver === undefined ? {} : { escalated: handedOver.id }),
     ...(reason === undefined ? {} : { reason }),
     ...(reasons.length === 0 ? {} : { heldBy: reasons.map(({ text }) => text) }),
+    ...codesOf(why, reasons),
     ...('until' in state && state.until !== undefined ? { until: state.until + host.skewMs() } : {}),
     ...(next === undefined ? {} : { next }),
     ...(slow === undefined ? {} : { slow }),
@@ -48,6 +51,11 @@ export function statusAfterDefect({ defects }: HostContext, { subject, state, re
   return { subject, endpoint: '', state: state.kind, ...(process && { process }), summary, restarts };
 }
 
+function codesOf(why: Wording = '', reasons: readonly Reason[] = []): Pick<SubjectStatus, 'coded'> {
+  const reason = codeAndValues(why);
+  return reason.code === undefined && reasons.length === 0 ? {} : { coded: { reason, heldBy: reasons.map(codeAndValues) } };
+}
+
 function examinationOf({ examinations }: HostContext, subject: string): Pick<SubjectStatus, 'rootCause' | 'isBeingExamined'> {
   const rootCause = examinations?.causeOf(subject);
   return { ...(rootCause && { rootCause }), ...(examinations?.awaited(subject) !== undefined && { isBeingExamined: true }) };
@@ -57,12 +65,13 @@ function whyDown(
   { places, driver }: HostContext,
   { subject, state, refusal }: Supervisor,
   reasons: readonly Reason[],
-): string | undefined {
-  if (state.kind === 'held') return reasons.length === 0 ? 'nothing blocks it any more' : describeReasons(reasons);
+): Wording | undefined {
+  if (state.kind === 'held') return reasons.length === 0 ? say('instance.unblocked') : joined(reasons);
   if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
   if (state.kind === 'starting') return driver.whyNotReady(subject);
   if (refusal !== undefined && (state.kind === 'waiting' || state.kind === 'launching'))
-    return `it cannot be started: ${refusal}`;
+    return say('incident.cannot-start', { reason: refusal });
+  if (state.kind === 'halted') return { text: state.reason, ...codeAndValues(state) };
   return 'reason' in state ? state.reason : undefined;
 }
 

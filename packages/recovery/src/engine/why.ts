@@ -1,6 +1,7 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
 
+import type { Said } from '@reknit/base/codes';
 import { formatSeconds } from '../model/format.js';
 import { BACKUP_SUBJECT, type Incident } from '../model/incident.js';
 import type { RootCause, SubjectNotice } from '../model/root-cause.js';
@@ -37,6 +38,8 @@ export interface Why {
   /** The conditions of the subject and their causes, or of the whole fleet. An agent of an earlier version sends none. */
   readonly conditions?: readonly HealthCondition[];
   readonly notices?: readonly SubjectNotice[];
+  /** What holds back the repairs on this host. */
+  readonly restraints?: readonly (Said & { readonly subject: string })[];
   /** The named instances of this host, examined for this answer. */
   readonly examinations?: readonly SubjectExamination[];
 }
@@ -80,6 +83,7 @@ export function whyOf(known: Known, subject?: string): Why {
   const now = situation({ ...known, conditions }, concerns, at - lastNews).map((sentence) =>
     sentence.replace(/; next: {2}reknit why(?: (\S+))?$/, (advice, name?: string) => (isCovered(name) ? '' : advice)),
   );
+  const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
   return {
     at: at + (known.skewMs ?? 0),
     ...(subject === undefined ? {} : { subject }),
@@ -88,8 +92,12 @@ export function whyOf(known: Known, subject?: string): Why {
     incidents: incidents.map((incident) => onWallClock(incident)),
     conditions,
     notices: noticesAmong(conditions),
+    ...(restraints.length > 0 && { restraints }),
   };
 }
+
+const restraintsOf = ({ subject, heldBy = [], coded }: SubjectStatus): NonNullable<Why['restraints']> =>
+  heldBy.map((text, at) => ({ subject, text, ...coded?.heldBy?.[at] }));
 
 function situation(known: Known, concerns: (subject: string) => boolean, quietMs: number): string[] {
   const { status, hasStore, conditions } = known;
@@ -141,7 +149,7 @@ function restraintsOn({ status, memory, at }: Known, concerns: (subject: string)
   const set = restraintsIn(memory, at).filter(({ scope }) => scope === EVERYTHING || concerns(scope));
   const spoken = set.map((restraint) => {
     const { scope, mode, until = at, by, command } = restraint;
-    if (command === 'pause') return describeMaintenance(restraint, at);
+    if (command === 'pause') return describeMaintenance(restraint, at).text;
     const what = mode === 'maintenance' ? `in maintenance for another ${formatSeconds(until - at)}` : `in mode ${mode}`;
     return `${scope === EVERYTHING ? 'everything' : scope} is ${what}, set by ${by}`;
   });

@@ -1,5 +1,6 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
 
+import { means, type Wording } from '@reknit/base/codes';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
 import type { RootCause } from './root-cause.js';
 
@@ -9,22 +10,18 @@ export function nextCommand(incident: Incident): string | undefined {
   if (phase.kind === 'resolved' || phase.kind === 'expired') return undefined;
   if (subject === SHARDS_SUBJECT) return phase.kind === 'verifying' ? 'reknit check' : 'reknit status';
   if (phase.kind === 'awaiting-approval') return `reknit approve ${id} --plan ${phase.fingerprint}`;
-  if (phase.kind === 'escalated') return commandByHand(incident, phase.reason);
+  if (phase.kind === 'escalated') return commandByHand(incident, { text: phase.reason, ...phase });
   return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
 }
 
 export const describeRootCause = ({ summary, confidence }: RootCause): string => `${summary} (${confidence})`;
 
-export const DISK_IS_FULL = 'disk full';
-export const JOB_NOT_RETRIED = 'job is not retried; correct it, and apply the file again';
-export const JOB_ADVICE: string = `a later run of a ${JOB_NOT_RETRIED}, or apply the previous version, which then runs again`;
-
 /** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
-const commandAfter = (reason: string, subject: string): string =>
-  reason.includes(JOB_NOT_RETRIED) ? `reknit logs ${subject}` : `reknit restart ${subject}`;
+const commandAfter = (reason: Wording, subject: string): string =>
+  means(reason, 'restraint.job-not-retried') ? `reknit logs ${subject}` : `reknit restart ${subject}`;
 
 /** Where the runbook says to look before acting, the command only looks. */
-export function commandByHand(incident: Incident, reason: string): string {
+export function commandByHand(incident: Incident, reason: Wording): string {
   const { subject, diagnosis } = incident;
   if (isAboutCondition(incident) || isFailover(incident)) return 'reknit status';
   if (subject === BACKUP_SUBJECT) return 'reknit backup verify';

@@ -1,3 +1,4 @@
+import { joined, say, type Wording } from '@reknit/base/codes';
 import type { Incident } from './incident.js';
 
 const spokenMs = (value: number): string => (value < 10_000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(1)} s`);
@@ -16,8 +17,8 @@ export function describeMoments({ times }: Incident): string {
 
 export const formatSeconds = (ms: number): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`;
 
-export const withLastWords = (text: string, lastWords: string | undefined): string =>
-  lastWords === undefined ? text : `${text}; last log line: ${lastWords}`;
+export const withLastWords = (text: Wording, lastWords: string | undefined): Wording =>
+  lastWords === undefined ? text : joined([text, say('incident.last-log-line', { line: lastWords })]);
 
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
 

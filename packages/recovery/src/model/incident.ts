@@ -5,6 +5,7 @@
 // `verifying → recovering` is progress, not a step back: a recurrence opens the next attempt.
 
 import { assert } from '@reknit/base';
+import { type Coded, codeAndValues, means, type Said, TEXTS, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Action } from './actions.js';
 import type { Check } from './check.js';
@@ -15,7 +16,7 @@ import type { HistorySample, RootCause } from './root-cause.js';
 export const INCIDENT_FORMAT = 1;
 
 /** Why an incident that was left to a human expires when its subject fails anew. */
-export const SUPERSEDED = 'superseded by a new incident of the same subject';
+export const SUPERSEDED: string = TEXTS['incident.superseded'];
 
 /** The subject of the incidents about the backup. No instance has this name, because theirs end with a number. */
 export const BACKUP_SUBJECT = 'backup';
@@ -46,11 +47,11 @@ export type Phase =
    * The engine has run out of options and has paged a human. A manual repair is still recognised and verified, and then
    * resolves it.
    */
-  | { readonly kind: 'escalated'; readonly at: number; readonly reason: string }
+  | ({ readonly kind: 'escalated'; readonly at: number; readonly reason: string } & Coded)
   /** Somebody has refused its plan. A manual repair is still recognised. */
   | { readonly kind: 'rejected'; readonly at: number; readonly by: string; readonly reason: string }
   /** It went away, or a planned stop overtook it, before anything was proven. */
-  | { readonly kind: 'expired'; readonly at: number; readonly reason: string };
+  | ({ readonly kind: 'expired'; readonly at: number; readonly reason: string } & Coded);
 
 export type PhaseKind = Phase['kind'];
 /** Says who made the subject well again. `itself` means that it recovered before anything was done. */
@@ -64,7 +65,7 @@ export interface Observer {
   readonly at: number;
 }
 
-export interface PlanStep {
+export interface PlanStep extends Coded {
   readonly action: Action;
   /** The rung, counted from 0. It is absent in records of version 0.1, which have one rung. */
   readonly rung?: number;
@@ -73,6 +74,7 @@ export interface PlanStep {
   readonly command?: number;
   /** Why it will not be tried. */
   readonly skipped?: string;
+  readonly coded?: { readonly skipped?: Coded | undefined };
 }
 
 export interface Plan {
@@ -83,6 +85,7 @@ export interface Plan {
   readonly number?: number;
   readonly blastRadius: string;
   readonly expectedLoss: string;
+  readonly coded?: { readonly blastRadius?: Coded | undefined; readonly expectedLoss?: Coded | undefined };
   readonly expectedDurationMs: number;
   /** The state from which the driver has computed the loss, if it has. An approval is bound to it. */
   readonly grounds?: string;
@@ -90,7 +93,7 @@ export interface Plan {
 
 export type StepOutcome = 'succeeded' | 'failed' | 'interrupted';
 
-export interface StepRun {
+export interface StepRun extends Coded {
   readonly step: number;
   readonly action: Action;
   readonly attempt: number;
@@ -152,7 +155,9 @@ export interface Incident {
   readonly phase: Phase;
   readonly history: readonly { readonly phase: PhaseKind; readonly at: number; readonly attempt: number }[];
   /** The incident that led to this one, or the evidence at its root. */
-  readonly cause: { readonly kind: 'incident'; readonly id: string } | { readonly kind: 'root'; readonly evidence: string };
+  readonly cause:
+    | { readonly kind: 'incident'; readonly id: string }
+    | ({ readonly kind: 'root'; readonly evidence: string } & Coded);
   /** The agent whose duty it is to finish it; absent in records of version 0.1. */
   readonly owner?: string;
   /** An action that an operator has asked for. Such an incident has no fault and no diagnosis. */
@@ -240,11 +245,11 @@ export const isPlannedChange = ({ request, diagnosis, runs, history }: Incident)
 /** Its subject is a database, whose primary it replaces. */
 export const isFailover = ({ plan }: Pick<Incident, 'plan'>): boolean => plan?.steps[0]?.action === 'promote';
 
-export const fenceEvidence = (subject: string, how: string): string => `${subject}: fenced ${how}`;
+export const rootEvidenceOf = ({ cause }: Incident): Said | undefined =>
+  cause.kind === 'root' ? { text: cause.evidence, ...codeAndValues(cause) } : undefined;
 
 /** Its subject was killed because another host might have started it. */
-export const isFence = ({ subject, cause }: Incident): boolean =>
-  cause.kind === 'root' && cause.evidence.startsWith(fenceEvidence(subject, ''));
+export const isFence = (incident: Incident): boolean => means(rootEvidenceOf(incident), 'incident.fenced');
 
 /** Names what went wrong. A failover and a fence need no diagnosis, and a switchover is no fault. */
 export function verdictOf(incident: Incident): string | undefined {
@@ -351,7 +356,7 @@ export interface IncidentOpening {
   readonly onset: number;
   readonly onsetSource: OnsetSource;
   readonly alarm?: number;
-  readonly evidence: string;
+  readonly evidence: Wording;
   readonly observers: readonly Observer[];
   readonly patient: Incident['patient'];
 }
@@ -372,7 +377,7 @@ export function openIncident(opening: IncidentOpening, id: string): Incident {
     attempt: 0,
     phase,
     history: [{ phase: phase.kind, at: phase.at, attempt: 0 }],
-    cause: { kind: 'root', evidence: opening.evidence },
+    cause: { kind: 'root', evidence: textOf(opening.evidence), ...codeAndValues(opening.evidence) },
     ...(owner === undefined ? {} : { owner }),
     ...(request === undefined ? {} : { request }),
     observers,

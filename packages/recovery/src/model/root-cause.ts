@@ -1,5 +1,6 @@
 // The result of examining a subject, as plain data. A fault class says how a subject fails; a root cause says why.
 // All texts are single lines without secrets, and all times are the agent's stamps.
+import type { Coded } from '@reknit/base/codes';
 import type { ExitStatus } from './facts.js';
 
 /**
@@ -14,12 +15,12 @@ export type Confidence = 'confirmed' | 'likely';
  */
 export type CauseLocation = 'process' | 'deployment' | 'host' | 'dependency';
 
-export interface CauseEvidence {
+export interface CauseEvidence extends Coded {
   readonly source: 'log' | 'probe' | 'system' | 'history' | 'database' | 'driver';
   readonly text: string;
 }
 
-export interface RootCause {
+export interface RootCause extends Coded {
   /** A name of the catalogue, such as `disk-full`, or one of a custom driver. */
   readonly name: string;
   /** It completes "web is down: ", as in "the disk of /srv/files is full". */
@@ -33,6 +34,7 @@ export interface RootCause {
   readonly evidence: readonly CauseEvidence[];
   /** What a person should do, in the imperative. */
   readonly nextStep: string;
+  readonly coded?: { readonly nextStep?: Coded | undefined };
 }
 
 /** One point of a subject's recent history. A value that could not be measured is absent. */
@@ -49,7 +51,7 @@ export interface HistorySample {
 export const NOTICE_KINDS = ['memory-growth', 'descriptor-growth', 'disk-filling', 'error-surge', 'output-stalled'] as const;
 
 /** Something that deserves a look while the probes still pass. It pages nobody and restarts nothing. */
-export interface SubjectNotice {
+export interface SubjectNotice extends Coded {
   readonly subject: string;
   readonly kind: (typeof NOTICE_KINDS)[number];
   readonly since: number;
@@ -57,6 +59,7 @@ export interface SubjectNotice {
   readonly summary: string;
   readonly evidence: readonly CauseEvidence[];
   readonly nextStep: string;
+  readonly coded?: { readonly nextStep?: Coded | undefined };
 }
 
 export interface ExaminationRequest {

@@ -4,7 +4,9 @@
 // They never apply to a subject that is proven to be down. Starting a dead child, or ending a process that the kernel
 // reports as stopped, takes no service away, so only the back-off applies. A cooldown goes by class and severity, so that
 // a recent minor repair never delays a more severe one.
+
 import type { Millis } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import type { Action, Policy } from '../model/actions.js';
 import type { QuorumView } from '../model/facts.js';
 import type { FaultName } from '../model/fault-names.js';
@@ -75,12 +77,10 @@ const UNBRAKED: ReadonlySet<Action> = new Set<Action>(['wait', 'page', 'suspend-
 
 /** Describes every brake that holds. An empty result means that the action may go ahead. */
 export function brakesOn(question: BrakeQuestion, settings: BrakeSettings = BRAKE_DEFAULTS): readonly string[] {
-  const texts = paceBrakes(question, settings).map(({ text }) => text);
-  return [...texts, majorityBrake(question)].filter((text) => text !== undefined);
+  return [...paceBrakes(question, settings), majorityBrake(question)].flatMap((brake) => brake?.text ?? []);
 }
 
-export interface Brake {
-  readonly text: string;
+export interface Brake extends Message {
   /** The time at which it ends, if that is known. */
   readonly until?: number;
 }
@@ -89,9 +89,9 @@ export interface Brake {
 export function paceBrakes(question: BrakeQuestion, settings: BrakeSettings = BRAKE_DEFAULTS): readonly Brake[] {
   if (UNBRAKED.has(question.action)) return [];
   const unwell = DISRUPTIVE.has(question.action) && question.hasTrial !== true ? tooManyUnwell(question, settings) : undefined;
-  return [tooMuchAtOnce(question, settings), groupBusy(question), cooling(question), unwell]
-    .filter((brake) => brake !== undefined)
-    .map((brake) => (typeof brake === 'string' ? { text: brake } : brake));
+  return [tooMuchAtOnce(question, settings), groupBusy(question), cooling(question), unwell].filter(
+    (brake) => brake !== undefined,
+  );
 }
 
 const others = ({ kin, subject }: BrakeQuestion): readonly Kin[] => kin.filter((each) => each.subject !== subject);
@@ -99,28 +99,30 @@ const ofGroup = ({ policy }: BrakeQuestion, kin: readonly Kin[]): readonly Kin[]
   kin.filter(({ group }) => group === policy.group);
 const names = (kin: readonly Kin[]): string => kin.map(({ subject }) => subject).join(', ');
 
-function tooMuchAtOnce(question: BrakeQuestion, { concurrentMax }: BrakeSettings): string | undefined {
+function tooMuchAtOnce(question: BrakeQuestion, { concurrentMax }: BrakeSettings): Message | undefined {
   const busy = others(question).filter(({ isUnderRepair, isWaiting }) => isUnderRepair && isWaiting !== true);
-  return busy.length < concurrentMax ? undefined : `${busy.length} repairs are under way (${names(busy)}), which is the limit`;
+  return busy.length < concurrentMax
+    ? undefined
+    : say('restraint.too-many-repairs', { count: busy.length, subjects: names(busy) });
 }
 
-function groupBusy(question: BrakeQuestion): string | undefined {
+function groupBusy(question: BrakeQuestion): Message | undefined {
   const { group, maxConcurrent } = question.policy;
   const busy = ofGroup(question, others(question)).filter(({ isUnderRepair }) => isUnderRepair);
   return busy.length < maxConcurrent
     ? undefined
-    : `${names(busy)} of ${group} is under repair: ${maxConcurrent} at a time in one failure domain`;
+    : say('restraint.group-busy', { subjects: names(busy), group, limit: maxConcurrent });
 }
 
-function tooManyUnwell(question: BrakeQuestion, { unwellShareMax }: BrakeSettings): string | undefined {
+function tooManyUnwell(question: BrakeQuestion, { unwellShareMax }: BrakeSettings): Message | undefined {
   const group = ofGroup(question, question.kin);
   const unwell = group.filter(({ isWell }) => !isWell);
   if (group.length < GROUP_MIN || unwell.length <= group.length * unwellShareMax) return undefined;
-  return `${unwell.length} of ${group.length} of ${question.policy.group} are unhealthy at once: the cause may be shared, or this agent may be at fault`;
+  return say('restraint.too-many-unhealthy', { count: unwell.length, all: group.length, group: question.policy.group });
 }
 
 /** A serving voter is not taken out of service if the rest would be no majority. */
-export function majorityBrake(question: BrakeQuestion): string | undefined {
+export function majorityBrake(question: BrakeQuestion): Message | undefined {
   if (question.policy.voters !== true || !DISRUPTIVE.has(question.action)) return undefined;
   const { quorum } = question;
   const ownOthers = ofGroup(question, others(question));
@@ -133,17 +135,17 @@ export function majorityBrake(question: BrakeQuestion): string | undefined {
       ? [quorum.voters, Math.min(quorum.reachable - 1, quorum.voters - ownAll + well)]
       : [ownAll, well];
   if (all === 1 || left * 2 > all) return undefined;
-  return `${left} of ${all} voters would be left, no majority`;
+  return say('restraint.too-few-voters', { left, all });
 }
 
 /** A spent budget does not delay the ladder but ends it, because more of the same would not help. */
-export function spentBudget({ policy, past, at }: Pick<BrakeQuestion, 'policy' | 'past' | 'at'>): string | undefined {
+export function spentBudget({ policy, past, at }: Pick<BrakeQuestion, 'policy' | 'past' | 'at'>): Message | undefined {
   const { budget } = policy;
   if (budget === undefined) return undefined;
   const within = past.filter(({ closedAt }) => isWithin(budget.withinMs, closedAt, at));
   return within.length < budget.repairs
     ? undefined
-    : `the budget of ${budget.repairs} repairs in ${Math.round(budget.withinMs / 1000)} s is spent`;
+    : say('restraint.repair-budget', { repairs: budget.repairs, seconds: Math.round(budget.withinMs / 1000) });
 }
 
 /** A time that was noted by a clock far ahead does not count until that time comes. */
@@ -158,7 +160,7 @@ function cooling({ past, severity, at, policy }: BrakeQuestion): Brake | undefin
   return longest.ms <= 0
     ? undefined
     : {
-        text: `the cooldown after its repair (${longest.fault}) lasts another ${Math.ceil(longest.ms / 1000)} s`,
+        ...say('restraint.cooldown', { fault: longest.fault, seconds: Math.ceil(longest.ms / 1000) }),
         until: at + longest.ms,
       };
 }

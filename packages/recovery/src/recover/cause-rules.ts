@@ -1,7 +1,9 @@
 // How the root cause, and the outcome of a trial on another instance, decide whether a living process is restarted. Pure.
 // A cause outside the process does not prove that a restart is useless, because the process may hold a stale address or password.
 // A process that has exited is started again whatever the cause.
+
 import type { Millis } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import { breached } from '../diagnose/faults/shared/current-signals.js';
 import { computes } from '../diagnose/faults/shared/silence.js';
 import type { Policy } from '../model/actions.js';
@@ -110,24 +112,22 @@ export function nextTrialAt(
   return lastAt + pauseMs;
 }
 
-export const AWAITS_NEXT_TRIAL = 'a trial restart has not helped, and is repeated with back-off';
-
 /** Returns undefined if the cause is no reason to leave the process running. */
 export function whyLeftRunning(
   view: CauseView,
   incident: Incident | undefined,
-): { readonly text: string; readonly until: number } | undefined {
+): (Message & { readonly until: number }) | undefined {
   const { outsideCause, restarts, at } = view;
   if (outsideCause === undefined || hasFaultOfItsOwn(outsideCause.rootCause, incident)) return undefined;
   const { rootCause, since, goneAt } = outsideCause;
   if (!rulesOutTrial(rootCause, view)) {
     const until = restarts === undefined || restarts.budget.restarts === 0 ? at : nextTrialAt(view, restarts.budget);
-    return at < until ? { text: AWAITS_NEXT_TRIAL, until } : undefined;
+    return at < until ? { ...say('restraint.next-trial'), until } : undefined;
   }
   const until = Math.min(since + WITHHELD_MS_MAX, (goneAt ?? Number.POSITIVE_INFINITY) + RECOVERY_MS);
   if (at >= until) return undefined;
-  if (goneAt !== undefined) return { text: 'the cause is gone, and it is restarted unless it recovers by itself', until };
-  return { text: 'a restart would not remove the cause, so it is left running', until };
+  if (goneAt !== undefined) return { ...say('restraint.cause-gone'), until };
+  return { ...say('restraint.outside-cause'), until };
 }
 
 /** A silent process may be waiting for its dependency. No other outside cause explains a silence, a spin or a declared limit. */

@@ -1,5 +1,6 @@
 // Computes how much the engine may do. The strictest of these holds: the component's mode (declared, or set by an
 // operator), the operator's mode for everything, and the mode of the fault class.
+import { type Message, say } from '@reknit/base/codes';
 import type { Mode, Policy } from '../model/actions.js';
 import type { ModeMark } from '../state/journal/marks.js';
 
@@ -22,11 +23,23 @@ export interface EffectiveMode {
 const STRICTNESS = { active: 0, passive: 1, observe: 2, maintenance: 3 } as const;
 const strictness = (mode: Mode): number => STRICTNESS[typeof mode === 'object' ? mode.kind : mode];
 
-export function effectiveMode({ at, declared = 'active', own, global, fault }: ModeQuestion): EffectiveMode {
-  const candidates: EffectiveMode[] = [
-    isInForce(own, at) ? { mode: own.mode, source: `set by ${own.by}` } : { mode: declared, source: 'as declared' },
-    ...(isInForce(global, at) ? [{ mode: global.mode, source: `set for everything by ${global.by}` }] : []),
-    ...(fault === undefined ? [] : [{ mode: fault, source: 'a fault of this class is only repaired after an approval' }]),
+export function effectiveMode(question: ModeQuestion): EffectiveMode {
+  const { mode, source } = strictestMode(question);
+  return { mode, source: source.text };
+}
+
+export interface SourcedMode {
+  readonly mode: Mode;
+  readonly source: Message;
+}
+
+export function strictestMode({ at, declared = 'active', own, global, fault }: ModeQuestion): SourcedMode {
+  const candidates: SourcedMode[] = [
+    isInForce(own, at)
+      ? { mode: own.mode, source: say('restraint.set-by', { by: own.by }) }
+      : { mode: declared, source: say('restraint.as-declared') },
+    ...(isInForce(global, at) ? [{ mode: global.mode, source: say('restraint.set-for-all-by', { by: global.by }) }] : []),
+    ...(fault === undefined ? [] : [{ mode: fault, source: say('restraint.by-fault-class') }]),
   ];
   return candidates.reduce((strictest, each) => (strictness(each.mode) > strictness(strictest.mode) ? each : strictest));
 }

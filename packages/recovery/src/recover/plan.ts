@@ -1,48 +1,49 @@
 // Describes in words what is going to be done: the rungs of a ladder and what they may cost. A rung that the subject's
 // driver cannot carry out is marked as skipped.
 
+import { codeAndValues, type Message, say, textOf, type Wording } from '@reknit/base/codes';
 import type { Action, Ladder, Policy, Rung } from '../model/actions.js';
 import type { Plan, PlanStep } from '../model/incident.js';
 
 interface Meaning {
-  readonly text: (subject: string) => string;
+  readonly text: (subject: string) => Message;
   /** The duration of the action alone, as measured on one machine. A long log takes longer to replay. */
   readonly expectedMs: number;
 }
 
 const MEANINGS: Readonly<Record<Action, Meaning>> = {
-  wait: { text: (subject) => `wait for ${subject} to recover by itself`, expectedMs: 5000 },
+  wait: { text: (subject) => say('step.wait', { subject }), expectedMs: 5000 },
   fence: {
-    text: () => 'save the state of the process, kill it, and wait for its exit',
+    text: () => say('step.fence'),
     expectedMs: 100,
   },
-  stop: { text: (subject) => `stop ${subject} gracefully`, expectedMs: 1000 },
-  restart: { text: (subject) => `restart ${subject}, with back-off if it keeps exiting`, expectedMs: 2000 },
-  'step-down': { text: (subject) => `make ${subject} give up its leadership`, expectedMs: 500 },
-  'hand-over': { text: (subject) => `transfer the leadership of ${subject} to a healthy member`, expectedMs: 500 },
-  compact: { text: () => 'compact the history to make room', expectedMs: 10_000 },
-  alarm: { text: () => 'raise the NOSPACE alarm, or clear it once there is space', expectedMs: 100 },
+  stop: { text: (subject) => say('step.stop', { subject }), expectedMs: 1000 },
+  restart: { text: (subject) => say('step.restart', { subject }), expectedMs: 2000 },
+  'step-down': { text: (subject) => say('step.step-down', { subject }), expectedMs: 500 },
+  'hand-over': { text: (subject) => say('step.hand-over', { subject }), expectedMs: 500 },
+  compact: { text: () => say('step.compact'), expectedMs: 10_000 },
+  alarm: { text: () => say('step.alarm'), expectedMs: 100 },
   rebuild: {
-    text: (subject) => `move the data of ${subject} aside, and rebuild it from its peers`,
+    text: (subject) => say('step.rebuild', { subject }),
     expectedMs: 60_000,
   },
   replace: {
-    text: (subject) => `replace ${subject} with a spare; nothing is removed until the spare has caught up`,
+    text: (subject) => say('step.replace', { subject }),
     expectedMs: 60_000,
   },
-  relocate: { text: (subject) => `run ${subject} elsewhere`, expectedMs: 5000 },
-  'revoke-lock': { text: () => 'revoke the lock of the holder that is gone', expectedMs: 100 },
-  'roll-back': { text: (subject) => `undo the last change of ${subject}`, expectedMs: 5000 },
-  throttle: { text: (subject) => `reduce the load on ${subject}`, expectedMs: 100 },
+  relocate: { text: (subject) => say('step.relocate', { subject }), expectedMs: 5000 },
+  'revoke-lock': { text: () => say('step.revoke-lock'), expectedMs: 100 },
+  'roll-back': { text: (subject) => say('step.roll-back', { subject }), expectedMs: 5000 },
+  throttle: { text: (subject) => say('step.throttle', { subject }), expectedMs: 100 },
   'unsafe-recover': {
-    text: () => 'continue with the surviving members; writes that only the lost majority had are lost',
+    text: () => say('step.unsafe-recover'),
     expectedMs: 30_000,
   },
-  'suspend-accusations': { text: () => 'suspend repairs while this agent may itself be at fault', expectedMs: 0 },
-  run: { text: (subject) => `run a command that is declared for ${subject}`, expectedMs: 1000 },
-  reload: { text: (subject) => `reload the configuration of ${subject}`, expectedMs: 1000 },
-  promote: { text: (subject) => `promote ${subject}`, expectedMs: 1000 },
-  page: { text: () => 'ask a human', expectedMs: 0 },
+  'suspend-accusations': { text: () => say('step.suspend-accusations'), expectedMs: 0 },
+  run: { text: (subject) => say('step.run', { subject }), expectedMs: 1000 },
+  reload: { text: (subject) => say('step.reload', { subject }), expectedMs: 1000 },
+  promote: { text: (subject) => say('step.promote', { subject }), expectedMs: 1000 },
+  page: { text: () => say('step.page'), expectedMs: 0 },
 };
 
 export interface PlanRequest {
@@ -65,11 +66,19 @@ export function planFor({ subject, ladder, policy = {}, cannot = () => false }: 
   );
   return {
     steps,
-    blastRadius: `${subject} only`,
-    expectedLoss: lossOf(subject, steps, policy),
+    ...costsOf({ blastRadius: say('plan.affects-subject', { subject }), expectedLoss: lossOf(subject, steps, policy) }),
     expectedDurationMs: durationOf(steps),
   };
 }
+
+export const costsOf = ({
+  blastRadius,
+  expectedLoss,
+}: Record<'blastRadius' | 'expectedLoss', Wording>): Pick<Plan, 'blastRadius' | 'expectedLoss' | 'coded'> => ({
+  blastRadius: textOf(blastRadius),
+  expectedLoss: textOf(expectedLoss),
+  coded: { blastRadius: codeAndValues(blastRadius), expectedLoss: codeAndValues(expectedLoss) },
+});
 
 /** A plan may leave out rungs of the declared ladder, so its own count would name another command. */
 function runsBefore(declared: Ladder, rung: Rung, at: number): number {
@@ -80,14 +89,13 @@ function runsBefore(declared: Ladder, rung: Rung, at: number): number {
 /** These end no process and touch no data. */
 const HARMLESS: readonly Action[] = ['wait', 'throttle', 'reload', 'suspend-accusations', 'page'];
 
-function lossOf(subject: string, steps: readonly PlanStep[], { state, voters }: Pick<Policy, 'state' | 'voters'>): string {
+function lossOf(subject: string, steps: readonly PlanStep[], { state, voters }: Pick<Policy, 'state' | 'voters'>): Message {
   const actions = steps.flatMap(({ action, skipped }) => (skipped === undefined ? [action] : []));
-  if (actions.includes('unsafe-recover')) return 'acknowledged writes that none of the survivors has stored';
-  if (actions.every((action) => HARMLESS.includes(action))) return 'nothing: this plan stops no process';
-  if (state === 'volatile') return `all data of ${subject}: it keeps them in memory only (state: volatile)`;
-  if (voters === true) return 'none: what was acknowledged is durable on a majority';
-  const moved = actions.includes('relocate') ? ', and its files do not move to another host' : '';
-  return `unknown: whatever ${subject} has not written to disk${moved}`;
+  if (actions.includes('unsafe-recover')) return say('plan.loses-acknowledged');
+  if (actions.every((action) => HARMLESS.includes(action))) return say('plan.harmless');
+  if (state === 'volatile') return say('plan.loses-memory', { subject });
+  if (voters === true) return say('plan.loses-nothing');
+  return say(actions.includes('relocate') ? 'plan.leaves-files' : 'plan.loses-unsaved', { subject });
 }
 
 interface RungContext {
@@ -99,8 +107,10 @@ interface RungContext {
 /** A rung is skipped as a whole: half of it may do harm. */
 function stepOf(subject: string, action: Action, { rung, actions, cannot }: RungContext): PlanStep {
   const missing = actions.find(cannot);
-  const step = { action, rung, text: MEANINGS[action].text(subject) };
-  return missing === undefined ? step : { ...step, skipped: `its driver does not support ${missing}` };
+  const step = { action, rung, ...MEANINGS[action].text(subject) };
+  if (missing === undefined) return step;
+  const skipped = say('plan.unsupported', { action: missing });
+  return { ...step, skipped: skipped.text, coded: { skipped: codeAndValues(skipped) } };
 }
 
 /** Only the first rung that can be tried counts, because later ones run only if it is futile. */

@@ -5,10 +5,10 @@
 // beyond this host and to subjects that still serve. The exception is an instance that must not run twice: its place needs a quorum.
 
 import type { Millis } from '@reknit/base';
+import { type Message, means, type Said, say } from '@reknit/base/codes';
 import { classOf, waitsFor } from '../diagnose/faults/catalogue.js';
 import { computes } from '../diagnose/faults/shared/silence.js';
 import type { Action, DataLoss } from '../model/actions.js';
-import { DISK_IS_FULL, JOB_ADVICE } from '../model/advice.js';
 import type { FaultName } from '../model/fault-names.js';
 import { alarmedAt, type Incident } from '../model/incident.js';
 import { EVERYTHING, type Halt } from '../state/journal/entries.js';
@@ -18,7 +18,7 @@ import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, pace
 import { type CauseView, hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyLeftRunning } from './cause-rules.js';
 import { fingerprintOf, isApproved } from './fingerprint.js';
 import type { SwitchReading } from './kill-switch.js';
-import { type EffectiveMode, effectiveMode } from './modes.js';
+import { type SourcedMode, strictestMode } from './modes.js';
 import { modeMarkOf, type Restraint } from './restraint.js';
 
 /** A step of a ladder, or `start`: the creation of a process, whichever step or retry leads to it. */
@@ -114,9 +114,8 @@ export type ReasonKind =
   | 'given-up'
   | 'back-off';
 
-export interface Reason {
+export interface Reason extends Said {
   readonly kind: ReasonKind;
-  readonly text: string;
   /** The time at which it ends by itself, if that is known. */
   readonly until?: number | undefined;
   /** The command that ends it, or tells more. */
@@ -177,8 +176,8 @@ const RULES: readonly { readonly rule: Rule; readonly binds: readonly Asker[] }[
   { rule: backOff, binds: AUTOMATIC },
 ];
 
-const reasonIf = (kind: ReasonKind, text: string | undefined, next: string): readonly Reason[] =>
-  text === undefined ? [] : [{ kind, text, next }];
+const reasonIf = (kind: ReasonKind, why: Message | undefined, next: string): readonly Reason[] =>
+  why === undefined ? [] : [{ kind, ...why, next }];
 
 const seconds = (ms: Millis): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`;
 const withScope = (command: string, scope: string): string => (scope === EVERYTHING ? command : `${command} ${scope}`);
@@ -187,30 +186,38 @@ const withScope = (command: string, scope: string): string => (scope === EVERYTH
 function killSwitch(action: Intent, { asker, view }: WhyNotQuestion): readonly Reason[] {
   if (view.killSwitch === undefined) return [];
   const { path, state, lastKnown } = view.killSwitch;
-  if (state === 'present')
-    return reasonIf('kill-switch', `the kill switch ${path} is present: only observing until it is removed`, `rm ${path}`);
+  if (state === 'present') return reasonIf('kill-switch', say('restraint.kill-switch', { path }), `rm ${path}`);
   const isReflex = asker === 'engine' && !COORDINATED.has(action);
   if (state === 'absent' || (isReflex && lastKnown === 'absent')) return [];
-  return reasonIf('kill-switch', `the kill switch ${path} cannot be read: only observing`, `ls -l ${path}`);
+  return reasonIf('kill-switch', say('restraint.kill-switch-unreadable', { path }), `ls -l ${path}`);
 }
 
 function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { subject, view } = question;
-  if (view.elsewhere !== undefined) return reasonIf('place', `it ${view.elsewhere}: ask there`, `reknit why ${subject}`);
+  if (view.elsewhere !== undefined)
+    return reasonIf('place', say('restraint.elsewhere', { where: view.elsewhere }), `reknit why ${subject}`);
   // A retired subject may come back with new data, so only a start with the old data is forbidden.
   const retired = action === 'start' || action === 'restart' ? view.retired : undefined;
+  const unconfirmed = needsStart(action, question) ? view.unconfirmed : undefined;
   return [
-    ...reasonIf('place', retired, `reknit recreate ${subject}`),
-    ...reasonIf('unconfirmed', needsStart(action, question) ? view.unconfirmed : undefined, 'reknit status'),
+    ...reasonIf(
+      'place',
+      retired === undefined ? undefined : say('restraint.retired', { reason: retired }),
+      `reknit recreate ${subject}`,
+    ),
+    ...reasonIf(
+      'unconfirmed',
+      unconfirmed === undefined ? undefined : say('restraint.unconfirmed', { reason: unconfirmed }),
+      'reknit status',
+    ),
   ];
 }
 
 function declaration(_action: Intent, { subject, view: { mismatch } }: WhyNotQuestion): readonly Reason[] {
   if (mismatch === undefined) return [];
   const next = 'reknit apply -f FILE';
-  if (mismatch.kind === 'undeclared') return reasonIf('undeclared', `${subject} is not declared there`, next);
-  const cure = `apply the same file there with  ${next} , or accept the difference there with  reknit resume ${subject}`;
-  return reasonIf('other-declaration', `${subject} is declared differently than on ${mismatch.from}; ${cure}`, next);
+  if (mismatch.kind === 'undeclared') return reasonIf('undeclared', say('restraint.undeclared', { subject }), next);
+  return reasonIf('other-declaration', say('restraint.other-declaration', { subject, host: mismatch.from, command: next }), next);
 }
 
 /** A serving subject is not stopped for a restart while the start that follows would be held back. */
@@ -220,7 +227,7 @@ const needsStart = (action: Intent, { view }: WhyNotQuestion): boolean =>
 function plannedStop(_action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (view.plannedStop === undefined) return [];
   const { by, until } = view.plannedStop;
-  return [{ kind: 'planned-stop', text: `stopped on purpose by ${by}`, until, next: commandAfterStop(subject, view) }];
+  return [{ kind: 'planned-stop', ...say('restraint.planned-stop', { by }), until, next: commandAfterStop(subject, view) }];
 }
 
 /** A job that has finished before may have an undone change, and then its start is refused. Its log comes first. */
@@ -237,58 +244,53 @@ function maintenance(_action: Intent, { subject, view }: WhyNotQuestion): readon
     .filter(({ until }) => until === undefined || until > view.at)
     .map((restraint) => ({
       kind: 'maintenance',
-      text: describeMaintenance(restraint, view.at),
+      ...describeMaintenance(restraint, view.at),
       until: restraint.until,
       next: withScope('reknit resume', restraint.scope),
     }));
 }
 
-export function describeMaintenance({ scope, until, by, command }: Restraint, at: number): string {
-  const left = until === undefined ? '' : ` for another ${seconds(until - at)}`;
+export function describeMaintenance({ scope, until, by, command }: Restraint, at: number): Message {
+  const left = until === undefined ? '' : say('restraint.time-left', { duration: seconds(until - at) });
   if (command === 'pause')
-    return `healing${scope === EVERYTHING ? '' : ` of ${scope}`} is paused by ${by}${left}: only observing`;
-  return `in maintenance${left} (set ${scope === EVERYTHING ? 'for everything ' : ''}by ${by}): only observing`;
+    return scope === EVERYTHING
+      ? say('restraint.all-paused', { by, left })
+      : say('restraint.paused', { subject: scope, by, left });
+  return say(scope === EVERYTHING ? 'restraint.all-in-maintenance' : 'restraint.maintenance', { left, by });
 }
 
 /** The mode apart from maintenance, and the command that makes it milder. */
-function lastingMode({ subject, incident, view }: WhyNotQuestion): EffectiveMode & { readonly next: string } {
+function lastingMode({ subject, incident, view }: WhyNotQuestion): SourcedMode & { readonly next: string } {
   const markOf = (wanted: string): ModeMark | undefined =>
     view.restraints.filter(({ scope, mode }) => scope === wanted && mode !== 'maintenance').map(modeMarkOf)[0];
   const global = markOf(EVERYTHING);
   const fault = classOf(incident?.diagnosis?.verdict)?.mode;
-  const effective = effectiveMode({ at: view.at, declared: view.policy.mode, own: markOf(subject), global, fault });
+  const effective = strictestMode({ at: view.at, declared: view.policy.mode, own: markOf(subject), global, fault });
   return { next: global?.mode === effective.mode ? 'reknit mode declared' : `reknit mode active ${subject}`, ...effective };
 }
 
 function observe(_action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { mode, source, next } = lastingMode(question);
-  return mode === 'observe' ? reasonIf('observe', `mode observe (${source}): only observing`, next) : [];
+  return mode === 'observe' ? reasonIf('observe', say('restraint.observe', { source }), next) : [];
 }
 
 /** A first start needs no approval, and the start within a step has that of its step. */
 function approval(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { subject, incident, view } = question;
   if (incident !== undefined && isApproved(incident)) return [];
-  if (view.unforeseen !== undefined) return reasonIf('unforeseen', view.unforeseen, `reknit why ${subject}`);
+  if (view.unforeseen !== undefined)
+    return reasonIf('unforeseen', say('restraint.unforeseen', { reason: view.unforeseen }), `reknit why ${subject}`);
   const { mode, next } = lastingMode(question);
   if (mode !== 'passive' || action === 'wait' || (action === 'start' && view.halt === undefined)) return [];
   if (incident === undefined || incident.request !== undefined)
-    return reasonIf(
-      'approval',
-      'mode passive: it would need an approval',
-      action === 'start' ? startCommand(subject, view) : next,
-    );
+    return reasonIf('approval', say('restraint.passive'), action === 'start' ? startCommand(subject, view) : next);
   const command = approveCommand(incident);
-  return reasonIf('approval', `mode passive: its plan waits for an approval, ${command}`, command);
+  return reasonIf('approval', say('restraint.approval', { command }), command);
 }
 
 function unapprovedMove(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (action !== 'relocate' || view.movesOnlyWhenAsked !== true) return [];
-  return reasonIf(
-    'approval',
-    'its declared mode is not active: it is moved only when an operator asks',
-    `reknit resume ${subject}`,
-  );
+  return reasonIf('approval', say('restraint.moves-when-asked'), `reknit resume ${subject}`);
 }
 
 export const approveCommand = (incident: Incident): string => `reknit approve ${incident.id} --plan ${fingerprintOf(incident)}`;
@@ -302,10 +304,8 @@ function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason
   const ill =
     !isWorthTrial && mayEndHealthyProcess(action, question) ? illDependencies.filter((name) => !missing.includes(name)) : [];
   return [
-    ...missing.flatMap((name) => reasonIf('dependency', `it depends on ${name}, which is not up`, 'reknit why')),
-    ...ill.flatMap((name) =>
-      reasonIf('dependency', `it depends on ${name}, which is unhealthy or has only just recovered`, 'reknit why'),
-    ),
+    ...missing.flatMap((name) => reasonIf('dependency', say('restraint.dependency-down', { name }), 'reknit why')),
+    ...ill.flatMap((name) => reasonIf('dependency', say('restraint.dependency-unhealthy', { name }), 'reknit why')),
   ];
 }
 
@@ -333,33 +333,29 @@ function trial(action: Intent, { subject, incident, view }: WhyNotQuestion): rea
   if (action === 'relocate' && cause?.location === 'host') return [];
   const isAlike = view.condition === 'serving' || (cause !== undefined && !hasFaultOfItsOwn(cause, incident));
   if (incident?.diagnosis?.verdict !== 'correlated' && (!isAlike || view.policy.ladder !== undefined)) return [];
-  const text = `${view.trial.subject} fails in the same way and was restarted as a trial, which has not helped so far`;
-  return reasonIf('trial', text, `reknit restart ${subject}`);
+  const why = say('restraint.trial', { subject: view.trial.subject });
+  return reasonIf('trial', why, `reknit restart ${subject}`);
 }
 
 const dependants = ({ runningDependants = [] }: HostView): readonly Reason[] =>
-  runningDependants.flatMap((name) => reasonIf('dependant', `${name} depends on it and still runs`, `reknit why ${name}`));
+  runningDependants.flatMap((name) => reasonIf('dependant', say('restraint.dependant', { name }), `reknit why ${name}`));
 
 function lastCopy(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (view.isLastCopy !== true || action === 'start' || !DISRUPTIVE.has(action)) return [];
-  return reasonIf(
-    'last-copy',
-    'its memory holds the last copy of the data, which a restart would lose',
-    `reknit restart ${subject}`,
-  );
+  return reasonIf('last-copy', say('restraint.last-copy'), `reknit restart ${subject}`);
 }
 
 function dataLoss(action: Intent, { subject, view: { loss } }: WhyNotQuestion): readonly Reason[] {
   if (loss === undefined || !COORDINATED.has(action)) return [];
-  const text = `setting its data aside ${loss.text}; first run  ${loss.next} , or accept the loss with  reknit repair ${subject} --force`;
-  return reasonIf('last-copy', text, loss.next);
+  const why = say('restraint.data-loss', { loss: loss.text, command: loss.next, subject });
+  return reasonIf('last-copy', why, loss.next);
 }
 
 function quorum(action: Intent, { view }: WhyNotQuestion): readonly Reason[] {
-  return view.lacksQuorum === true && COORDINATED.has(action) ? reasonIf('quorum', noQuorumFor(action), 'reknit status') : [];
+  return view.lacksQuorum === true && COORDINATED.has(action)
+    ? reasonIf('quorum', say('restraint.no-quorum', { action }), 'reknit status')
+    : [];
 }
-
-export const noQuorumFor = (action: Intent): string => `${action} needs a quorum of the store, and none answers`;
 
 /** Returns undefined unless this is the repair of a diagnosed fault in a subject that still serves. */
 function brakeQuestion(action: Intent, { subject, incident, view }: WhyNotQuestion): BrakeQuestion | undefined {
@@ -376,7 +372,7 @@ function majority(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   if (majorityRisk !== undefined && condition !== 'down')
     return reasonIf(
       'majority',
-      `a ${order} of ${question.subject} ${majorityRisk}; wait for it, or accept the outage with  reknit ${order} ${question.subject} --force`,
+      say('restraint.majority', { action: order, subject: question.subject, risk: majorityRisk }),
       'reknit status',
     );
   const asked = brakeQuestion(action, question);
@@ -387,7 +383,7 @@ function repairLock(action: Intent, question: WhyNotQuestion): readonly Reason[]
   const { lacksRepairLock, policy } = question.view;
   const asked = brakeQuestion(action, question);
   if (lacksRepairLock !== true || policy.voters !== true || asked === undefined || !DISRUPTIVE.has(asked.action)) return [];
-  return reasonIf('repair-lock', `one of ${policy.group} at a time, on all hosts: it waits for its turn`, 'reknit incidents');
+  return reasonIf('repair-lock', say('restraint.repair-lock', { group: policy.group }), 'reknit incidents');
 }
 
 function otherRepair(_action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
@@ -396,8 +392,8 @@ function otherRepair(_action: Intent, { subject, incident, view }: WhyNotQuestio
   const faults = waitsFor(incident.diagnosis.verdict);
   const first = view.underRepair?.find((other) => other.subject !== subject && faults.includes(other.fault));
   if (first === undefined || Math.abs(view.at - alarmedAt(incident.moments)) > WAIT_FOR_OTHERS_MS) return [];
-  const text = `the repair of ${first.subject} (${first.fault}) comes first`;
-  return [{ kind: 'other-repair', text, until, next: `reknit why ${first.subject}` }];
+  const why = say('restraint.other-repair', { subject: first.subject, fault: first.fault });
+  return [{ kind: 'other-repair', ...why, until, next: `reknit why ${first.subject}` }];
 }
 
 function brakes(action: Intent, question: WhyNotQuestion): readonly Reason[] {
@@ -414,20 +410,21 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   const next = startCommand(subject, view);
   const repairs = reasonIf('repair-budget', spentBudget({ policy, at, past: view.brakes?.past ?? [] }), next);
   if (action === 'restart' && policy.restart === 'never')
-    return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
+    return [...repairs, { kind: 'restart-budget', ...say('restraint.restart-never'), next }];
   if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
-    return [...repairs, { kind: 'repair-budget', text: JOB_ADVICE, next }];
+    return [...repairs, { kind: 'repair-budget', ...say('restraint.job-not-retried'), next }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
-  const text = `the budget of ${restarts.backOff.restartsMax} restarts without a stable run is spent`;
-  return [...repairs, { kind: 'restart-budget', text, next }];
+  const why = say('restraint.restart-budget', { restarts: restarts.backOff.restartsMax });
+  return [...repairs, { kind: 'restart-budget', ...why, next }];
 }
 
 function backOff(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (action !== 'start') return [];
   const { halt, retryAt, at } = view;
   // A restart frees no space, and the retries start it once there is some.
-  const next = halt?.retries === true && halt.reason.startsWith(DISK_IS_FULL) ? 'df -h' : startCommand(subject, view);
-  if (halt !== undefined && halt.retries !== true) return reasonIf('given-up', 'it stays down until an operator starts it', next);
+  const next =
+    halt?.retries === true && means({ text: halt.reason, ...halt }, 'incident.disk-full') ? 'df -h' : startCommand(subject, view);
+  if (halt !== undefined && halt.retries !== true) return reasonIf('given-up', say('restraint.given-up'), next);
   if (retryAt === undefined || retryAt <= at) return [];
-  return [{ kind: 'back-off', text: `the next start comes in ${seconds(retryAt - at)} (back-off)`, until: retryAt, next }];
+  return [{ kind: 'back-off', ...say('restraint.back-off', { duration: seconds(retryAt - at) }), until: retryAt, next }];
 }

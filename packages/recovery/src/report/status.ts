@@ -1,4 +1,5 @@
 // The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
+import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Writes } from '../databases/replication/writes.js';
 import type { Incident } from '../model/incident.js';
@@ -58,6 +59,7 @@ export interface SubjectStatus {
   readonly reason?: string;
   /** The reasons that hold back the engine's next action on it. */
   readonly heldBy?: readonly string[];
+  readonly coded?: { readonly reason?: Coded | undefined; readonly heldBy?: readonly Coded[] | undefined };
   /** The time of the next start, in wall-clock milliseconds. */
   readonly until?: number;
 }

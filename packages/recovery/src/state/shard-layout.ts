@@ -1,4 +1,5 @@
 // What the engine knows of the store's sharded keyspaces, and how it asks for that. Only Reknit's own members have any.
+import { PHRASES } from '@reknit/base';
 import type { DataLoss } from '../model/actions.js';
 import type { CallOptions, StoreClient } from '../model/store-client.js';
 
@@ -62,10 +63,10 @@ export const shardsIn = ({ keyspaces }: Pick<ShardLayout, 'keyspaces'>): readonl
     shards.map((shard) => ({ ...shard, name: `${name}/${shard.index}`, address: `${name}#${id}/${shard.index}`, replicas })),
   );
 
-export const hasAlarm = ({ error }: ShardState): boolean => error?.startsWith('alarm') === true;
+export const hasAlarm = ({ error }: ShardState): boolean => error?.startsWith(PHRASES.alarm) === true;
 export const isDown = (shard: ShardState): boolean => shard.error !== undefined && !hasAlarm(shard);
 /** A shard refuses clients with this error while it is filled from a backup. */
-export const BEING_RESTORED = 'being restored';
+export const BEING_RESTORED: string = PHRASES.beingRestored;
 export const lacksMajority = ({ members, unavailable }: ShardState): boolean => unavailable.length * 2 >= members.length;
 export const isShort = ({ members, unavailable }: ShardState, replicas: number): boolean =>
   members.length - unavailable.length < replicas;

@@ -103,7 +103,7 @@ describe('a cooldown', () => {
     expect(brakesOn(question({ past: ahead }))).toEqual([]);
     const policy = { ...POLICY, budget: { repairs: 1, withinMs: 60_000 } };
     expect(spentBudget({ policy, past: ahead, at: 1_000_000 })).toBeUndefined();
-    expect(spentBudget({ policy, past, at: 1_000_000 })).toContain('is spent');
+    expect(spentBudget({ policy, past, at: 1_000_000 })?.text).toContain('is spent');
   });
 });
 

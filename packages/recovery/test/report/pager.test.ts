@@ -42,6 +42,7 @@ describe('a page', () => {
     expect(a.got).toEqual([
       {
         key: expect.stringContaining(id),
+        code: 'incident.needs-operator',
         at: expect.any(Number),
         incident: id,
         subject: 'n2',

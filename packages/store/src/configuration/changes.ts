@@ -1,6 +1,8 @@
 // Pure functions that compute the next configuration for a change, or refuse it, in etcd's order and with etcd's texts where it
 // has the case. The member that is asked runs them on its own applied record, which the log's compare-and-set makes safe.
+
 import { assert, unreachable } from '@reknit/base';
+import type { MessageCode } from '@reknit/base/codes';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
 import { speaks } from '../cluster/level.js';
@@ -341,10 +343,11 @@ const NOTHING_TO_CANCEL: Failure = precondition('reknit: no reconfiguration is u
 /** A client that waited for a cancelled plan gets this failure. */
 export const cancelledFailure: Failure = precondition('reknit: the reconfiguration was cancelled');
 
-const underWay = (plan: Plan, members: readonly MemberRecord[]): Failure =>
-  precondition(
-    `reknit: a reconfiguration is under way: ${describePlan(plan, members)}; wait for its end, or end it with  reknit member cancel`,
-  );
+const underWay = (plan: Plan, members: readonly MemberRecord[]): Failure => ({
+  code: Status.failedPrecondition,
+  detailCode: 'store.change-under-way' satisfies MessageCode,
+  message: `reknit: a reconfiguration is under way: ${describePlan(plan, members)}; wait for its end, or end it with  reknit member cancel`,
+});
 
 const tooLate = (plan: Plan, members: readonly MemberRecord[]): Failure =>
   precondition(`reknit: too late to cancel ${describePlan(plan, members)}; undo it with another change once it is done`);

@@ -1,6 +1,8 @@
 // Decides when the cluster's level rises. Every member and agent must speak the higher level. On several hosts an operator must
 // also declare the upgrade finished, because there is no way back to the older version.
+
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
+import type { MessageCode } from '@reknit/base/codes';
 import { type Failure, Status } from '@reknit/grpc';
 import { levelOf } from '../cluster/level.js';
 import type { Configuration } from './record.js';
@@ -68,7 +70,8 @@ export function unfinished({ waitsFor }: Upgrade): Failure {
     ...(silent!.length === 0 ? [] : ['bring back the members that cannot be reached, or remove them with  reknit member remove']),
   ];
   const message = `reknit: the upgrade cannot be finished: ${causes.join(', and ')}; ${cures.join(', and ')}`;
-  return { code: Status.failedPrecondition, message };
+  const detailCode: MessageCode = 'store.upgrade-unreachable';
+  return { code: Status.failedPrecondition, message, ...(silent!.length > 0 && { detailCode }) };
 }
 
 const namesOf = (participants: readonly UpgradeParticipant[]): string =>

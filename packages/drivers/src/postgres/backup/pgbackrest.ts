@@ -1,7 +1,9 @@
 // Runs a command of pgBackRest, and explains its failures.
+
 import { availableParallelism } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { BackupError, type BackupFault } from '@reknit/backup/files';
+import { PHRASES } from '@reknit/base';
 import { isInS3 } from '@reknit/config';
 import { NoAnswer } from '../session.js';
 import { asVariables } from './options.js';
@@ -99,7 +101,7 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
     'put intact files back, or take a new backup, if necessary in a new destination',
   ],
   [
-    /\[0(39|4[129]|64|82)\]|\[10[13]\]|no answer|time(d )?out|unable to connect to '(?!dbname)/,
+    new RegExp(String.raw`\[0(39|4[129]|64|82)\]|\[10[13]\]|${PHRASES.noAnswer}|time(d )?out|unable to connect to '(?!dbname)`),
     'storage-away',
     'check that the destination can be reached',
   ],

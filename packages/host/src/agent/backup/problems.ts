@@ -1,14 +1,12 @@
 // Decides what is wrong with the backup, and when that is worth an incident. Pure.
+
 import { formatDuration, type Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
-import { type ProblemKind, problemKindOf } from '@reknit/recovery';
+import { type OngoingProblem, type ProblemKind, problemKindOf } from '@reknit/recovery';
 import type { Failure } from './messages.js';
 
-export interface BackupProblem {
+export interface BackupProblem extends OngoingProblem {
   readonly kind: ProblemKind;
-  readonly text: string;
-  /** The command to type next. */
-  readonly next?: string;
 }
 
 /** The log is stored every second, so a minute is far beyond any load. */

@@ -15,10 +15,11 @@ export function withoutQuotes(page: Page): Page {
   return { ...names, rootCause, text: `${state}; ${rootCause.confidence} cause: ${rootCause.summary}` };
 }
 
-function inGeneralTerms({ name, confidence, location, restartCures, blamed }: RootCause): RootCause {
+function inGeneralTerms({ name, code, confidence, location, restartCures, blamed }: RootCause): RootCause {
   const { meaning: summary = name, nextStep = 'see  reknit why' } = CAUSES.find((entry) => entry.name === name) ?? {};
   return {
     name,
+    ...(code !== undefined && { code }),
     summary,
     confidence,
     location,

@@ -1,13 +1,16 @@
 // Root causes and notices, as commands return them and as agents tell each other of them. Their words are open sets, so that a
 // later version may add some.
-import * as v from 'valibot';
-import { flag, list, number, text, texts } from './fields.js';
 
-const EVIDENCE = list(v.object({ source: text('such as log, probe, system, history or database'), text: text() }));
+import * as v from 'valibot';
+import { CODE, CODED, flag, list, number, text, texts } from './fields.js';
+
+const EVIDENCE = list(v.object({ source: text('such as log, probe, system, history or database'), text: text(), ...CODED }));
 
 export const ROOT_CAUSE = v.object({
   name: text('such as disk-full'),
   summary: text(),
+  ...CODED,
+  coded: v.optional(v.object({ nextStep: v.optional(CODE) })),
   confidence: text('confirmed: the state of the system agrees; likely: the program says so, and nothing refutes it'),
   location: text('process, deployment, host or dependency'),
   blamed: v.optional(v.object({ kind: text('component, address or process'), name: text() })),
@@ -22,6 +25,8 @@ export const NOTICES = list(
     kind: text('such as memory-growth'),
     since: number(),
     summary: text(),
+    ...CODED,
+    coded: v.optional(v.object({ nextStep: v.optional(CODE) })),
     evidence: EVIDENCE,
     nextStep: text(),
   }),

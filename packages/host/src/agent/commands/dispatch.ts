@@ -1,8 +1,8 @@
 // The one way into the command table, behind the control socket, the dashboard's routes and the link between agents.
 
+import { say } from '@reknit/base/codes';
 import * as v from 'valibot';
 import { AgentError } from '../agent-error.js';
-import { STILL_STARTING, UNKNOWN_COMMAND } from '../control-protocol.js';
 import type { Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry, Dispatch } from './entry.js';
 import { forward, type Named, otherHostOf } from './forward.js';
@@ -18,7 +18,7 @@ export function createDispatch(parts: AgentParts & Peers, table: Record<string, 
     const { kind } = parse(known, command);
     const entry = table[kind]!;
     if (!entry.callers.includes(caller))
-      throw new AgentError('refused', `"${kind}" is not open to the caller "${caller}", only to ${entry.callers.join(', ')}`);
+      throw new AgentError('refused', say('command.forbidden', { command: kind, caller, callers: entry.callers.join(', ') }));
     const input: Named = parse(entry.input, command);
     // What a peer has sent is never sent on, so no loop can form. An action is routed as a whole, and events tell only of this host.
     const mayForward = caller === 'socket' && entry.callers.includes('peer') && connection?.isSubscribed !== true;
@@ -34,7 +34,7 @@ export function createDispatch(parts: AgentParts & Peers, table: Record<string, 
 
 function parse<Value>(schema: v.GenericSchema<unknown, Value>, command: unknown): Value {
   const parsed = v.safeParse(schema, command);
-  if (!parsed.success) throw new AgentError('refused', UNKNOWN_COMMAND);
+  if (!parsed.success) throw new AgentError('refused', say('command.unknown'));
   return parsed.output;
 }
 
@@ -42,4 +42,4 @@ function parse<Value>(schema: v.GenericSchema<unknown, Value>, command: unknown)
 export const deferredDispatch =
   (current: () => Dispatch | undefined): Dispatch =>
   (...call) =>
-    current()?.(...call) ?? Promise.reject(new AgentError('refused', STILL_STARTING));
+    current()?.(...call) ?? Promise.reject(new AgentError('refused', say('command.still-starting')));

@@ -1,4 +1,5 @@
 // The building blocks of results and of `--json` output. Each takes the description that its JSON schema gets.
+import type { Coded } from '@reknit/base/codes';
 import * as v from 'valibot';
 
 type Schema<Value> = v.GenericSchema<Value>;
@@ -30,6 +31,14 @@ export const mark = (description?: string) => v.optional(described(v.literal(tru
 
 /** An object whose fields are not promised. */
 export const anyObject = field<object>(v.object({}));
+
+/** The code of an object's main text. */
+export const CODED = {
+  code: v.optional(text('stable, and listed in docs/codes.md; an older agent sends none')),
+  values: v.optional(v.record(v.string(), v.unknown()) as Schema<NonNullable<Coded['values']>>),
+};
+/** The code of another text, in the field `coded`. */
+export const CODE: Schema<Coded> = v.object(CODED);
 
 export type ObjectSchema<Value, Entries> = Schema<Value> & { readonly entries: Entries };
 

@@ -3,7 +3,7 @@
 import type { Incident } from '@reknit/recovery';
 import * as v from 'valibot';
 import { ROOT_CAUSE, SAMPLES, UNAVAILABLE } from './cause-schema.js';
-import { anyObject, described, flag, integer, list, mark, number, objectOf, oneOf, text } from './fields.js';
+import { anyObject, CODE, CODED, described, flag, integer, list, mark, number, objectOf, oneOf, text } from './fields.js';
 
 export const PHASE = oneOf([
   ...(['suspected', 'detected', 'diagnosed', 'planned', 'awaiting-approval', 'recovering', 'verifying'] as const),
@@ -27,10 +27,13 @@ const PLAN = v.object({
       text: text(),
       rung: v.optional(integer('steps of one rung are carried out in order, then verified; absent: one rung')),
       skipped: v.optional(text('why it will not be tried')),
+      ...CODED,
+      coded: v.optional(v.object({ skipped: v.optional(CODE) })),
     }),
   ),
   blastRadius: text(),
   expectedLoss: text(),
+  coded: v.optional(v.partial(v.object({ blastRadius: CODE, expectedLoss: CODE }))),
   expectedDurationMs: number(),
   since: v.optional(integer('attempts begun before it was made')),
   number: v.optional(integer('how many plans there were, this one among them')),
@@ -45,6 +48,7 @@ const RUN = v.object({
   endedAt: v.optional(number()),
   outcome: v.optional(oneOf(['succeeded', 'failed', 'interrupted'])),
   detail: v.optional(text()),
+  ...CODED,
   process: v.optional(described(PROCESS, 'the process that it was meant for')),
   epoch: v.optional(integer("the controller's, where it was needed")),
 });
@@ -70,12 +74,13 @@ export const INCIDENT = objectOf<Incident>()({
     by: v.optional(text('engine, operator or itself; of a rejection, who rejected it')),
     boot: v.optional(BOOT),
     reason: v.optional(text()),
+    ...CODED,
     fingerprint: v.optional(text('of the plan that waits for an approval')),
     expiresAt: v.optional(number('until when an approval is taken')),
   }),
   history: list(v.object({ phase: PHASE, at: number(), attempt: integer() })),
   cause: v.variant('kind', [
-    v.object({ kind: v.literal('root'), evidence: text() }),
+    v.object({ kind: v.literal('root'), evidence: text(), ...CODED }),
     v.object({ kind: v.literal('incident'), id: text() }),
   ]),
   owner: v.optional(text('the agent whose duty it is to finish it')),

@@ -1,8 +1,10 @@
 // Work that goes on after its command has answered. Each operation has an id, by which its progress and its outcome can be read later.
 // Each has a file, from which the next agent tells its outcome, or continues it after its last checkpoint.
+
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, messageOf, readJson, toHex } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Runtime } from '@reknit/runtime';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
@@ -155,7 +157,7 @@ export class LongOperations {
   #makeRoom(): void {
     if (this.#kept.size < KEPT_MAX) return;
     const ended = [...this.#kept.values()].find(({ latest }) => latest.state !== 'running');
-    if (ended === undefined) throw new AgentError('refused', `${KEPT_MAX} operations are running already; try again later`);
+    if (ended === undefined) throw new AgentError('refused', say('command.too-many-operations', { count: KEPT_MAX }));
     this.#forget(ended.latest.id);
   }
 }

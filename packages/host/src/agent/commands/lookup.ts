@@ -1,4 +1,5 @@
 // Finds what a command names on this host, or refuses the command.
+import { say } from '@reknit/base/codes';
 import type { Engine, Incident } from '@reknit/recovery';
 import { AgentError } from '../agent-error.js';
 
@@ -17,7 +18,7 @@ export function findIncident(all: readonly Incident[], id: string, refuse = refu
 export function requireSubject(engine: Engine, subject: string | undefined): void {
   const names = engine.status().subjects.map((each) => each.subject);
   if (subject === undefined || names.includes(subject)) return;
-  throw new AgentError('refused', `no component "${subject}" is known here; there are ${names.join(', ')}`);
+  throw new AgentError('refused', say('command.unknown-component', { name: subject, known: names.join(', ') }));
 }
 
 const WHY_ABSENT = {

@@ -10,7 +10,7 @@ import type { PagesTest } from '../channels/test-pages.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
 import type { CurrentRelease, RolloutReport } from '../desired/specification.js';
 import { NOTICES, ROOT_CAUSE, UNAVAILABLE } from './cause-schema.js';
-import { flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
+import { CODE, CODED, flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
 import { INCIDENT, PROCESS } from './incident-schema.js';
 
 export interface OtherAgent {
@@ -84,6 +84,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   name: text(),
   state: oneOf(['ok', 'degraded', 'down', 'unknown'], '`unknown`: the evidence is missing or old'),
   reason: text(),
+  ...CODED,
   evidenceAt: v.nullable(number('milliseconds since the epoch; null without evidence')),
   next: v.nullable(text('the command to type')),
   nextOn: v.optional(text('the host on which to type it, if that is another one')),
@@ -100,9 +101,11 @@ export const CONDITION = objectOf<HealthCondition>()({
       done: texts(),
       underWay: texts(),
       left: texts('what needs a person'),
+      coded: v.optional(v.object(v.entriesFromList(['affected', 'done', 'underWay', 'left'], list(CODE)))),
     }),
   ),
   whyNoFailover: v.optional(text('why no replica would take over if the primary failed now')),
+  coded: v.optional(v.object({ whyNoFailover: v.optional(CODE) })),
   unreplicated: v.optional(texts('what a change of primary would lose')),
   differences: v.optional(texts('the settings that differ between the instances')),
   roles: v.optional(list(ROLE, 'the instances of a database, on all hosts')),
@@ -113,6 +116,7 @@ export const WHY = objectOf<Why>()({
   at: number(),
   subject: v.optional(text()),
   now: texts(),
+  restraints: v.optional(list(v.object({ subject: text(), text: text(), ...CODED }), 'what holds back the repairs on this host')),
   conditions: v.optional(list(CONDITION)),
   notices: v.optional(NOTICES),
   examinations: v.optional(

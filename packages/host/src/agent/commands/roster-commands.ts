@@ -1,4 +1,5 @@
 // The entries of the command table behind `reknit host add`, `replace` and `remove`.
+import { say } from '@reknit/base/codes';
 import * as v from 'valibot';
 import { AgentError } from '../agent-error.js';
 import { ROSTER } from '../roster/roster.js';
@@ -26,7 +27,7 @@ export const ROSTER_COMMANDS = {
       const [keeper, { name }] = [partOf(context, 'roster'), order.host];
       if (change !== 'forget') return keeper.change({ change, ...order });
       if (keeper.current.hosts.some((each) => each.name === name))
-        throw new AgentError('refused', `host ${name} is in the fleet`);
+        throw new AgentError('refused', say('command.host-in-fleet', { host: name }));
       await context.engine.moves?.forget(name);
       return keeper.current;
     },

@@ -1,5 +1,6 @@
 // The agent's end of an authenticated connection: it answers commands, and sends events to a subscriber.
-import { messageOf } from '@reknit/base';
+import { withCode } from '@reknit/base/codes';
+import { detailOf } from '../agent-error.js';
 import type { FromAgent } from '../control-protocol.js';
 import type { EventLog } from '../event-log.js';
 import type { Caller, Connection, Dispatch } from './entry.js';
@@ -29,7 +30,8 @@ export function openSession(
       try {
         send({ id, result: await dispatch(command, caller, { runTask, isSubscribed: unfollow !== undefined }) });
       } catch (error) {
-        return send({ id, error: messageOf(error) });
+        const { text, ...coded } = withCode(detailOf(error), 'command.refused');
+        return send({ id, error: text, ...coded });
       }
       const accepted = command as Command | null;
       if (accepted?.kind !== 'subscribe' || !isOpen) return;

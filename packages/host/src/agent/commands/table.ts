@@ -1,6 +1,7 @@
 // Every command of an agent. The names, the inputs and the results are on the wire, so they may only gain optional fields.
 
 import { isDeepStrictEqual } from 'node:util';
+import { say } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type MemberAnswers, type Mode } from '@reknit/recovery';
@@ -118,7 +119,7 @@ export const COMMANDS = {
     runsOn: 'subject-host',
     async handle({ subject, forMs, by }, { engine, caller, config }) {
       if (caller === 'peer' && config.nodes.some(({ name }) => name === subject))
-        throw new AgentError('refused', `${subject} is a member of the store, which only its own host can stop`);
+        throw new AgentError('refused', say('command.remote-member', { subject }));
       return { outcome: (await engine.plannedStop(subject, forMs, by))! };
     },
   }),
@@ -189,6 +190,7 @@ export const COMMANDS = {
     input: v.object({
       declaration: parsedByHandler<Declaration>(),
       by: TEXT,
+      code: v.optional(TEXT),
       scope: oneOf(['everything', 'instances']),
       dryRun: flag(),
       basedOn: v.exactOptional(number()),
@@ -365,6 +367,6 @@ async function onceShared<Result>(engine: Engine, result: Result): Promise<Resul
 function modeOf(name: v.InferOutput<typeof MODE_NAME>, until: number | undefined): Mode | undefined {
   if (name === 'declared') return undefined;
   if (name !== 'maintenance') return name;
-  if (until === undefined) throw new AgentError('refused', 'a maintenance needs an end time');
+  if (until === undefined) throw new AgentError('refused', say('command.no-end-time'));
   return { kind: name, until };
 }

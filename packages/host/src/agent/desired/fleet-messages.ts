@@ -17,6 +17,7 @@ const request: v.GenericSchema = v.variant('kind', [
     kind: v.literal('apply'),
     shares: v.array(SHARE),
     by,
+    code: v.optional(v.string()),
     ...check,
     dryRun: v.boolean(),
     basedOn: v.optional(v.number()),

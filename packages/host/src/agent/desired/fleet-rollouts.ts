@@ -1,7 +1,9 @@
 // Ties the rollouts of a fleet to this agent: it finds the controller for an operator's request, and carries the controller's orders
 // to the other hosts.
+
 import { createHmac } from 'node:crypto';
 import { acceptedSecrets, deferred, type Millis, speaks } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { type ProcessDriver, withReleases } from '@reknit/drivers';
 import { type DeclarationReport, isReporting, markOf, type StoreClient } from '@reknit/recovery';
 import {
@@ -198,6 +200,6 @@ export class FleetRollouts {
   }
 
   #requireOn(): void {
-    if (!this.#isOn) throw new AgentError('refused', 'this agent was started without  fleet.remoteCommands: true');
+    if (!this.#isOn) throw new AgentError('refused', say('command.no-remote-commands'));
   }
 }

@@ -14,6 +14,7 @@ export interface Revision {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly by: string;
+  readonly code?: string | undefined;
   /** With `restored` it has failed, and the next revision is the way back. */
   readonly outcome: RolloutPhase | 'replaced';
   readonly changes: readonly Change[];
@@ -110,11 +111,14 @@ function sharesOf({ revision, fleet }: RolloutRecord): Pick<Revision, 'fleet'> {
   return { fleet: { shares: declaration.shares, ...(before && { before }) } as unknown as Shares };
 }
 
-function originOf({ revision, rollout }: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'outcome' | 'changes' | 'undoes'> {
+function originOf({
+  revision,
+  rollout,
+}: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'code' | 'outcome' | 'changes' | 'undoes'> {
   if (rollout === undefined) return { by: 'reknit up', outcome: 'applied', changes: [] };
-  const { by, phase, changes } = rollout;
+  const { by, code, phase, changes } = rollout;
   if (rollout.isFallBack === true) return { by, outcome: phase, changes, undoes: revision - 1 };
-  if (rollout.revision === revision) return { by, outcome: phase, changes };
+  if (rollout.revision === revision) return { by, outcome: phase, changes, ...(code && { code }) };
   const outcome = phase === 'restored' ? 'applied' : phase === 'restoring' ? 'applying' : phase;
   return { by: 'the agent', outcome, changes: [], undoes: rollout.revision };
 }

@@ -22,6 +22,7 @@ export interface Withdrawal {
 interface Deploy extends Omit<DeployedRelease, 'name'> {
   readonly components: readonly ProcessComponent[];
   readonly undoes?: number | undefined;
+  readonly code?: string | undefined;
 }
 
 /** Hosts rarely keep as many releases of one program. */
@@ -33,9 +34,12 @@ const RELEASES_MAX = 2000;
 const hasReleases = (each: ProcessComponent): boolean => (each.replication ?? each.observe) === undefined && !isFront(each);
 
 /** @param known the release in force is the last one of its component */
-export function withDeploy(known: readonly Release[], { components, revision, by, at, undoes }: Deploy): readonly Release[] {
+export function withDeploy(
+  known: readonly Release[],
+  { components, revision, by, code, at, undoes }: Deploy,
+): readonly Release[] {
   const user = by.replace(/ \(.*\)$/, '');
-  const withdrawn = undoes !== undefined ? { at } : isRollback({ by }) ? { by: user, at } : undefined;
+  const withdrawn = undoes !== undefined ? { at } : isRollback({ by, code }) ? { by: user, at } : undefined;
   const byName = new Map(components.filter(hasReleases).map((each) => [each.name, each]));
   return [...byName.values()].reduce((all, { name: component, cwd, release: path = cwd }) => {
     const own = all.filter((each) => each.component === component);

@@ -1,13 +1,16 @@
 // The schemas that the fields of all messages between agents share.
 import * as v from 'valibot';
 
-/** The structure of a type. Its words are widened to `string`, because a schema may let a later version add some. */
+/**
+ * The structure of a type. Its words are widened to `string`, because a schema may let a later version add some.
+ * The `values` of a code nest without end, so they are compared as they are.
+ */
 type Shape<Type> = Type extends string
   ? string
   : Type extends readonly (infer Item)[]
     ? Shape<Item>[]
     : Type extends object
-      ? { -readonly [Key in keyof Type]-?: [Shape<Type[Key]>] }
+      ? { -readonly [Key in keyof Type]-?: [Key extends 'values' ? Type[Key] : Shape<Type[Key]>] }
       : Type;
 
 type Checks<Schema, Type> = Schema extends v.GenericSchema
@@ -20,7 +23,9 @@ type Checks<Schema, Type> = Schema extends v.GenericSchema
     : { readonly mustDescribe: Type }
   : never;
 
-type Frozen<Type> = Type extends object ? { readonly [Key in keyof Type]: Frozen<Type[Key]> } : Type;
+type Frozen<Type> = Type extends object
+  ? { readonly [Key in keyof Type]: Key extends 'values' ? Type[Key] : Frozen<Type[Key]> }
+  : Type;
 
 /** What the compiler derives from a type: one entry for each field, which describes that field in full. */
 type EntriesOf<Type, Entries extends v.ObjectEntries> = {

@@ -14,6 +14,7 @@ import {
 } from '@reknit/recovery';
 import * as v from 'valibot';
 import { NOTICES, ROOT_CAUSE } from '../commands/cause-schema.js';
+import { CODED } from '../commands/fields.js';
 import { list, schemaOf, text, time } from './checks.js';
 import { ASK, ROLE_REPORT } from './role-message.js';
 import { UPSTREAMS_REPORT } from './upstreams-message.js';
@@ -30,7 +31,7 @@ export interface HealthViews {
 const ITEMS_MAX = 10_000;
 
 const texts = list(text, ITEMS_MAX);
-const PROBLEM = { text: v.string(), next: v.optional(v.string()) };
+const PROBLEM = { text: v.string(), ...CODED, next: v.optional(v.string()) };
 
 const SUBJECT = schemaOf<SubjectReport>()({
   subject: text,

@@ -1,6 +1,8 @@
 // The part of a health report that describes an instance of a database.
+
 import type { Inspection, Observation, RoleReport, Volume } from '@reknit/recovery';
 import * as v from 'valibot';
+import { CODE, CODED } from '../commands/fields.js';
 import { BACKUP_REPORT } from './backup-message.js';
 import { list, schemaOf, text, time } from './checks.js';
 
@@ -50,12 +52,14 @@ const TERM = schemaOf<NonNullable<RoleReport['term']>>()({
   verifiedAt: v.optional(v.number()),
   mode: v.picklist(['sync', 'strict', 'async']),
   ...{ synchronous: names, whyNoFailover: prose, refusesWrites: flag, awaitsPosition: flag, ask },
+  coded: v.optional(v.object({ whyNoFailover: v.optional(CODE) })),
 });
 
 export const ROLE_REPORT = schemaOf<RoleReport>()({
   ...{ component: text, name: text, subject: text, address: text, port: v.number(), declared: names },
   ...{ epoch: v.number(), version: v.number(), revision: v.number(), observedAgoMs: time },
   ...{ problem: prose, activity: prose, whyNotPromoted: prose, promised: ask },
+  coded: v.optional(v.object({ whyNotPromoted: v.optional(CODE) })),
   ...{
     watermark: v.optional(WATERMARK),
     isLoading: flag,
@@ -73,7 +77,7 @@ export const ROLE_REPORT = schemaOf<RoleReport>()({
   disk: v.optional(v.picklist(['working', 'stalled'])),
   term: v.optional(TERM),
   restraint: v.optional(
-    v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), next: prose, leftMs: v.optional(time) }),
+    v.object({ kind: v.picklist(['off', 'held', 'passive']), text: v.string(), next: prose, ...CODED, leftMs: v.optional(time) }),
   ),
   request: v.optional(v.object({ id: text, epoch: v.number(), to: prose, by: v.string() })),
   refusal: v.optional(v.object({ id: text, text: v.string() })),

@@ -1,5 +1,7 @@
 // Gathers what keeps the agent itself from doing its job, for its condition.
+
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { AgentReport, Problem } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
@@ -28,7 +30,7 @@ export function createAgentGuards(runtime: Runtime, dataDir: string, checkProces
   const check = (): void => {
     const before = problems.map(({ text }) => text);
     const unfenced = {
-      text: `no database with replicas is promoted here, and a singleton may run twice, because ${fencing.failure}`,
+      ...say('agent.no-fencing', { reason: fencing.failure }),
       next: 'findmnt -R /proc',
     };
     problems = [...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess()];

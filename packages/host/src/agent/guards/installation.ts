@@ -2,11 +2,13 @@
 //
 // The agent loads its dashboard, its metrics and the clients of databases on first use, and `npm install` deletes their modules. So it
 // holds the package's modules open, which costs no memory, and loads them from these descriptors once the package has changed.
+
 import { existsSync, openSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { register } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { attempt } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Problem } from '@reknit/recovery';
 import { nodePath } from '@reknit/runtime/node';
 
@@ -48,8 +50,12 @@ export class Installation {
     }
     const causes = [change, existsSync(nodePath()) ? undefined : `its Node.js, ${nodePath()}, was removed`].filter(Boolean);
     if (causes.length === 0) return [];
-    const byHand = `end  reknit up  or its keeper with  kill -9 , run  kill ${process.pid} , and start  reknit up  again, which leaves the programs running`;
-    return [{ text: `${causes.join(', and ')}; restart its service, or ${byHand}`, next: "pgrep -af 'reknit.* up'" }];
+    return [
+      {
+        ...say('agent.installation-changed', { changes: causes.join(', and '), pid: process.pid }),
+        next: "pgrep -af 'reknit.* up'",
+      },
+    ];
   }
 
   #changeOfPackage(): string | undefined {

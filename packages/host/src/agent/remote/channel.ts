@@ -11,6 +11,7 @@
 import { type ClusterSecret, parseJson, utf8Encode } from '@reknit/base';
 import { type Clock, MAX_FRAME_BYTES, type Session, type Timer } from '@reknit/runtime';
 import * as v from 'valibot';
+import { CODED } from '../commands/fields.js';
 import { type End, NONCE_BYTES, type Nonces, Sealer } from '../gossip/seal.js';
 import { ORIGIN } from './arguments.js';
 
@@ -31,7 +32,7 @@ const MESSAGE = v.variant('kind', [
   v.object({ kind: v.literal('alive') }),
   v.object({ kind: v.literal('call'), id: ID, command: v.unknown() }),
   v.object({ kind: v.literal('result'), id: ID, result: v.unknown() }),
-  v.object({ kind: v.literal('error'), id: ID, text: v.string() }),
+  v.object({ kind: v.literal('error'), id: ID, text: v.string(), ...CODED }),
   v.object({ kind: v.literal('event'), event: v.any() }),
   v.object({ kind: v.literal('run'), words: v.array(v.string()), origin: ORIGIN }),
   v.object({ kind: v.literal('output'), stream: v.picklist(['stdout', 'stderr']), text: v.string() }),

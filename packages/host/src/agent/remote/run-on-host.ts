@@ -1,16 +1,16 @@
 // Runs a command on another host of the fleet. It needs this host's configuration and secret, but not its agent.
 
 import { type ClusterSecret, deferred, type Millis } from '@reknit/base';
+import { codeAndValues, means } from '@reknit/base/codes';
 import type { Network, Runtime } from '@reknit/runtime';
 import { createNodeRuntime, TlsError } from '@reknit/runtime/node';
 import { followSecretFile } from '../../secret-file.js';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentClient, type AgentConnection, connectionOf } from '../agent-connection.js';
-import { AgentError } from '../agent-error.js';
+import { AgentError, detailOf } from '../agent-error.js';
 import { readSecret } from '../agent-files.js';
 import { openClusterTls, secureNetwork } from '../agent-tls.js';
 import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
-import { UNKNOWN_COMMAND } from '../control-protocol.js';
 import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
 import type { RemoteCommand } from './arguments.js';
@@ -88,7 +88,9 @@ export const addressesIn = ({ gossip }: AgentConfig): ReadonlyMap<string, string
 
 /** Returns undefined for an older agent, which takes most commands only as arguments. @throws AgentError */
 export const declarationOf = (peer: Peer): Promise<ResultOf<'declaration'> | undefined> =>
-  peer.call('declaration', {}).catch((error: Error) => (error.message === UNKNOWN_COMMAND ? undefined : Promise.reject(error)));
+  peer
+    .call('declaration', {})
+    .catch((error: Error) => (means(detailOf(error), 'command.unknown') ? undefined : Promise.reject(error)));
 
 type Link = Disposable & { readonly client: AgentClient; readonly takesCalls: boolean };
 
@@ -111,7 +113,7 @@ function openLink(caller: Dialler, address: string, onOutput?: RemoteCommand['on
     if (message === undefined) return fail(new AgentError('not-authenticated', 'it has another secret'));
     if (message.kind === 'output') onOutput?.(message.stream, message.text);
     if (message.kind === 'event' || message.kind === 'result') client.onMessage(message);
-    if (message.kind === 'error') client.onMessage({ id: message.id, error: message.text });
+    if (message.kind === 'error') client.onMessage({ id: message.id, error: message.text, ...codeAndValues(message) });
     if (message.kind === 'exit') client.onMessage({ id: ONLY_REQUEST, result: message.code });
     if (message.kind !== 'ready') return;
     deadline.cancel();

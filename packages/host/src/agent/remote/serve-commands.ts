@@ -67,9 +67,9 @@ function servePeer(options: CommandServerOptions, underWay: UnderWay, session: S
   let job: Job | undefined;
   let isClosed = false;
 
-  function answer({ id, result, error, event }: FromAgent): void {
+  function answer({ id, result, error, event, code, values }: FromAgent): void {
     if (event === undefined)
-      channel.send(error === undefined ? { kind: 'result', id, result } : { kind: 'error', id, text: error });
+      channel.send(error === undefined ? { kind: 'result', id, result } : { kind: 'error', id, text: error, code, values });
     else if (session.bufferedBytes > BUFFERED_BYTES_MAX) session.close();
     else channel.send({ kind: 'event', event });
   }

@@ -1,7 +1,9 @@
 // Keeps this agent's copy of the roster, and derives its configuration from a newer one. A restart of the agent would do that too, but
 // costs a switchover of each primary.
+
 import { existsSync, readFileSync } from 'node:fs';
 import { messageOf, toHex } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Runtime } from '@reknit/runtime';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import type { AgentConfig } from '../agent-config.js';
@@ -71,8 +73,9 @@ export class RosterKeeper {
     const isOther = (each: RosterHost): boolean => !isSameHost(each, host);
     if (change === 'add' ? !hosts.every(isOther) : !removed.every(isOther)) return this.current;
     const rival = hosts.filter(isOther).find(({ name, address }) => name === host.name || address === host.address);
-    if (rival !== undefined) throw new AgentError('refused', `the fleet has host ${rival.name} at ${rival.address}`);
-    if (!isOther(selfIn(this.#config))) throw new AgentError('refused', 'a host cannot remove itself');
+    if (rival !== undefined)
+      throw new AgentError('refused', say('command.host-exists', { host: rival.name, address: rival.address }));
+    if (!isOther(selfIn(this.#config))) throw new AgentError('refused', say('command.removes-itself'));
     const lists =
       change === 'add'
         ? { hosts: [...hosts, host], removed: removed.filter(isOther) }

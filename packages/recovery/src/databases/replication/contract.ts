@@ -1,6 +1,7 @@
 // The inputs, the view and the effects of the role machine, and the report that instances exchange. Its rules stand in machine.ts.
 
 import type { Millis } from '@reknit/base';
+import type { Coded, Said } from '@reknit/base/codes';
 import type {
   Clearance,
   FileScan,
@@ -19,9 +20,9 @@ import type { InstanceBackupReport } from '../backup/report.js';
 import type { Election, Restoring, RoleRecord, Watermark } from './record.js';
 
 /** `off` is the kill switch, `held` a pause or the mode observe, and `passive` needs an approval. */
-export interface RoleRestraint {
+export interface RoleRestraint extends Said {
   readonly kind: 'off' | 'held' | 'passive';
-  readonly text: string;
+
   /** The command that lifts it. */
   readonly next?: string | undefined;
   /** The time that is left, if it ends by itself. */
@@ -65,6 +66,7 @@ export interface TermReport {
   readonly mode: ReplicationMode;
   readonly synchronous: readonly string[];
   readonly whyNoFailover?: string | undefined;
+  readonly coded?: { readonly whyNoFailover?: Coded | undefined } | undefined;
   /** It waits for a replica to reach a position, so the replicas report theirs more often. */
   readonly awaitsPosition?: boolean | undefined;
   readonly ask?: Ask | undefined;
@@ -105,6 +107,7 @@ export interface RoleReport {
   readonly activity?: string | undefined;
   /** Why it is not promoted while there is no primary. */
   readonly whyNotPromoted?: string | undefined;
+  readonly coded?: { readonly whyNotPromoted?: Coded | undefined } | undefined;
   readonly restraint?: RoleRestraint | undefined;
   readonly rejectedEpoch?: number | undefined;
   readonly promised?: Ask | undefined;

@@ -4,6 +4,7 @@
 // gone and that its own last promise has run out: the primary's deadline has then passed, and its term can never serve again.
 
 import { backOffMs, type Millis } from '@reknit/base';
+import { type Message, said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { Observation } from '../../model/replication-driver.js';
 import { sameAsk } from '../../state/promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
@@ -130,7 +131,7 @@ export function loadingPeer(step: Step): string | undefined {
 }
 
 /** Returns why this instance is not promoted now. */
-export function elect(step: Step, record: RoleRecord, current: Observation): string | undefined {
+export function elect(step: Step, record: RoleRecord, current: Observation): Wording | undefined {
   const { self, now } = step;
   const since = self.known?.since ?? now;
   const { election = UNKNOWN_ELECTION } = record;
@@ -142,19 +143,19 @@ export function elect(step: Step, record: RoleRecord, current: Observation): str
   const own = ranking.find(({ name }) => name === step.name)!;
   if (own.fitness === 'unfit') return `it ${own.why}`;
   const isInPlace = own.name === record.primary && own.fitness !== 'risky';
-  if (isInPlace && leavesToRunningCopy(own, ranking)) return 'it has restarted, and a running replica has as much';
+  if (isInPlace && leavesToRunningCopy(own, ranking)) return say('promotion.restarted');
   const restraint = isInPlace ? undefined : (restraintOn(step, record, election) ?? rejectionOf(step, record));
-  if (restraint !== undefined && restraint.kind !== 'passive') return restraint.text;
-  const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint?.text;
+  if (restraint !== undefined && restraint.kind !== 'passive') return said(restraint);
+  const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint && said(restraint);
   const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
   const awaited = awaitedPeer(step, own, ranking[0]!);
-  if (awaited !== undefined) return `it waits for ${step.label(awaited)} to load its data`;
+  if (awaited !== undefined) return say('promotion.awaits-data', { name: step.label(awaited) });
   const waitMs = delayOf(step, record, ranking, own);
   if (objection === undefined && now - since >= waitMs) return take(step, own, current, failover);
-  if (objection === undefined) return 'it waits for a better candidate';
+  if (objection === undefined) return say('promotion.awaits-candidate');
   // The last primary is never restrained, so the turn of a restrained candidate does not hold it back.
   if (ranking[0] !== own || now - since < Math.max(waitMs, ASK_OPERATOR_AFTER_MS)) return objection;
-  return takeIfApproved(step, own, current, { ...failover, detail: objection });
+  return takeIfApproved(step, own, current, { ...failover, detail: textOf(objection) });
 }
 
 /** A primary that has reloaded its files may have lost writes, so it must not get round a pause or an approval that holds a replica. */
@@ -227,16 +228,16 @@ function restraintOn(step: Step, record: RoleRecord, { cause }: Election): RoleR
   if (binds(theirs) && (theirs.leftMs ?? Number.POSITIVE_INFINITY) > ageMs)
     return {
       kind: step.freshReport(record.primary) === undefined ? 'passive' : theirs.kind,
-      text: `for ${step.label(record.primary)}, ${theirs.text}`,
+      ...say('failover.for-instance', { name: step.label(record.primary), reason: theirs }),
     };
   const count = recentFailovers(record, wall).length;
-  return cause !== 'stop' && count >= settings.failoversMax ? { kind: 'passive', text: spentBudget(count) } : undefined;
+  return cause !== 'stop' && count >= settings.failoversMax ? { kind: 'passive', ...spentBudget(count) } : undefined;
 }
 
 /** A rejection binds all candidates until the election is over, whatever becomes of the mode or the budget that made them ask. */
 function rejectionOf({ view }: Step, { epoch }: RoleRecord): RoleRestraint | undefined {
   const isRejected = [view, ...view.reports.map(({ report }) => report)].some(({ rejectedEpoch }) => rejectedEpoch === epoch + 1);
-  return isRejected ? { kind: 'passive', text: 'a plan for this failover was rejected' } : undefined;
+  return isRejected ? { kind: 'passive', ...say('promotion.rejected') } : undefined;
 }
 
 export function planOf(
@@ -253,10 +254,10 @@ export function planOf(
   return { ...opening, stage: 'promoting', evidence, loss: own.loss, grounds, detail: `it ${own.why}` };
 }
 
-export function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): string | undefined {
+export function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): Message | undefined {
   step.self.failover = { ...failover, stage: 'awaiting-approval' };
   if (step.view.approvedGrounds === failover.grounds) return take(step, own, current, failover);
-  return `its promotion needs an approval, because ${failover.detail}`;
+  return say('promotion.needs-approval', { reason: failover.detail });
 }
 
 /** One transaction raises the epoch, takes the lease and empties the synchronous set. */

@@ -41,7 +41,7 @@ const START_AGAIN_MS: Millis = 100;
 /** These fields of a report, of its observation and of its term are not news as a whole. */
 const CHANGING: ReadonlySet<string> = new Set<keyof RoleReport | keyof Observation | keyof TermReport>([
   ...(['observedAgoMs', 'watermark', 'problem', 'observation', 'restraint', 'activity', 'term', 'whyNoFailover'] as const),
-  ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt'] as const),
+  ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt', 'coded'] as const),
 ]);
 const NO_RESTORE = 'its driver cannot restore a backup';
 const LEVEL = FORMATS['reknit/roles/'][0]!.level;

@@ -1,5 +1,6 @@
 // Finds the first primary of a database that has no record. Nothing then proves that an instance which does not report is fenced, or
 // that it has no data.
+import type { Wording } from '@reknit/base/codes';
 import type { Observation } from '../../model/replication-driver.js';
 import { ASK_OPERATOR_AFTER_MS, ballotOf, loadingPeer, planOf, take, takeIfApproved, UNKNOWN_ELECTION } from './election.js';
 import { type Ballot, rankCandidates } from './eligibility.js';
@@ -12,7 +13,7 @@ interface Holder extends Observation {
 }
 
 /** @returns why this instance is not promoted now */
-export function foundOrRecover(step: Step, current: Observation): string | undefined {
+export function foundOrRecover(step: Step, current: Observation): Wording | undefined {
   const { self, view } = step;
   const { seen: all } = ballotOf(step, current, undefined);
   const seen = new Map([...all].filter(([name]) => !view.undeclared.includes(name)));
@@ -52,7 +53,7 @@ function obstacleAmong(step: Step, seen: Ballot['seen']): string | undefined {
 }
 
 /** No agent remembers the database, so only `replication.adopt` can say that these data are its own. */
-function adopt(step: Step, holders: readonly Holder[], current: Observation): string | undefined {
+function adopt(step: Step, holders: readonly Holder[], current: Observation): Wording | undefined {
   const { settings, component } = step.view;
   const present = holders.filter(({ data }) => data === 'present');
   // An older agent reports neither that it loads nor a scan.
@@ -99,7 +100,7 @@ function advise(step: Step, holders: readonly Holder[]): string {
 }
 
 /** The store has lost the record. */
-function recover(step: Step, ballot: Ballot, current: Observation): string | undefined {
+function recover(step: Step, ballot: Ballot, current: Observation): Wording | undefined {
   const { self, now } = step;
   const ranking = rankCandidates(ballot);
   const own = ranking.find(({ name }) => name === step.name)!;

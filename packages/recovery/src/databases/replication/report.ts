@@ -1,5 +1,7 @@
 // Describes an instance for the other instances and for people.
+
 import type { Millis } from '@reknit/base';
+import { codeAndValues, type Said, say, withCode } from '@reknit/base/codes';
 import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { RoleReport, TermReport } from './contract.js';
@@ -79,6 +81,8 @@ export function reportOf(step: Step): RoleReport {
   const isWorking =
     ['resync', 'initialize'].includes(self.busy.get('driver')?.command.kind ?? '') ||
     (isReplacing(step) && self.progress !== undefined);
+  const objection = self.known === undefined ? say('promotion.awaits-store') : self.whyNotPromoted;
+  const notPromoted = objection === undefined ? undefined : withCode(objection, 'promotion.blocked');
   return {
     component: view.component,
     name,
@@ -106,7 +110,8 @@ export function reportOf(step: Step): RoleReport {
     choice: self.choice,
     problem: problemOf(step) ?? (isWorking ? undefined : hangingCall(step)),
     activity: isWorking ? [self.hold, self.progress].filter(Boolean).join(': ') : undefined,
-    whyNotPromoted: self.known === undefined ? 'it waits for the store' : self.whyNotPromoted,
+    whyNotPromoted: notPromoted?.text,
+    coded: notPromoted && { whyNotPromoted: codeAndValues(notPromoted) },
     restraint: view.restraint,
     rejectedEpoch: view.rejectedEpoch,
     promised: self.promised,
@@ -168,6 +173,7 @@ function problemOf(step: Step): string | undefined {
 
 function termReport(step: Step, term: Term): TermReport {
   const { record, joining, handOver, ask } = term;
+  const noFailover = step.promotable.length === 0 ? undefined : whyNoFailover(step, term);
   return {
     serves: serves(step),
     isVerified: isVerified(step, term),
@@ -175,29 +181,31 @@ function termReport(step: Step, term: Term): TermReport {
     refusesWrites: whyWritesFail(step, term) === undefined ? undefined : true,
     mode: record.mode,
     synchronous: record.synchronous.map(({ name }) => name),
-    whyNoFailover: step.promotable.length === 0 ? undefined : whyNoFailover(step, term),
+    whyNoFailover: noFailover?.text,
+    coded: noFailover && { whyNoFailover: codeAndValues(noFailover) },
     awaitsPosition: joining !== undefined || handOver !== undefined ? true : undefined,
     ask,
   };
 }
 
-function whyNoFailover(step: Step, term: Term): string | undefined {
+function whyNoFailover(step: Step, term: Term): Said | undefined {
   const { observation } = step.self.observed ?? {};
   const { mode, synchronous } = term.record;
-  if (term.hasLostStore) return 'the store does not answer';
+  if (term.hasLostStore) return say('failover.no-store');
   const all = observation === undefined ? [] : successors(step, term, observation);
   if (all.length === 0)
-    return (
+    return withCode(
       describeUnfit(step, observation) ??
-      `no replica ${step.promotable.length < step.others.length ? 'that may be promoted ' : ''}streams from the primary`
+        say(step.promotable.length < step.others.length ? 'failover.no-promotable-replica' : 'failover.no-replica'),
+      'failover.replica-unfit',
     );
   const fit = all.filter(({ name, lag }) =>
     mode === 'async' ? lag <= step.view.settings.maxLagBytes : synchronous.some((copy) => copy.name === name),
   );
   if (fit.length === 0)
     return mode === 'async'
-      ? `the closest replica is ${formatBytes(Math.min(...all.map(({ lag }) => lag)))} behind, which is more than maxLag`
-      : 'no replica is synchronous';
+      ? say('failover.lag', { lag: formatBytes(Math.min(...all.map(({ lag }) => lag))) })
+      : say('failover.no-synchronous-replica');
   // The mode passive is a choice, and the failover then only waits for its approval.
   if (step.view.restraint?.kind === 'passive') return undefined;
   const held = fit
@@ -205,6 +213,10 @@ function whyNoFailover(step: Step, term: Term): string | undefined {
     .filter(({ restraint }) => restraint !== undefined && restraint.kind !== 'passive');
   return (
     whyNoAutomaticFailover(step, term) ??
-    (held.length < fit.length ? undefined : `for ${step.label(held[0]!.name)}, ${held[0]!.restraint?.text}`)
+    (held.length < fit.length
+      ? undefined
+      : say('failover.restrained', {
+          reason: say('failover.for-instance', { name: step.label(held[0]!.name), reason: held[0]!.restraint }),
+        }))
   );
 }

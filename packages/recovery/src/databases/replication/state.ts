@@ -1,5 +1,7 @@
 // The state of one instance's role machine. None of it is durable except `memory`: the next agent begins with the record.
+
 import type { Millis } from '@reknit/base';
+import type { Wording } from '@reknit/base/codes';
 import type { Clearance, FileScan, Inspection, Observation, Position } from '../../model/replication-driver.js';
 import type { LeaseId } from '../../model/store-client.js';
 import type { Ask } from '../../state/promises.js';
@@ -134,7 +136,7 @@ export interface RoleState {
   /** The best candidate, and since when it could have taken the role. */
   firstTurn: { readonly name: string; readonly since: Millis } | undefined;
   failover: Failover | undefined;
-  whyNotPromoted: string | undefined;
+  whyNotPromoted: Wording | undefined;
 
   promised: Ask | undefined;
   promisedAt: Millis;

@@ -1,6 +1,8 @@
 // Hands the role over without loss: the primary ends its writes, the successor gets its final position, and then it is released.
 // An operator asks for that, or the primary does so itself when it cannot take writes.
+
 import type { Millis } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { Outcome, Results, SwitchoverRequest } from './contract.js';
@@ -71,12 +73,16 @@ function begin(step: Step, term: Term, resignation: Resignation, id: string | un
 }
 
 /** Returns why no other instance would be promoted without an operator. */
-export function whyNoAutomaticFailover({ view }: Step, { record }: Term): string | undefined {
+export function whyNoAutomaticFailover({ view }: Step, { record }: Term): Message | undefined {
   const count = recentFailovers(record, view.wall).length;
-  return view.restraint?.text ?? (count >= view.settings.failoversMax ? spentBudget(count) : undefined);
+  return view.restraint
+    ? say('failover.restrained', { reason: view.restraint })
+    : count >= view.settings.failoversMax
+      ? spentBudget(count)
+      : undefined;
 }
 
-export const spentBudget = (count: number): string => `replication.budget is spent, after ${count} failovers within ten minutes`;
+export const spentBudget = (count: number): Message => say('failover.budget-spent', { count });
 
 function successorOf(
   step: Step,

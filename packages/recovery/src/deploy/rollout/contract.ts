@@ -10,6 +10,7 @@ import type { Change, FleetRecord, Rollout, RolloutRecord, Stamp, Step } from '.
 export interface ApplyRequest<Declared extends Declaration = Declaration> {
   readonly declaration: Declared;
   readonly by: string;
+  readonly code?: Rollout['code'];
   /** With `instances`, instances are only added and removed, and the remaining ones are left as they are. */
   readonly scope: 'everything' | 'instances';
   readonly dryRun: boolean;

@@ -167,13 +167,13 @@ export const stillUnderWay = ({ revision, by }: Rollout): Response => ({
 export function admit(
   view: RolloutView,
   { record, hasEnded, isBusy }: Standing,
-  { declaration, by, scope, dryRun, basedOn }: ApplyRequest,
+  { declaration, by, code, scope, dryRun, basedOn }: ApplyRequest,
 ): Response {
   const { revision, rollout: latest } = record;
   const active = isUnderWay(latest) ? latest : undefined;
   const leftOver = active?.steps?.filter(({ outcome }) => outcome === undefined);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
-  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by }) };
+  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by, code }) };
   const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, remains);
   if (active !== undefined && !dryRun) {
     const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
@@ -199,7 +199,14 @@ export function admit(
   if (obstacle !== undefined) return { refusal: obstacle };
   const datasets = new Map([...datasetsIn(leftOver), ...servedDatasets(view, changes)]);
   const planned = { changes, steps: withWriteChecks(view, { steps, declaration }, datasets, 'at once'), ...inherited };
-  const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', ...planned };
+  const rollout: Rollout = {
+    revision: revision + 1,
+    by,
+    ...(code && { code }),
+    phase: 'applying',
+    onFailure: 'restore',
+    ...planned,
+  };
   return { ...answer, revision: rollout.revision, rollout };
 }
 

@@ -92,6 +92,8 @@ export interface Rollout {
   /** The revision that it applies. */
   readonly revision: number;
   readonly by: string;
+  /** `revision.rollback` marks a rollback. */
+  readonly code?: string | undefined;
   readonly phase: RolloutPhase;
   /** The reaction to a failed step. `reknit up` runs the file that it is given, so it never goes back to another. */
   readonly onFailure: 'restore' | 'stop';

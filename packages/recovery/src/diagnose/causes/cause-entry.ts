@@ -1,25 +1,33 @@
 // The shape of one entry of the catalogue, and the helpers that entries share.
+
 import type { Millis } from '@reknit/base';
+import { codeAndValues, type Message, type MessageCode, type Said, said, say, type Wording } from '@reknit/base/codes';
 import type { CauseEvidence, CauseLocation, RootCause } from '../../model/root-cause.js';
 import type { CauseFacts, LoggedError, OtherProcess, PathFacts, UsedOfLimit } from './facts.js';
 import { pathsIn } from './log/mentions.js';
 
-export interface Finding extends Pick<RootCause, 'summary'>, Partial<Pick<RootCause, 'location' | 'nextStep'>> {
+export interface Finding extends Partial<Pick<RootCause, 'location'>> {
+  readonly summary: Message;
+  readonly nextStep?: Message;
   /** `observed` and `guessed` are both shown as likely. The first outranks what the log only `said`, and the second yields to it. */
   readonly support: 'confirmed' | 'observed' | 'said' | 'guessed';
   readonly blamed?: RootCause['blamed'] | undefined;
   readonly evidence?: readonly (CauseEvidence | undefined)[];
 }
 
+type NameIn<Code> = Code extends `fix.${infer Name}` ? (Name extends `${string}.${string}` ? never : Name) : never;
+
 export interface CauseEntry {
-  readonly name: string;
+  /**
+   * Its general next step is the text of `fix.NAME`. That only looks. A finding may advise to delete or to kill only if it is
+   * confirmed, and has positive proof that this is safe.
+   */
+  readonly name: NameIn<MessageCode>;
   /** A restart is known to cure only the causes that lie in the process. */
   readonly location: CauseLocation;
-  /** These three are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
+  /** These two are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
   readonly meaning: string;
   readonly confirmedBy?: string;
-  /** It only looks. A finding may advise to delete or to kill only if it is confirmed, and has positive proof that this is safe. */
-  readonly nextStep: string;
   /** The words of the operating system, a protocol or a runtime that suggest it. */
   readonly clue?: RegExp;
   /** Judges a new error that has the clue. It returns undefined if the facts refute it. */
@@ -53,7 +61,7 @@ export const isFatal = (error: LoggedError, { state, exit }: CauseFacts): boolea
 export const isSilent = ({ probe, state }: CauseFacts): boolean => state !== 'exited' && probe?.outcome === 'silent';
 export const isNearLimit = (usage: UsedOfLimit | undefined): boolean => usage !== undefined && usage.used >= 0.9 * usage.limit;
 export const confirmedIf = (isConfirmed: boolean | undefined): Finding['support'] => (isConfirmed ? 'confirmed' : 'said');
-export const system = (text: string): CauseEvidence => ({ source: 'system', text });
+export const system = (fact: Wording): CauseEvidence => ({ source: 'system', ...said(fact) });
 export const describeProcess = ({ pid, name }: OtherProcess): string => `pid ${pid} (${name})`;
 export const blameProcess = (holder: OtherProcess | undefined): Finding['blamed'] =>
   holder && { kind: 'process', name: describeProcess(holder) };
@@ -65,7 +73,17 @@ export function describeSpan(ms: Millis): string {
 }
 
 export function quote({ source, count, countBefore, firstAt }: LoggedError, line: string, now: number): CauseEvidence {
-  const before = countBefore === 0 ? 'not while it was healthy' : 'seldom before';
-  const frequency = count > 1 ? ` (${count} times in ${describeSpan(Math.max(1000, now - firstAt))}, ${before})` : '';
-  return { source, text: `${line}${frequency}` };
+  if (count <= 1) return { source, text: line };
+  const span = describeSpan(Math.max(1000, now - firstAt));
+  return { source, ...say(countBefore === 0 ? 'evidence.new-line' : 'evidence.rare-line', { line, count, span }) };
 }
+
+export type Explanation = Pick<RootCause, 'summary' | 'code' | 'values' | 'nextStep' | 'coded'>;
+
+/** The fields in which a cause or a notice says what is wrong, and what to do. */
+export const explanationOf = ({ summary, nextStep }: Record<'summary' | 'nextStep', Said>): Explanation => ({
+  summary: summary.text,
+  ...codeAndValues(summary),
+  nextStep: nextStep.text,
+  ...(nextStep.code !== undefined && { coded: { nextStep: codeAndValues(nextStep) } }),
+});

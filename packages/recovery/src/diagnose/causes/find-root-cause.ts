@@ -1,5 +1,7 @@
 // Asks every entry of the catalogue, and chooses the finding with the best support.
+
 import { printable } from '@reknit/base';
+import { cleaned, codeAndValues, say, TEXTS } from '@reknit/base/codes';
 import { describeExit } from '../../model/facts.js';
 import type { CauseEvidence, ReportedCause, RootCause } from '../../model/root-cause.js';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
@@ -37,11 +39,21 @@ import {
   readOnlyMount,
   staleLockFile,
 } from './catalogue/storage.js';
-import { type CauseEntry, CURRENT_MS, describeSpan, type Finding, quote, says, system } from './cause-entry.js';
+import {
+  type CauseEntry,
+  CURRENT_MS,
+  describeSpan,
+  type Explanation,
+  explanationOf,
+  type Finding,
+  quote,
+  says,
+  system,
+} from './cause-entry.js';
 import type { CauseFacts, LoggedError } from './facts.js';
 
 /** Of two findings with equal support the earlier one wins, so a cause stands before those that it brings about. */
-export const CAUSES: readonly CauseEntry[] = [
+const ENTRIES: readonly CauseEntry[] = [
   threadsExhausted,
   outOfMemory,
   descriptorsExhausted,
@@ -84,6 +96,11 @@ export const CAUSES: readonly CauseEntry[] = [
   earlyExit,
 ];
 
+export const CAUSES: readonly (CauseEntry & { readonly nextStep: string })[] = ENTRIES.map((entry) => ({
+  ...entry,
+  nextStep: TEXTS[`fix.${entry.name}`],
+}));
+
 const RANKS: Readonly<Record<Finding['support'], number>> = { confirmed: 30, observed: 20, said: 10, guessed: 0 };
 const TEXT_CHARACTERS_MAX = 300;
 
@@ -95,7 +112,7 @@ interface Candidate {
 
 /** Returns undefined if the cause is unknown. */
 export function findRootCause(facts: CauseFacts): RootCause | undefined {
-  const all = CAUSES.flatMap((entry) => candidatesOf(entry, facts));
+  const all = ENTRIES.flatMap((entry) => candidatesOf(entry, facts));
   const [best] = all.map((each) => inViewOf(all, each, facts)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts));
   const { reported } = facts;
   if (reported !== undefined && (reported.confidence === 'confirmed' || best?.finding.support !== 'confirmed'))
@@ -150,7 +167,7 @@ function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number
 }
 
 function describe({ entry, finding, error }: Candidate, facts: CauseFacts): RootCause {
-  const { summary, blamed, location = entry.location, nextStep = entry.nextStep } = finding;
+  const { summary, blamed, location = entry.location, nextStep = say(`fix.${entry.name}`) } = finding;
   const line = error && [error.headline, ...error.lines].find((each) => entry.clue?.test(each));
   const changes = [newError, badConfiguration, missingVariable, wrongRuntime].includes(entry) ? facts.changes.slice(0, 2) : [];
   // A banner such as "FATAL CONFIG FILE ERROR" leaves the detail to the last line.
@@ -163,19 +180,21 @@ function describe({ entry, finding, error }: Candidate, facts: CauseFacts): Root
     ...last.map((each) => quote(each, each.lines.join(' '), facts.at)),
     ...(finding.evidence ?? []),
     ...changes.map(
-      ({ what, at }): CauseEvidence => ({ source: 'history', text: `${what} was changed ${describeSpan(facts.at - at)} ago` }),
+      ({ what, at }): CauseEvidence => ({
+        source: 'history',
+        ...say('evidence.changed', { what, age: describeSpan(facts.at - at) }),
+      }),
     ),
     error === undefined ? symptomOf(facts) : undefined,
   ];
   return {
     name: entry.name,
-    summary,
+    ...explanationOf({ summary, nextStep }),
     confidence: finding.support === 'confirmed' ? 'confirmed' : 'likely',
     location,
     ...(blamed && { blamed }),
     restartCures: location === 'process',
     evidence: evidence.filter((each) => each !== undefined),
-    nextStep,
   };
 }
 
@@ -196,17 +215,21 @@ export function presentableLine(text: string, redact: (text: string) => string):
 }
 
 /** Makes the texts of a cause or notice fit to be shown. */
-export function presentable<Told extends Pick<RootCause, 'summary' | 'evidence' | 'nextStep' | 'blamed'>>(
+export function presentable<Told extends Explanation & Pick<RootCause, 'evidence' | 'blamed'>>(
   told: Told,
   redact: (text: string) => string,
 ): Told {
   const clean = (text: string): string => presentableLine(text, redact);
-  const { summary, nextStep, evidence, blamed } = told;
+  const { evidence, blamed } = told;
+  const { text: summary, values } = cleaned({ text: told.summary, ...codeAndValues(told) }, clean);
+  const { text: nextStep, ...fix } = cleaned({ text: told.nextStep, ...told.coded?.nextStep }, clean);
   return {
     ...told,
-    summary: clean(summary),
-    nextStep: clean(nextStep),
-    evidence: evidence.map(({ source, text }) => ({ source, text: clean(text) })),
+    summary,
+    ...(told.values && { values }),
+    nextStep,
+    ...(told.coded && { coded: { nextStep: fix } }),
+    evidence: evidence.map((each) => cleaned(each, clean)),
     ...(blamed !== undefined && blamed.kind !== 'component' && { blamed: { ...blamed, name: clean(blamed.name) } }),
   };
 }

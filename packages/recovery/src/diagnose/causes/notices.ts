@@ -1,9 +1,11 @@
 // Derives the notices of a subject from its trends and its log.
+
 import { type Millis, shellWord } from '@reknit/base';
+import { joined, type Said, say } from '@reknit/base/codes';
 import { formatBytes } from '../../model/format.js';
 import type { SubjectNotice } from '../../model/root-cause.js';
 import { nameOfError } from './catalogue/deployment.js';
-import { describeSpan, quote } from './cause-entry.js';
+import { describeSpan, explanationOf, quote } from './cause-entry.js';
 import type { LoggedError } from './facts.js';
 import type { Rhythm } from './log/rhythms.js';
 import type { Growth } from './trend.js';
@@ -27,7 +29,7 @@ export interface NoticeFacts {
   readonly stalled: Rhythm | undefined;
 }
 
-type Notice = Omit<SubjectNotice, 'subject'>;
+type Notice = Pick<SubjectNotice, 'kind' | 'since' | 'evidence'> & Record<'summary' | 'nextStep', Said>;
 
 /** A trend is extrapolated to this many times the span over which it was seen. */
 const HORIZON = 20;
@@ -39,15 +41,17 @@ function describeGrowth(
   { growths, limit = Number.POSITIVE_INFINITY }: Gauge,
   growthMin: number,
   show: (value: number) => string,
-): (Pick<Notice, 'since' | 'evidence'> & { readonly outlook: string }) | undefined {
+): (Pick<Notice, 'since' | 'evidence'> & { readonly outlook: readonly Said[] }) | undefined {
   for (const { since, spanMs, from, to } of growths) {
     const leftMs: Millis = (Math.max(0, limit - to) / (to - from)) * spanMs;
     const isNear = leftMs < HORIZON * spanMs;
     if (!isNear && to - from < Math.max(growthMin, from / 4)) continue;
     return {
       since,
-      outlook: isNear ? `; at this rate the limit of ${show(limit)} is reached in ${describeSpan(leftMs)}` : '',
-      evidence: [{ source: 'history', text: `from ${show(from)} to ${show(to)} in ${describeSpan(spanMs)}` }],
+      outlook: isNear ? [say('notice.outlook', { limit: show(limit), duration: describeSpan(leftMs) })] : [],
+      evidence: [
+        { source: 'history', ...say('evidence.growth', { from: show(from), to: show(to), span: describeSpan(spanMs) }) },
+      ],
     };
   }
   return undefined;
@@ -57,22 +61,24 @@ function growthNotice(
   growth: ReturnType<typeof describeGrowth>,
   told: Pick<Notice, 'kind' | 'summary' | 'nextStep'>,
 ): Notice | undefined {
-  return growth && { ...told, since: growth.since, evidence: growth.evidence, summary: `${told.summary}${growth.outlook}` };
+  return (
+    growth && { ...told, since: growth.since, evidence: growth.evidence, summary: joined([told.summary, ...growth.outlook]) }
+  );
 }
 
 function diskNotice(disk: NoticeFacts['disks'][number]): Notice | undefined {
   const { mount, unit, fullSince } = disk;
-  const nextStep = `free space; to see what uses it, run  du -x ${unit === 'bytes' ? '-h' : '--inodes'} -d 2 ${shellWord(mount)}`;
+  const nextStep = say('fix.notice.disk', { flag: unit === 'bytes' ? '-h' : '--inodes', mount: shellWord(mount) });
   if (fullSince !== undefined)
     return {
       kind: 'disk-filling',
       since: fullSince,
-      summary: `the disk of ${mount} is nearly full: few ${unit} are free`,
+      summary: say(unit === 'bytes' ? 'notice.few-bytes' : 'notice.few-inodes', { mount }),
       evidence: [],
       nextStep,
     };
   const growth = describeGrowth(disk, Number.POSITIVE_INFINITY, unit === 'bytes' ? formatBytes : (count) => `${count} inodes`);
-  return growthNotice(growth, { kind: 'disk-filling', summary: `the disk of ${mount} is filling up`, nextStep });
+  return growthNotice(growth, { kind: 'disk-filling', summary: say('notice.disk-filling', { mount }), nextStep });
 }
 
 /** Returns at most one notice of each kind. */
@@ -81,29 +87,29 @@ export function noticesOf({ subject, at, memory, descriptors, disks, surges, sta
   const notices: readonly (Notice | undefined)[] = [
     growthNotice(describeGrowth(memory, MEMORY_GROWTH_MIN, formatBytes), {
       kind: 'memory-growth',
-      summary: 'its memory grows steadily, as with a leak',
-      nextStep: 'take a heap profile while it still runs',
+      summary: say('notice.memory-growth'),
+      nextStep: say('fix.notice.memory'),
     }),
     growthNotice(describeGrowth(descriptors, DESCRIPTOR_GROWTH_MIN, String), {
       kind: 'descriptor-growth',
-      summary: 'its open file descriptors grow steadily, as with a leak',
-      nextStep: 'look for files or connections that it does not close',
+      summary: say('notice.descriptor-growth'),
+      nextStep: say('fix.notice.descriptors'),
     }),
     disks.flatMap((disk) => diskNotice(disk) ?? [])[0],
     surge && {
       kind: 'error-surge',
       since: surge.firstAt,
-      summary: `its error rate has risen: ${nameOfError(surge)}`,
+      summary: say('notice.error-surge', { error: nameOfError(surge) }),
       evidence: [quote(surge, surge.headline, at)],
-      nextStep: `read the errors with  reknit logs ${subject}`,
+      nextStep: say('fix.notice.errors', { subject }),
     },
     stalled && {
       kind: 'output-stalled',
       since: stalled.lastAt,
-      summary: `it stopped logging a regular message ${describeSpan(at - stalled.lastAt)} ago, so a worker may be stuck`,
-      evidence: [{ source: 'log', text: `${stalled.line} (the last of ${stalled.count})` }],
-      nextStep: `check whether it has work to do, and read  reknit logs ${subject}`,
+      summary: say('notice.output-stalled', { age: describeSpan(at - stalled.lastAt) }),
+      evidence: [{ source: 'log', ...say('evidence.last-line', { line: stalled.line, count: stalled.count }) }],
+      nextStep: say('fix.notice.stalled', { subject }),
     },
   ];
-  return notices.flatMap((notice) => (notice === undefined ? [] : [{ subject, ...notice }]));
+  return notices.flatMap((notice) => (notice === undefined ? [] : [{ subject, ...notice, ...explanationOf(notice) }]));
 }

@@ -2,6 +2,7 @@
 // the process is busy. This may end by itself (a large range, a garbage collection), so it gets some time before it is
 // fenced. If it was the leader, its peers have deposed it long before.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
@@ -22,7 +23,7 @@ import {
 
 export const BLOCKED_LOOP: FaultDefinition = {
   name: 'blocked-loop',
-  title: 'its event loop is blocked',
+  title: TEXTS['fault.blocked-loop'],
   severity: 10,
   scope: 'process',
   evidence: [

@@ -2,6 +2,7 @@
 // of others, certificates and logs do, and a human sets clocks right.
 //
 // A jump alone may be the correction of an older error. It counts where the clock differs from its peers' now.
+import { TEXTS } from '@reknit/base/codes';
 import { isStep } from '../../model/signal.js';
 import type { FaultDefinition } from './fault-class.js';
 import { current } from './shared/current-signals.js';
@@ -10,7 +11,7 @@ import { PROCESS_GONE } from './shared/process.js';
 
 export const CLOCK_JUMP: FaultDefinition = {
   name: 'clock-jump',
-  title: 'its wall clock is wrong',
+  title: TEXTS['fault.clock-jump'],
   severity: 12,
   scope: 'host',
   evidence: [

@@ -4,27 +4,26 @@
 // A change alone is no evidence. It counts only if every exit in the series came after it and was the process's own:
 // being killed says nothing about its configuration.
 
+import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
 import { exitOnFullDisk, saying, storeAlarm } from './shared/current-signals.js';
-import { lastWordsAbout } from './shared/member-reports.js';
+import { lastWordsAbout, memberRefusal } from './shared/member-reports.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
 import { repeatedExits } from './shared/repeated-exits.js';
 
 /** Two equal exits may be chance, but a third one is not. */
 const ENDS_MIN = 3;
 
-/** Matches the messages with which store members refuse their flags. */
-const REFUSES =
-  /"code":"(usage|protocol-differs|name-not-in-cluster|insecure-address)"|is not one of the --initial-cluster|but --protocol says|was started with --protocol/;
+const REFUSES = memberRefusal(['usage', 'protocol-differs', 'name-not-in-cluster', 'insecure-address'], OLD_REFUSALS.flags);
 
 const endsSinceChange = (f: Facts): number =>
   repeatedExits(f).filter(({ at }) => f.changedAt !== undefined && at >= f.changedAt).length;
 
 export const CONFIG_ERROR: FaultDefinition = {
   name: 'config-error',
-  title: 'it cannot run with its configuration',
+  title: TEXTS['fault.config-error'],
   severity: 42,
   scope: 'group',
   evidence: [

@@ -4,6 +4,7 @@
 //
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts, Neighbour } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -30,7 +31,7 @@ const diagnosed = (f: Facts): readonly Neighbour[] => atOnce(f).filter(({ verdic
 
 export const CORRELATED: FaultDefinition = {
   name: 'correlated',
-  title: 'many failed at once',
+  title: TEXTS['fault.correlated'],
   severity: 55,
   scope: 'group',
   evidence: [

@@ -1,17 +1,17 @@
 // Acknowledged data are damaged on this disk: a checksum failed in the middle of the log or in a stored record. Its peers
 // have good copies, so its data are set aside and fetched again. The log is never truncated.
 
+import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
 
 /** Matches the store members' messages, by text or by code. It must stay narrow, because a match leads to a rebuild. */
-const DAMAGED =
-  /"code":"(log|data-directory)-damaged"|were acknowledged and are damaged|(write-ahead log in|log of keyspace) .+ is damaged|state of keyspace .+ cannot be read/;
+const DAMAGED = memberRefusal(['log-damaged', 'data-directory-damaged'], OLD_REFUSALS.damaged);
 
 export const CORRUPTION: FaultDefinition = {
   name: 'corruption',
-  title: 'acknowledged data are damaged on its disk',
+  title: TEXTS['fault.corruption'],
   severity: 60,
   scope: 'process',
   evidence: [

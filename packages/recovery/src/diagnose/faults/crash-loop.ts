@@ -2,6 +2,7 @@
 // a human is asked unless it can run elsewhere, and it is started again with pauses of up to a minute. A healthy soak between
 // two ends starts the count anew: a process that is killed once an hour crashes, it does not loop.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
@@ -9,7 +10,7 @@ import { LOOP_EXITS, LOOP_WITHIN_MS, repeatedExitCount } from './shared/repeated
 
 export const CRASH_LOOP: FaultDefinition = {
   name: 'crash-loop',
-  title: 'it keeps exiting in the same way',
+  title: TEXTS['fault.crash-loop'],
   severity: 40,
   scope: 'process',
   evidence: [

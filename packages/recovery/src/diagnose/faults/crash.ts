@@ -2,6 +2,7 @@
 // needs no vote. An orderly exit without an announcement is still treated here: the subject is down and nothing
 // promises that it comes back; only the confidence is lower.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import { describeExit } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -9,7 +10,7 @@ import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/pro
 
 export const CRASH: FaultDefinition = {
   name: 'crash',
-  title: 'the process exited unexpectedly',
+  title: TEXTS['fault.crash'],
   severity: 30,
   scope: 'process',
   evidence: [

@@ -3,6 +3,7 @@
 // restarts it only if it does not recover by itself.
 //
 // The dependency must have fallen ill first, judged by its onset and not by the time of detection.
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { earlierDependencies, sickDependencies } from './shared/dependencies.js';
@@ -12,7 +13,7 @@ import { computes } from './shared/silence.js';
 
 export const DEPENDENCY_DOWN: FaultDefinition = {
   name: 'dependency-down',
-  title: 'a dependency is down',
+  title: TEXTS['fault.dependency-down'],
   severity: 45,
   scope: 'component',
   evidence: [

@@ -4,6 +4,7 @@
 // Little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or
 // when it will be used up within the hour.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { DiskSpaceSignal } from '../../model/signal.js';
@@ -25,7 +26,7 @@ const fullWithinMs = ({ freeBytes, shrinkingBytesPerSecond: rate }: DiskSpaceSig
 
 export const DISK_FULL: FaultDefinition = {
   name: 'disk-full',
-  title: 'there is no space left to write',
+  title: TEXTS['fault.disk-full'],
   severity: 41,
   scope: 'host',
   evidence: [

@@ -1,16 +1,16 @@
 // A known member has an empty data directory, or somebody else's, because a disk was swapped, not mounted, or wiped. It
 // is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
 
+import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
 
-const FOREIGN =
-  /"code":"(data-directory-foreign|cluster-already-initialised|not-admitted)"|data directory .+ (belongs to (cluster|member)|holds .+ but no identity)|already initialised with other data/;
+const FOREIGN = memberRefusal(['data-directory-foreign', 'cluster-already-initialised', 'not-admitted'], OLD_REFUSALS.foreign);
 
 export const DISK_LOST: FaultDefinition = {
   name: 'disk-lost',
-  title: 'its data directory is empty, or is not its own',
+  title: TEXTS['fault.disk-lost'],
   severity: 59,
   scope: 'host',
   evidence: [

@@ -1,13 +1,14 @@
 // Two replicas hold different states at the same index, because of a bug, flipped memory, or a write that bypassed the
 // log. The majority's state counts. The differing copy is kept for finding the cause.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { alarmed } from './shared/member-reports.js';
 
 export const DIVERGED: FaultDefinition = {
   name: 'diverged',
-  title: 'its state differs from the majority at the same index',
+  title: TEXTS['fault.diverged'],
   severity: 65,
   scope: 'process',
   evidence: [

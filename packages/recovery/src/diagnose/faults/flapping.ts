@@ -3,6 +3,7 @@
 // until it has been quiet for long.
 //
 // This does not apply to dead or stopped processes. Those are repaired by reflex, which has its own budget.
+import { TEXTS } from '@reknit/base/codes';
 import type { Facts } from '../../model/facts.js';
 import type { FaultName } from '../../model/fault-names.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -32,7 +33,7 @@ function recurring({ recentIncidents, at, silence }: Facts): { readonly fault: F
 
 export const FLAPPING: FaultDefinition = {
   name: 'flapping',
-  title: 'it fails again after every repair',
+  title: TEXTS['fault.flapping'],
   severity: 48,
   scope: 'process',
   evidence: [

@@ -2,6 +2,7 @@
 // is not in the larger block. The majority continues and the minority has stepped down by itself, so a restart would not
 // help and could do harm.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -18,7 +19,7 @@ const isCutOff = ({ reach, subject }: Facts): boolean => {
 
 export const FULL_PARTITION: FaultDefinition = {
   name: 'full-partition',
-  title: 'the network has cut it off from the majority',
+  title: TEXTS['fault.full-partition'],
   severity: 22,
   scope: 'link',
   evidence: [

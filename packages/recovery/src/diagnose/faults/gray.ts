@@ -4,6 +4,7 @@
 //
 // One accuser is not enough. If a single peer does not hear it, the link or that peer may be at fault.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -33,7 +34,7 @@ const misses = ({ subject, vitals, reach }: Facts, peer: string): boolean =>
 
 export const GRAY: FaultDefinition = {
   name: 'gray',
-  title: 'it reports itself healthy, but fails for others',
+  title: TEXTS['fault.gray'],
   severity: 15,
   scope: 'process',
   evidence: [

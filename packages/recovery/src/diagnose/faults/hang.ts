@@ -2,6 +2,7 @@
 // stopped (SIGSTOP), in uninterruptible sleep, or waiting for what never comes. It may wake up at any moment and go on as
 // if nothing had happened, so it is fenced before it is replaced.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Silence } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -29,7 +30,7 @@ const isLong = (silence: Silence | undefined): boolean => silence !== undefined 
 
 export const HANG: FaultDefinition = {
   name: 'hang',
-  title: 'the process is running but does not respond',
+  title: TEXTS['fault.hang'],
   severity: 20,
   scope: 'process',
   evidence: [

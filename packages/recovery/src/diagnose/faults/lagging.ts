@@ -1,5 +1,6 @@
 // The replica is far behind its peers and is catching up, or would under less load. A replica that stands still does not
 // lag: it hangs, is cut off, or has a slow disk.
+import { TEXTS } from '@reknit/base/codes';
 import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 
@@ -9,7 +10,7 @@ const LASTING_MS = 30_000;
 
 export const LAGGING: FaultDefinition = {
   name: 'lagging',
-  title: 'it is far behind, but making progress',
+  title: TEXTS['fault.lagging'],
   severity: 8,
   scope: 'process',
   evidence: [

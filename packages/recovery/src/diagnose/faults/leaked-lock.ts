@@ -4,6 +4,7 @@
 // This needs an approval. The holder of an unexpired lease may wake up and continue, and is refused only where the lock's
 // token is checked. Somebody who knows the work under the lock has to confirm that it is over.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { ContendedLock, Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -20,7 +21,7 @@ const inWords = ({ key, holder, waiters, heldMs }: ContendedLock, state: string)
 
 export const LEAKED_LOCK: FaultDefinition = {
   name: 'leaked-lock',
-  title: 'others wait for a lock that nobody uses',
+  title: TEXTS['fault.leaked-lock'],
   severity: 16,
   scope: 'component',
   evidence: [

@@ -3,15 +3,16 @@
 //
 // A sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
 
+import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
 
-const LOST = /"code":"lost-write"|disk lost an acknowledged write|lost writes that this member had acknowledged/;
+const LOST = memberRefusal(['lost-write'], OLD_REFUSALS.lostWrite);
 
 export const LOST_WRITE: FaultDefinition = {
   name: 'lost-write',
-  title: 'its disk lost a write that it had acknowledged',
+  title: TEXTS['fault.lost-write'],
   severity: 58,
   scope: 'process',
   evidence: [

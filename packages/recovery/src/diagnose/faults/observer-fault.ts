@@ -3,6 +3,7 @@
 // again.
 //
 // This class acts on no subject, so it may come before more severe ones. It never overrides what the kernel proves.
+import { TEXTS } from '@reknit/base/codes';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
 import { isAlive, PROCESS_GONE, STOPPED } from './shared/process.js';
@@ -21,7 +22,7 @@ const observersHear = (f: Facts): boolean => observersUp(f).length >= HEARING_MI
 
 export const OBSERVER_FAULT: FaultDefinition = {
   name: 'observer-fault',
-  title: 'only this agent sees it fail',
+  title: TEXTS['fault.observer-fault'],
   severity: 3,
   scope: 'process',
   evidence: [

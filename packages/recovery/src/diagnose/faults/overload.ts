@@ -3,6 +3,7 @@
 //
 // A fully used processor is no fault by itself. Only a declared probe or metric shows that clients suffer, and the other
 // evidence shows why.
+import { TEXTS } from '@reknit/base/codes';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
 import { breached, current, failingProbes } from './shared/current-signals.js';
@@ -23,7 +24,7 @@ const lateLoop = (f: Facts) => current(f, 'loop').find(({ late }) => late);
 
 export const OVERLOAD: FaultDefinition = {
   name: 'overload',
-  title: 'it is under more load than it can handle',
+  title: TEXTS['fault.overload'],
   severity: 14,
   scope: 'component',
   evidence: [

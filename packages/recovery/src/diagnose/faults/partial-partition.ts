@@ -1,6 +1,7 @@
 // A link is one-way, or is cut although a third member has good links to both ends. Each end may think the other dead,
 // and a leader that some do not hear may be deposed again and again: so the leadership goes to the best connected member.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
@@ -9,7 +10,7 @@ import { LATE_LOOP_MS, OWN_LOOP_LATE } from './shared/silence.js';
 
 export const PARTIAL_PARTITION: FaultDefinition = {
   name: 'partial-partition',
-  title: 'one of its links is cut, or works in one direction only',
+  title: TEXTS['fault.partial-partition'],
   severity: 21,
   scope: 'link',
   evidence: [

@@ -1,12 +1,13 @@
 // Somebody announced the stop with an end time. Nothing is done until then; without a valid announcement it is not this
 // class, however orderly the process ended. A subject that is not back by the end is started, and diagnosed if that
 // fails.
+import { TEXTS } from '@reknit/base/codes';
 import type { FaultDefinition } from './fault-class.js';
 import { FATAL_MARK, ORDERLY_EXIT } from './shared/process.js';
 
 export const PLANNED_STOP: FaultDefinition = {
   name: 'planned-stop',
-  title: 'stopped on purpose, until a known time',
+  title: TEXTS['fault.planned-stop'],
   severity: 0,
   scope: 'process',
   evidence: [

@@ -1,6 +1,7 @@
 // No majority of the voters can be reached. Nothing is decided any more, so nothing can be lost by waiting, and dead
 // members are started by their own agents. Only if the majority is gone for good does anything else help, and that loses
 // the writes that only it had. A human decides this, with a report of what would be lost.
+import { TEXTS } from '@reknit/base/codes';
 import type { QuorumView } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE } from './shared/process.js';
@@ -16,7 +17,7 @@ const isLost = (quorum: QuorumView | undefined): quorum is QuorumView =>
 
 export const QUORUM_LOST: FaultDefinition = {
   name: 'quorum-lost',
-  title: 'no majority of the voters can be reached',
+  title: TEXTS['fault.quorum-lost'],
   severity: 80,
   scope: 'cluster',
   evidence: [

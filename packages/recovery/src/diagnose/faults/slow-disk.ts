@@ -3,6 +3,7 @@
 //
 // Slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -34,7 +35,7 @@ const disksBeside = ({ neighbours }: Facts) =>
 
 export const SLOW_DISK: FaultDefinition = {
   name: 'slow-disk',
-  title: 'its disk is slow, and those of its peers are not',
+  title: TEXTS['fault.slow-disk'],
   severity: 25,
   scope: 'host',
   evidence: [

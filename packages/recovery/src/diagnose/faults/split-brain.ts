@@ -4,6 +4,7 @@
 // Every change of leaders has two claimants for a moment. It counts once the older one has continued for longer than any
 // member needs to hear of the newer.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Claim, Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -31,7 +32,7 @@ const wentOnMs = ({ own, newer }: Rivalry): number => own.at - Math.max(own.sinc
 
 export const SPLIT_BRAIN: FaultDefinition = {
   name: 'split-brain',
-  title: 'it still claims a role that another holds with a higher epoch',
+  title: TEXTS['fault.split-brain'],
   severity: 70,
   scope: 'cluster',
   evidence: [

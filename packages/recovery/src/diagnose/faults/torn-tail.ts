@@ -4,6 +4,7 @@
 //
 // This applies only to a dead process. One that serves has already cut the tail.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
@@ -11,7 +12,7 @@ import { ANNOUNCED, PROCESS_LIVES } from './shared/process.js';
 
 export const TORN_TAIL: FaultDefinition = {
   name: 'torn-tail',
-  title: 'its log ends with a partial write that was never acknowledged',
+  title: TEXTS['fault.torn-tail'],
   severity: 31,
   scope: 'process',
   evidence: [

@@ -4,6 +4,7 @@
 // Its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
 // and a restart would take away what still answers.
 
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import { describeSignal } from '../../model/signal.js';
 import type { FaultDefinition } from './fault-class.js';
@@ -13,7 +14,7 @@ import { OBSERVER_LATE, STARVED } from './shared/silence.js';
 
 export const UNHEALTHY: FaultDefinition = {
   name: 'unhealthy',
-  title: 'a declared probe, metric or log pattern reports a failure',
+  title: TEXTS['fault.unhealthy'],
   severity: 5,
   scope: 'process',
   evidence: [

@@ -1,11 +1,14 @@
 // The incident of a failover. It belongs to the agent whose instance is promoted, and follows that instance's role machine.
+
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Failover } from '../../databases/replication/contract.js';
 import { labelOf } from '../../databases/replication/step.js';
 import { amend, enter, type Incident, isFailover, isFinal, openIncident, type Plan } from '../../model/incident.js';
 import { incidentId } from '../../model/incident-id.js';
 import type { Peer } from '../../model/replication-driver.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
+import { costsOf } from '../../recover/plan.js';
 import { approveCommand } from '../../recover/why-not.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
@@ -158,9 +161,14 @@ export class FailoverIncident {
   }
 
   #planOf({ loss, grounds, isInPlace }: Failover): Plan {
-    const text = `promote ${labelOf(this.#options.self)}${isInPlace ? ' again' : ''}`;
-    const blastRadius = 'the other instances follow it, and give up what it lacks';
-    return { steps: [{ action: 'promote', text }], blastRadius, expectedLoss: loss, expectedDurationMs: 1000, grounds };
+    const step = say(isInPlace ? 'step.promote-again' : 'step.promote', { subject: labelOf(this.#options.self) });
+    const blastRadius = say('plan.affects-replicas');
+    return {
+      steps: [{ action: 'promote', ...step }],
+      ...costsOf({ blastRadius, expectedLoss: loss }),
+      expectedDurationMs: 1000,
+      grounds,
+    };
   }
 
   /** An approval is bound to the grounds and not to a time, so a plan that has expired is simply offered again. */
@@ -173,7 +181,12 @@ export class FailoverIncident {
     const fingerprint = fingerprintOf(planned);
     const waiting = enter(planned, { kind: 'awaiting-approval', at, fingerprint, expiresAt: at + host.settings.approvalMs });
     const text = `there is no primary, and the plan needs an approval because ${failover.detail}. The plan: ${describe(planned.plan)}`;
-    reporter.page(waiting, `${open.subject}: ${text}`, fingerprint, approveCommand(waiting));
+    reporter.page(
+      waiting,
+      say('page.failover-approval', { reason: `${open.subject}: ${text}` }),
+      fingerprint,
+      approveCommand(waiting),
+    );
     this.#publish(waiting, `${text}: ${approveCommand(waiting)}`);
   }
 

@@ -1,5 +1,7 @@
 // Ties the role machine of one instance to its supervisor, its driver and its incident.
+
 import { type Millis, toHex } from '@reknit/base';
+import { said, say } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { InstanceBackup } from '../../databases/backup/instance-backup.js';
 import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../databases/replication/contract.js';
@@ -188,12 +190,13 @@ export class RoleInstance {
     const { subject } = this.self;
     const view = { ...agentView(host), policy: host.policy(subject) };
     const reasons = whyNot('promote', { subject, asker: 'engine', view });
-    const { kind, text, until, next } = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval') ?? {};
-    if (text === undefined) return undefined;
-    if (kind === 'approval') return { kind: 'passive', text: 'its mode is passive' };
+    const reason = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval');
+    if (reason === undefined) return undefined;
+    const { kind, until, next } = reason;
+    if (kind === 'approval') return { kind: 'passive', ...say('failover.passive') };
     return {
       kind: kind === 'kill-switch' ? 'off' : 'held',
-      text,
+      ...said(reason),
       // One instance alone would not be enough for a failover.
       next: next?.replace(new RegExp(` ${subject}$`), ` ${this.component}`),
       leftMs: until === undefined ? undefined : Math.round(until - view.at),

@@ -2,6 +2,7 @@
 // the top of ../supervisor.ts.
 
 import type { Millis } from '@reknit/base';
+import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { SkippedJob } from '../../deploy/jobs/job-runs.js';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../model/actions.js';
@@ -74,7 +75,7 @@ export interface Living {
 }
 
 /** It is down and left so. It is looked at now and then, because somebody may start it by hand. */
-export interface Down {
+export interface Down extends Coded {
   /**
    * In order, the kinds mean: stopped on purpose, forbidden to start, given up after a page, removed from its cluster,
    * running on another host, and exited for good.
@@ -179,11 +180,22 @@ export type Effect =
   /** Makes the journal durable, where a record must outlast a power cut though no change follows at once. */
   | { readonly kind: 'sync' }
   /** The incident is journalled, told, and sent to the store. */
-  | { readonly kind: 'publish'; readonly incident: Incident; readonly change: 'phase' | 'progress'; readonly text: string }
+  | ({
+      readonly kind: 'publish';
+      readonly incident: Incident;
+      readonly change: 'phase' | 'progress';
+      readonly text: string;
+    } & Coded)
   /** A decision, kept for `why`. */
   | { readonly kind: 'tell'; readonly text: string }
   /** Each `turn` of an incident is paged once. */
-  | { readonly kind: 'page'; readonly incident: Incident; readonly text: string; readonly turn: string; readonly next?: string }
+  | ({
+      readonly kind: 'page';
+      readonly incident: Incident;
+      readonly text: string;
+      readonly turn: string;
+      readonly next?: string;
+    } & Coded)
   | { readonly kind: 'withdraw-pages'; readonly incident: string }
   | { readonly kind: 'respond'; readonly request: number; readonly response: Response }
   /** Asks for the group's repair lock, or gives it back. The view tells who holds it. */

@@ -1,8 +1,8 @@
 // The incident of an instance that was killed although it was well, because another host might have started it. It has no diagnosis
 // and no plan, and spends no budget. It is resolved once the instance is verified here again, and expires if it moves.
+import { say } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../../model/facts.js';
-import { fenceEvidence } from '../../model/incident.js';
 import { patientOf } from './contract.js';
 import * as record from './incident-record.js';
 import { noteGone } from './starts.js';
@@ -29,7 +29,7 @@ function open(step: Step, process: ProcessIdentity, how: string): void {
   record.detect(step, {
     onset: step.now,
     onsetSource: step.state.kind === 'looking' ? 'found dead' : 'signal',
-    evidence: fenceEvidence(step.subject, how),
+    evidence: say('incident.fenced', { subject: step.subject, how }),
     patient: patientOf({ process, boot: step.memory.boot }),
   });
 }

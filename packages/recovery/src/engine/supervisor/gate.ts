@@ -1,9 +1,11 @@
 // Asks `whyNot` before a step of a ladder, and sets in motion what would end a reason: it finds out what the step would cost, asks
 // for the approval, takes the repair lock, or pages.
+
 import type { Millis } from '@reknit/base';
+import { joined, say } from '@reknit/base/codes';
 import type { Action, Foresight } from '../../model/actions.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
-import { describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
+import { type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import { type WantedStep, WITHHELD_TURN } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
@@ -48,7 +50,7 @@ export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[])
   const needsPerson = first.kind === 'outside-cause' && outsideCause?.goneAt === undefined;
   if (heldMs < (needsPerson ? OUTSIDE_CAUSE_MS : HELD_LONG_MS)) return;
   const turn = isShared ? WITHHELD_TURN : 'held';
-  step.emit({ kind: 'page', incident, text: `not acted on: ${describeReasons(reasons)}`, turn, next: first.next });
+  step.emit({ kind: 'page', incident, ...say('page.restrained', { reason: joined(reasons) }), turn, next: first.next });
 }
 
 /** Returns undefined if no step waits. It has no effects. */
@@ -83,7 +85,7 @@ function askForApproval(step: Step): void {
   if (phase.kind === 'awaiting-approval' && phase.fingerprint === fingerprint && phase.expiresAt > step.now) return;
   // The page does not show the plan, and nobody should approve one unseen.
   const next = `reknit incident ${incident.id}`;
-  step.emit({ kind: 'page', incident, text: `${step.subject}: a plan waits for an approval`, turn: fingerprint, next });
+  step.emit({ kind: 'page', incident, ...say('page.approval', { subject: step.subject }), turn: fingerprint, next });
   record.awaitApproval(step, fingerprint);
 }
 

@@ -1,11 +1,12 @@
 // This file is the supervisor's only writer of its incident. It moves the record from phase to phase, and publishes each change.
 
 import { assert } from '@reknit/base';
+import { codeAndValues, joined, means, said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import type { Action, Foresight } from '../../model/actions.js';
-import { describeRootCause, JOB_ADVICE, JOB_NOT_RETRIED } from '../../model/advice.js';
+import { describeRootCause } from '../../model/advice.js';
 import type { Answer, Check } from '../../model/check.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
 import type { ExitStatus } from '../../model/facts.js';
@@ -27,12 +28,11 @@ import {
   type Reading,
   type StepOutcome,
   type StepRun,
-  SUPERSEDED,
 } from '../../model/incident.js';
 import { incidentId } from '../../model/incident-id.js';
 import type { Examination } from '../../model/root-cause.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
-import { describePlan } from '../../recover/plan.js';
+import { costsOf, describePlan } from '../../recover/plan.js';
 import type { Opening, Patient } from './contract.js';
 import { runHook } from './hooks.js';
 import type { Step } from './step.js';
@@ -40,10 +40,14 @@ import type { Step } from './step.js';
 // Opening, and passing an incident between agents.
 
 export function suspect(step: Step, opening: Opening): void {
-  open(step, { ...opening, phase: { kind: 'suspected', at: step.now } }, `${step.subject}: suspected: ${opening.evidence}`);
+  open(
+    step,
+    { ...opening, phase: { kind: 'suspected', at: step.now } },
+    `${step.subject}: suspected: ${textOf(opening.evidence)}`,
+  );
 }
 
-export function detect(step: Step, opening: Opening, text: string = opening.evidence): void {
+export function detect(step: Step, opening: Opening, text: string = textOf(opening.evidence)): void {
   const phase = { kind: 'detected', at: step.now } as const;
   if (step.open === undefined) open(step, { ...opening, phase }, text);
   else {
@@ -141,8 +145,10 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
     return change(step, {}, 'the cause of its later exits is unknown');
   }
   if (rootCause === undefined || (known?.confidence === 'confirmed' && rootCause.confidence === 'likely')) return;
-  if (known?.name !== rootCause.name || known.confidence !== rootCause.confidence)
-    change(step, { rootCause }, `root cause: ${describeRootCause(rootCause)}`);
+  if (known?.name !== rootCause.name || known.confidence !== rootCause.confidence) {
+    change(step, { rootCause });
+    publish(step, 'progress', say('incident.root-cause', { subject: step.subject, cause: describeRootCause(rootCause) }));
+  }
 }
 
 /** Keeps how the process ended, so that a later agent can repeat the diagnosis. */
@@ -188,7 +194,11 @@ export function planned(step: Step, plan: Plan): void {
 export function foreseen(step: Step, { blastRadius, expectedLoss, grounds }: Extract<Foresight, { kind: 'possible' }>): void {
   const { plan } = step.incident;
   if (plan === undefined || (plan.grounds === grounds && plan.expectedLoss === expectedLoss)) return;
-  change(step, { plan: { ...plan, blastRadius, expectedLoss, grounds } }, `${blastRadius}; may be lost: ${expectedLoss}`);
+  change(
+    step,
+    { plan: { ...plan, ...costsOf({ blastRadius, expectedLoss }), grounds } },
+    `${blastRadius}; may be lost: ${expectedLoss}`,
+  );
 }
 
 // The answers of operators.
@@ -252,13 +262,13 @@ export function acted(step: Step): void {
 }
 
 /** Does nothing when no step is under way. */
-export function endRun(step: Step, outcome: StepOutcome, detail: string): void {
+export function endRun(step: Step, outcome: StepOutcome, detail: Wording): void {
   const { runs } = step.incident;
   const last = runs.at(-1);
   if (last === undefined || last.outcome !== undefined) return;
   step.endScope('phase');
-  const ended = { ...last, endedAt: step.now, outcome, detail };
-  change(step, { runs: [...runs.slice(0, -1), ended] }, `${last.action} ${outcome}: ${detail}`);
+  const ended = { ...last, endedAt: step.now, outcome, detail: textOf(detail), ...codeAndValues(detail) };
+  change(step, { runs: [...runs.slice(0, -1), ended] }, `${last.action} ${outcome}: ${ended.detail}`);
 }
 
 // Verification and the end.
@@ -318,19 +328,21 @@ export function resolve(step: Step): void {
 }
 
 /** Pages before it records the escalation, because the next agent assumes that a recorded one was paged. */
-export function escalate(step: Step, cause: string): void {
+export function escalate(step: Step, cause: Wording): void {
   const { incident } = step;
   // The command that a page or a record advises follows from this text.
   const isRepeatedJob = step.policy.oneShot === true && step.view.hostView(step.state, step.memory).isRepeatedJob === true;
-  const reason = isRepeatedJob && !cause.includes(JOB_NOT_RETRIED) ? `${cause}; ${JOB_ADVICE}` : cause;
-  step.emit({ kind: 'page', incident, text: reason, turn: `${incident.attempt}` });
-  close(step, { kind: 'escalated', at: step.now, reason }, `escalated to a human: ${reason}`);
+  const advice = 'restraint.job-not-retried';
+  const { text, ...coded } = isRepeatedJob && !means(cause, advice) ? joined([cause, say(advice)]) : said(cause);
+  step.emit({ kind: 'page', incident, text, ...coded, turn: `${incident.attempt}` });
+  close(step, { kind: 'escalated', at: step.now, reason: text, ...coded }, `escalated to a human: ${text}`);
 }
 
 /** Does nothing when no incident could still change. */
-export function expire(step: Step, reason: string): void {
+export function expire(step: Step, why: Wording): void {
   if ((step.open ?? step.handedOver) === undefined) return;
-  close(step, { kind: 'expired', at: step.now, reason }, `closed without action: ${reason}`);
+  const reason = textOf(why);
+  close(step, { kind: 'expired', at: step.now, reason, ...codeAndValues(why) }, `closed without action: ${reason}`);
 }
 
 type OwnOpening = Omit<IncidentOpening, 'observers' | 'subject' | 'owner'>;
@@ -342,7 +354,7 @@ function open(step: Step, opening: OwnOpening, text: string): void {
 
 function create(step: Step, opening: OwnOpening): void {
   const { subject, view } = step;
-  if (step.handedOver !== undefined) expire(step, SUPERSEDED);
+  if (step.handedOver !== undefined) expire(step, say('incident.superseded'));
   const observers = [{ name: view.observer, vote: opening.request === undefined ? 'down' : 'up', at: step.now } as const];
   const patient = { ...opening.patient, endpoint: view.endpoint };
   const id = unusedId(step, lifeOf(patient), opening.onset);
@@ -366,7 +378,7 @@ function measureService(step: Step): void {
 }
 
 function close(step: Step, phase: Phase, text: string): void {
-  step.self.isOperatorWaiting &&= phase.kind === 'expired' && phase.reason === SUPERSEDED;
+  step.self.isOperatorWaiting &&= phase.kind === 'expired' && phase.code === 'incident.superseded';
   endWork(step);
   advance(step, phase, text);
 }
@@ -392,8 +404,8 @@ function change(step: Step, amendment: Amendment, text?: string): void {
   if (text !== undefined) publish(step, 'progress', `${step.subject}: ${text}`);
 }
 
-function publish(step: Step, what: 'phase' | 'progress', text: string): void {
-  step.emit({ kind: 'publish', incident: step.incident, change: what, text });
+function publish(step: Step, what: 'phase' | 'progress', text: Wording): void {
+  step.emit({ kind: 'publish', incident: step.incident, change: what, ...said(text) });
 }
 
 const lifeOf = ({ boot, process }: Patient): string => boot?.bootId ?? `${process?.pid ?? 0}.${process?.startTime ?? 0}`;

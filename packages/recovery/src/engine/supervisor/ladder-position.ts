@@ -1,12 +1,12 @@
 // These pure functions choose an incident's ladder and find its position on it. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
 
+import { say, type Wording } from '@reknit/base/codes';
 import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
 import { justChanged } from '../../diagnose/faults/correlated.js';
 import { exitOnFullDisk } from '../../diagnose/faults/shared/current-signals.js';
 import { repeatedExitCount } from '../../diagnose/faults/shared/repeated-exits.js';
 import { type Action, isLeftOutByDefault, type Ladder } from '../../model/actions.js';
-import { DISK_IS_FULL } from '../../model/advice.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
 import { describeExit } from '../../model/facts.js';
 import type { Verdict } from '../../model/fault-names.js';
@@ -148,14 +148,14 @@ export function mayStillTakeEffect({ incident, now, policy, view }: Step, { fact
 }
 
 /** The text of the page when the ladder is at its end. */
-export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis | undefined): string {
-  if (diagnosis === undefined) return 'no repair step is left';
+export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis | undefined): Wording {
+  if (diagnosis === undefined) return say('incident.no-step-left');
   const { verdict, facts } = diagnosis;
-  if (state.kind === 'living') return `${verdict}: needs an operator`;
+  if (state.kind === 'living') return say('incident.needs-operator', { fault: verdict });
   const full = verdict === 'disk-full' ? exitOnFullDisk(facts) : undefined;
-  if (full !== undefined) return `${DISK_IS_FULL}: ${full.detail}`;
+  if (full !== undefined) return say('incident.disk-full', { detail: full.detail });
   const exit = describeExit(facts.exits.at(-1)?.exit);
-  if (policy.restart === 'never') return withLastWords(`${exit}, and it is declared with restart: never`, facts.lastWords);
-  const loop = `crash loop: ${repeatedExitCount(facts)} times ${exit} without a stable run in between`;
-  return withLastWords(verdict === 'crash-loop' ? loop : `down, and diagnosed as ${verdict}`, facts.lastWords);
+  if (policy.restart === 'never') return withLastWords(say('incident.restart-never', { exit }), facts.lastWords);
+  const loop = say('incident.crash-loop', { count: repeatedExitCount(facts), exit });
+  return withLastWords(verdict === 'crash-loop' ? loop : say('incident.down', { fault: verdict }), facts.lastWords);
 }

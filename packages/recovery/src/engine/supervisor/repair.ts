@@ -1,6 +1,8 @@
 // Climbs the ladder of one incident: chooses the next step, asks whether anything holds it back, and begins it. A rung that helps
 // ends in a verification, one that does not leads to the next, and the last one pages a human.
+
 import { type Millis, unreachable } from '@reknit/base';
+import { joined, say, type Wording } from '@reknit/base/codes';
 import { explain } from '../../diagnose/explain.js';
 import { ladderOf } from '../../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../../diagnose/faults/shared/full-groups.js';
@@ -49,7 +51,7 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
   const run = underWay(step.incident);
   if (run?.action === 'wait') {
     if (course.mayEndByItself(step)) return;
-    record.endRun(step, 'failed', 'it did not come back in time');
+    record.endRun(step, 'failed', say('incident.not-back'));
   } else if (run !== undefined) {
     if (step.awaits(isOfAction)) return;
     if (!course.TAKES_DOWN.has(run.action)) return resume(step, run);
@@ -86,7 +88,7 @@ export function stepDone(step: Step, detail: string, by: Mender = 'engine'): voi
 }
 
 /** A rung has not helped: by default the one of the last step that was begun. */
-export function futile(step: Step, reason: string, futility: Futility = 'rung', ofStep?: number): void {
+export function futile(step: Step, reason: Wording, futility: Futility = 'rung', ofStep?: number): void {
   const { plan: inForce, diagnosis } = step.incident;
   const index = ofStep ?? lastRun(step.incident)?.step;
   record.endRun(step, 'failed', reason);
@@ -95,17 +97,17 @@ export function futile(step: Step, reason: string, futility: Futility = 'rung', 
 }
 
 /** Runs the last rung. A subject that is down stays down, and a living one is still watched. */
-export function page(step: Step, reason: string): void {
+export function page(step: Step, reason: Wording): void {
   step.self.waitingStep = undefined;
   if (processOf(step.state) !== undefined) record.escalate(step, reason);
   else starts.giveUp(step, reason);
 }
 
 /** @param reason why the rung before was futile */
-export function take(step: Step, move: Move, diagnosis: Diagnosis | undefined, reason?: string): void {
+export function take(step: Step, move: Move, diagnosis: Diagnosis | undefined, reason?: Wording): void {
   switch (move.kind) {
     case 'end':
-      return page(step, reason ?? 'all repair steps have failed');
+      return page(step, reason ?? say('incident.all-steps-failed'));
     case 'verify':
       if (step.state.kind === 'living') return verify(step, step.state.boot, 'engine');
       return starts.leaveIfMisplaced(step) ? undefined : futile(step, 'it is down');
@@ -163,16 +165,16 @@ export function controllerEpochRead(step: Step, move: StepMove, controllerEpoch:
   if (reasonsBut(reasons, 'quorum').length > 0) return holdBack(step, wanted, reasons);
   if (typeof controllerEpoch === 'number') return begin(step, move, controllerEpoch);
   const next = step.incident.plan === undefined ? undefined : afterFutile(step.incident.plan, move.step);
-  if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, describeReasons(reasons));
+  if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, joined(reasons));
   // The step waits, because a human could not do more either. But a move that waits must not keep it from being started here.
   const needsNewData = ladderOf(wanted.diagnosis?.verdict ?? 'crash').some((rung) => rung.includes('replace'));
   if (processOf(step.state) === undefined && move.action === 'relocate' && !needsNewData && starts.mayRetry(step))
-    return page(step, `${describeReasons(reasons)}; ${course.whyHumanIsNeeded(step, wanted.diagnosis)}`);
+    return page(step, joined([...reasons, course.whyHumanIsNeeded(step, wanted.diagnosis)]));
   holdBack(step, wanted, reasons);
 }
 
 /** Records a step that could not be begun, and goes on to the next rung. */
-export function fail(step: Step, move: StepMove, reason: string): void {
+export function fail(step: Step, move: StepMove, reason: Wording): void {
   step.self.waitingStep = undefined;
   record.beginRun(step, { ...move, process: processOf(step.state) });
   futile(step, reason);
@@ -182,7 +184,7 @@ export function fail(step: Step, move: StepMove, reason: string): void {
 function holdBack(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
   if (processOf(step.state) === undefined && reasonOf(reasons, 'place') !== undefined && starts.leaveIfMisplaced(step)) return;
   if (gate.isRefusal(step, reasons))
-    return page(step, reasonOf(reasons, 'repair-budget')?.text ?? starts.whyOrderFailed(step, reasons));
+    return page(step, reasonOf(reasons, 'repair-budget') ?? starts.whyOrderFailed(step, reasons));
   gate.wait(step, wanted, reasons);
   const text = describeReasons(reasons);
   if (processOf(step.state) !== undefined) {
@@ -246,7 +248,7 @@ const isTooEarlyToFallBack = (step: Step): boolean =>
 
 function restart(step: Step, index: number): void {
   const spent = reasonOf(step.whyNot('restart'), 'restart-budget');
-  if (spent !== undefined) return futile(step, withLastWords(spent.text, step.view.lastWords()), 'rung', index);
+  if (spent !== undefined) return futile(step, withLastWords(spent, step.view.lastWords()), 'rung', index);
   const delayMs = step.asker === 'operator' ? 0 : starts.nextDelay(step);
   record.beginRun(step, { step: index, action: 'restart', delayMs });
   starts.launchAfter(step, delayMs);
@@ -318,7 +320,7 @@ export function verified(step: Step, { boot }: Living, outcome: VerificationOutc
  * The engine's own repair has not helped. If the subject is still sick the next rung follows, and without a verdict a
  * human is paged.
  */
-export function diagnosedAfterVerification(step: Step, reason: string, diagnosis: Diagnosis): void {
+export function diagnosedAfterVerification(step: Step, reason: Wording, diagnosis: Diagnosis): void {
   if (diagnosis.verdict === 'not-enough-evidence') return leaveToHuman(step, reason);
   const before = step.incident.diagnosis?.verdict;
   const isAnother = isAnotherGroupFull(step.incident.diagnosis, diagnosis.facts.signals);
@@ -331,7 +333,7 @@ export function diagnosedAfterVerification(step: Step, reason: string, diagnosis
   treat(step, diagnosis);
 }
 
-function leaveToHuman(step: Step, reason: string): void {
+function leaveToHuman(step: Step, reason: Wording): void {
   record.escalate(step, reason);
   step.send({ kind: 'wait', for: 'verification' }, ['state', 'phase'], VERIFY_AGAIN_MS);
 }

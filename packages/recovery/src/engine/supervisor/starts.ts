@@ -2,7 +2,9 @@
 //
 // A start goes: `whyNot`, the intent in the journal, a last look whether somebody else has started it, `whyNot` again, the start.
 // After a page, starts go on at most a minute apart. Only damaged data, a declared limit and a rejected plan wait for a human.
+
 import { type Millis, unreachable } from '@reknit/base';
+import { codeAndValues, joined, means, type Said, said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Action } from '../../model/actions.js';
 import type { HookOutcome } from '../../model/driver.js';
@@ -13,7 +15,7 @@ import { type Boot, type Mender, sameProcess } from '../../model/incident.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
 import { isOutside } from '../../recover/cause-rules.js';
 import { underWay } from '../../recover/ladder.js';
-import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
+import { type Asker, describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import type { Halt } from '../../state/journal/entries.js';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
@@ -186,9 +188,11 @@ function reportOverdue(step: Step, { process, by, since }: Starting): string {
   const why = step.view.whyNotReady();
   const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'been ready'} for ${formatSeconds(step.now - since)}`;
   const hint = step.view.role.servesStore ? '' : '; if it only needs more time, raise start.within';
-  const text = withLastWords(
-    `pid ${process.pid} is running but ${lacks}${why === undefined ? '' : ` (${why})`}${hint}`,
-    step.view.lastWords(),
+  const text = textOf(
+    withLastWords(
+      `pid ${process.pid} is running but ${lacks}${why === undefined ? '' : ` (${why})`}${hint}`,
+      step.view.lastWords(),
+    ),
   );
   // An operator who has started it anew waits for the outcome of this start, so only the engine's own retry is no news.
   if (step.handedOver !== undefined && by === 'engine') {
@@ -266,8 +270,8 @@ function holdBack(step: Step, reasons: readonly Reason[]): void {
   stayDown(step, { kind: 'held', reason: text });
 }
 
-export const whyOrderFailed = ({ view }: Step, reasons: readonly Reason[]): string =>
-  withLastWords(`it has failed and is not tried again: ${describeReasons(reasons)}`, view.lastWords());
+export const whyOrderFailed = ({ view }: Step, reasons: readonly Reason[]): Wording =>
+  withLastWords(say('incident.order-failed', { reason: joined(reasons) }), view.lastWords());
 
 /** True if it runs on another host or was removed from its cluster. Then it stays down until that is over. */
 export function leaveIfMisplaced(step: Step): boolean {
@@ -304,48 +308,56 @@ export function retryRefusedStart(step: Step, reason: string): void {
     spendRestart(step);
     return launchAfter(step, nextDelay(step));
   }
-  const evidence = `it cannot be started: ${reason}`;
-  record.detect(step, { onset: step.now, onsetSource: 'signal', evidence, patient: {} }, `${step.subject}: ${evidence}`);
+  const evidence = say('incident.cannot-start', { reason });
+  record.detect(step, { onset: step.now, onsetSource: 'signal', evidence, patient: {} }, `${step.subject}: ${evidence.text}`);
   giveUp(step, evidence);
 }
 
 /** Pages a human. It stays down until it is started by hand, or by the engine where another start may help. */
-export function giveUp(step: Step, reason: string): void {
+export function giveUp(step: Step, reason: Wording): void {
   step.self.waitingStep = undefined;
-  halt(step, { at: step.now, reason, ...(mayRetry(step) ? { retries: true } : {}) });
+  halt(step, { at: step.now, reason: textOf(reason), ...codeAndValues(reason), ...(mayRetry(step) ? { retries: true } : {}) });
 }
 
 /** The halt outlasts this agent. */
 export function halt(step: Step, wanted: Halt): void {
   const { reason, retries = false } = wanted;
+  const why = said({ text: reason, ...wanted });
   const forbidden = retries ? whyNoRetry(step) : undefined;
   if (forbidden !== undefined) {
-    const text = `${forbidden}, so it is no longer started; ${reason}`;
+    const { text, ...coded } = say('incident.retries-ended', { restraint: forbidden, reason: why });
     // The person who got the first page may be counting on the retries, so their end is paged too.
-    if (step.handedOver !== undefined) step.emit({ kind: 'page', incident: step.handedOver, text, turn: 'retries-ended' });
-    return halt(step, { at: step.now, reason: text });
+    if (step.handedOver !== undefined)
+      step.emit({ kind: 'page', incident: step.handedOver, text, ...coded, turn: 'retries-ended' });
+    return halt(step, { at: step.now, reason: text, ...coded });
   }
   // The halt is written before the incident says so. Without it the next agent would simply start the subject.
   if (step.memory.halt !== wanted) step.commit({ kind: 'halt', subject: step.subject, halt: wanted });
   if (wanted.isFinished === true) return stayDown(step, { kind: 'finished', reason });
-  if (step.open !== undefined) record.escalate(step, reason);
-  stayDown(step, { kind: 'halted', reason, ...(retries ? { until: step.now + nextDelay(step, RETRY_CAP_MS) } : {}) });
+  if (step.open !== undefined) record.escalate(step, why);
+  stayDown(step, {
+    kind: 'halted',
+    reason,
+    ...codeAndValues(why),
+    ...(retries ? { until: step.now + nextDelay(step, RETRY_CAP_MS) } : {}),
+  });
 }
 
 /** Whether starts go on after a human was paged. */
 export function mayRetry(step: Step): boolean {
   const { diagnosis, runs } = step.incident;
   if (diagnosis !== undefined && NEEDS_HUMAN.has(diagnosis.verdict)) return false;
-  if (runs.some(({ action, detail }) => CHANGES_DATA.has(action) && detail !== noQuorumFor(action))) return false;
+  if (runs.some((run) => CHANGES_DATA.has(run.action) && !means({ text: run.detail ?? '', ...run }, 'restraint.no-quorum')))
+    return false;
   return whyNoRetry(step) === undefined;
 }
 
 const isJobThatHasFinished = ({ policy, memory }: Step): boolean => policy.oneShot === true && memory.hasFinished;
 
 /** Returns undefined if the subject's policy allows another automatic start. */
-function whyNoRetry(step: Step): string | undefined {
+function whyNoRetry(step: Step): Said | undefined {
   const { ladder, budget, restart } = step.policy;
-  if (ladder !== undefined && !ladder.flat().includes('restart')) return 'its ladder has no restart';
+  if (ladder !== undefined && !ladder.flat().includes('restart')) return say('restraint.no-restart-step');
   if (budget === undefined && restart !== 'never' && !isJobThatHasFinished(step)) return undefined;
-  return reasonOf(step.whyNot('restart', {}, 'engine'), 'repair-budget', 'restart-budget')?.text;
+  return reasonOf(step.whyNot('restart', {}, 'engine'), 'repair-budget', 'restart-budget');
 }

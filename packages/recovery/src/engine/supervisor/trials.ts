@@ -1,9 +1,11 @@
 // Repeats a restart that has not helped, because what the program needs may be there at a later start. A human is paged first, and
 // keeps the incident meanwhile. Each decision follows an examination, so it rests on fresh evidence that the process still fails.
+
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { isAlive } from '../../diagnose/faults/shared/process.js';
 import type { Incident } from '../../model/incident.js';
-import { AWAITS_NEXT_TRIAL, allowsTrials, hasTriedRestart, nextTrialAt } from '../../recover/cause-rules.js';
+import { allowsTrials, hasTriedRestart, nextTrialAt } from '../../recover/cause-rules.js';
 import { type HostView, type Reason, reasonsBut, whyNot } from '../../recover/why-not.js';
 import { processOf } from './contract.js';
 import * as record from './incident-record.js';
@@ -32,7 +34,7 @@ export function review(step: Step): void {
       cause !== undefined && cause.goneAt === undefined && step.now - step.memory.budget.lastAt >= DISPROVEN_AFTER_MS;
     if (!isDisproven && step.now < trial.dueAt) return;
     record.endRun(step, 'failed', step.view.whyNotReady() ?? 'it is not ready');
-    record.escalate(step, AWAITS_NEXT_TRIAL);
+    record.escalate(step, say('restraint.next-trial'));
   }
   if (whyTrialWaits(step)?.length !== 0) return;
   if (step.hasHook('check'))
@@ -65,7 +67,7 @@ export function whyTrialWaits(step: Step): readonly Reason[] | undefined {
   const all = whyNot('restart', { subject, asker: 'engine', incident, view: { ...view, condition: 'serving' } });
   const reasons = policy.budget === undefined ? reasonsBut(all, 'restart-budget') : all;
   if (reasons.length > 0 || now >= dueAt) return reasons;
-  return [{ kind: 'back-off', text: AWAITS_NEXT_TRIAL, until: dueAt, next: `reknit restart ${subject}` }];
+  return [{ kind: 'back-off', ...say('restraint.next-trial'), until: dueAt, next: `reknit restart ${subject}` }];
 }
 
 function failedTrial(step: Step): FailedTrial | undefined {

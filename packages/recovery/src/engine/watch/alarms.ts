@@ -157,7 +157,7 @@ export class Alarms {
     if (!this.#isAgreed({ incident: lead.id, subject: lead.id, ...scope, stage: 'proposed' }, review)) return;
     const rootCause = rootCauseOf(lead, review.conditions);
     this.#options.incidents.openFor(lead, {
-      text: describeProblem(lead, effects, review.conditions),
+      ...describeProblem(lead, effects, review.conditions),
       // A page's command is typed on the host that has sent it.
       next: lead.nextOn === undefined ? (lead.next ?? 'reknit status') : 'reknit status',
       onsetAgoMs: review.now - (episodeOf(this.#episodes, lead)?.since ?? review.now),
@@ -317,5 +317,5 @@ function withRefusal(
   // The condition of a keyspace is read less often than the member.
   const hasFullShards = memberReports(evidence).some(({ subject, fullKeyspaces }) => subject === page.subject && fullKeyspaces);
   if (!hasFullShards && !conditions.some(({ refusesWrites, causedBy }) => refusesWrites && causedBy === own.id)) return page;
-  return { ...page, text: `${describeState(own)}: ${own.reason}`, next: own.next ?? 'reknit status' };
+  return { ...page, text: `${describeState(own)}: ${own.reason}`, code: own.code, next: own.next ?? 'reknit status' };
 }

@@ -1,6 +1,8 @@
 // Finds a program that crashes again and again, although each start passes its soak. Every single incident is resolved, so only
 // their series shows that a person is needed.
+
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { describeExit } from '../../model/facts.js';
 import type { Incident } from '../../model/incident.js';
 import type { SubjectReport } from '../../report/health/evidence.js';
@@ -29,8 +31,12 @@ export function recurringCrashes(
   const spanMs = last.moments.onset - series[0]!.moments.onset;
   if (Math.abs(now - last.moments.onset) > Math.max(STABLE_MS_MIN, (STABLE_INTERVALS * spanMs) / (series.length - 1)))
     return undefined;
-  const text = `it has crashed ${series.length} times in ${describeAge(spanMs)} (${describeExit(last.patient.exit)}${last.hidesCrash ? ' after an error' : ''}), and is restarted each time`;
-  return { problem: { text, next: `reknit incident ${last.id}` }, rootCause: last.rootCause ?? series.at(-2)?.rootCause };
+  const problem = say(last.hidesCrash ? 'instance.crashes-after-error' : 'instance.keeps-crashing', {
+    count: series.length,
+    span: describeAge(spanMs),
+    exit: describeExit(last.patient.exit),
+  });
+  return { problem: { ...problem, next: `reknit incident ${last.id}` }, rootCause: last.rootCause ?? series.at(-2)?.rootCause };
 }
 
 /** A deploy or a restart by hand may have removed the cause, and an escalation has had its page. The count begins anew. */

@@ -1,8 +1,20 @@
 // The incident for a member whose replicas are lost. The store rebuilds them by itself, so this only follows it through the phases,
 // and then verifies the result: every shard that the member held has all its replicas, and they have the same hash.
+
 import type { Millis } from '@reknit/base';
-import { amend, enter, type Incident, isFinal, openIncident, type Plan, SHARDS_SUBJECT } from '../../model/incident.js';
+import { joined, means, say } from '@reknit/base/codes';
+import {
+  amend,
+  enter,
+  type Incident,
+  isFinal,
+  openIncident,
+  type Plan,
+  rootEvidenceOf,
+  SHARDS_SUBJECT,
+} from '../../model/incident.js';
 import { incidentId } from '../../model/incident-id.js';
+import { costsOf } from '../../recover/plan.js';
 import { isDown, isShort, type PlacedShard, type ShardedStore, type ShardLayout, shardsIn } from '../../state/shard-layout.js';
 import { compareShards } from '../../verify/compare-shards.js';
 import type { HostContext } from '../host-context.js';
@@ -16,7 +28,7 @@ const CALL_TIMEOUT_MS: Millis = 3000;
 
 interface Loss {
   readonly member: string;
-  readonly why: 'is not available' | 'was removed';
+  readonly why: 'incident.member-unavailable' | 'incident.member-removed';
   readonly since: Millis;
   readonly shards: readonly PlacedShard[];
 }
@@ -81,14 +93,16 @@ export class ShardIncident {
     this.#unavailableSince = new Map(unavailable.map((member) => [member, previousSince.get(member) ?? now]));
     const removed = (this.#previous?.members ?? []).filter(({ id }) => layout.members.every((member) => member.id !== id));
     const heldBy = (member: string): readonly PlacedShard[] => before.filter(({ members }) => members.includes(member));
-    const losses = removed.map(({ name }): Loss => ({ member: name, why: 'was removed', since: now, shards: heldBy(name) }));
+    const losses = removed.map(
+      ({ name }): Loss => ({ member: name, why: 'incident.member-removed', since: now, shards: heldBy(name) }),
+    );
     for (const [member, since] of new Map([...this.#unavailableSince, ...previousSince])) {
       const isReplaced = ({ address }: PlacedShard): boolean =>
         shards.some((shard) => shard.address === address && (shard.move?.from === member || !shard.members.includes(member)));
       const held = heldBy(member);
       const isLost = (unavailable.includes(member) && now - since >= LOST_AFTER_MS) || held.some(isReplaced);
       if (isLost && !losses.some((loss) => loss.member === member))
-        losses.push({ member, why: 'is not available', since, shards: held });
+        losses.push({ member, why: 'incident.member-unavailable', since, shards: held });
     }
     return layout.keyspaces.length === 0 ? [] : losses.filter((loss) => loss.shards.length > 0);
   }
@@ -97,12 +111,12 @@ export class ShardIncident {
     const { host, reporter } = this.#options;
     const at = host.stamp();
     const onset = at - (host.runtime.clock.now() - Math.min(...losses.map(({ since }) => since)));
-    const evidence = losses.map(({ member, why }) => `${member} ${why}`).join('; ');
+    const evidence = joined(losses.map(({ member, why }) => say(why, { member })));
     const observers = [{ name: host.observer, vote: 'down', at } as const];
     const opening = { subject: SHARDS_SUBJECT, owner: host.agentId, onset, evidence, observers, patient: {} };
     const id = incidentId(SHARDS_SUBJECT, host.agentId, at);
     const detected = openIncident({ ...opening, onsetSource: 'signal', phase: { kind: 'detected', at } }, id);
-    reporter.publish(detected, 'phase', `shards: ${evidence}`);
+    reporter.publish(detected, 'phase', `shards: ${evidence.text}`);
     const kept = losses.map(({ member, shards }) => ({ at, source: `shards of ${member}`, text: namesOf(shards) }));
     const diagnosed = enter(amend(detected, { kept }), { kind: 'diagnosed', at });
     const count = new Set(losses.flatMap(({ shards }) => shards.map(({ address }) => address))).size;
@@ -116,7 +130,7 @@ export class ShardIncident {
   /** Tells whether the shard is getting a new replica, or has got one. A member that only returns changes nothing. */
   #isRebuilt({ address, members, unavailable, move }: PlacedShard): boolean {
     const before = this.#affected?.get(address) ?? members;
-    const wasRemoved = this.#open?.cause.kind === 'root' && this.#open.cause.evidence.includes('was removed');
+    const wasRemoved = means(this.#open && rootEvidenceOf(this.#open), 'incident.member-removed');
     // The successor of a removed member may have its name, and until then the table has its id.
     const isNew = (member: string): boolean => !unavailable.includes(member) && !before.includes(member);
     return move?.to !== undefined || members.some(isNew) || (wasRemoved && unavailable.length === 0);
@@ -170,9 +184,8 @@ export class ShardIncident {
 }
 
 const PLAN: Plan = {
-  steps: [{ action: 'rebuild', text: 'the store copies the replicas to members with room, unless their member returns first' }],
-  blastRadius: 'only the missing replicas move',
-  expectedLoss: 'none while each shard has a majority; one without it needs  reknit keyspace recover',
+  steps: [{ action: 'rebuild', ...say('step.copy-shards') }],
+  ...costsOf({ blastRadius: say('plan.affects-shards'), expectedLoss: say('plan.loses-no-shard') }),
   // The members' default for --rebuild-replicas-after.
   expectedDurationMs: 300_000,
 };

@@ -1,6 +1,7 @@
 // Describes one supervised subject for the model of health. A living process is not enough: it serves only while its probes pass.
 
 import type { Millis } from '@reknit/base';
+import { cleaned, codeAndValues, joined, type Said, said, say, type Wording } from '@reknit/base/codes';
 import { classOf } from '../../diagnose/faults/catalogue.js';
 import { breached } from '../../diagnose/faults/shared/current-signals.js';
 import { lastWordsOf } from '../../model/advice.js';
@@ -9,6 +10,7 @@ import { type Incident, isFence } from '../../model/incident.js';
 import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal } from '../../model/signal.js';
 import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
 import type { Problem, SubjectReport } from '../../report/health/evidence.js';
+import type { SubjectStatus } from '../../report/status.js';
 import { EVERYTHING } from '../../state/journal/entries.js';
 import { DEFECT_NEXT } from '../defects.js';
 import type { HostContext } from '../host-context.js';
@@ -64,7 +66,7 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
     ...finding,
     ...examined(host, subject, finding),
     ...(processOf(state) === undefined && finding.activity !== 'elsewhere' && whileUnconfirmed(sources)),
-    problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
+    problem: problem && problem.text.length > TEXT_MAX ? cleaned(problem, (text) => text.slice(0, TEXT_MAX)) : problem,
     maintenanceMs: maintenanceLeft(host, scopes),
   };
 }
@@ -106,15 +108,30 @@ function whileLiving(sources: SubjectSources, state: Living): Finding {
   const needs = view.policy.dependsOn;
   const failing = signals.find(isFailingProbe);
   if (failing !== undefined)
-    return { activity: 'failing', problem: advised(sources, `${describeSignal(failing)}${whyLeftRunning(sources)}`), needs };
+    return {
+      activity: 'failing',
+      problem: advised(
+        sources,
+        joined([say('instance.probe-fails', { reason: describeSignal(failing) }), ...whyLeftRunning(sources)]),
+      ),
+      needs,
+    };
   const silence = view.silence();
   if (silence !== undefined)
-    return { activity: 'failing', problem: advised(sources, `it has not answered for ${formatSeconds(silence.ms)}`), needs };
+    return {
+      activity: 'failing',
+      problem: advised(sources, say('instance.silent', { duration: formatSeconds(silence.ms) })),
+      needs,
+    };
   if (view.role.servesStore) {
     const read = probe.ofMember(subject, boot.bootId);
-    if (read === undefined) return { activity: 'starting', problem: { text: 'it has not served a read yet' } };
+    if (read === undefined) return { activity: 'starting', problem: say('member.starting') };
     if (read.failure !== undefined)
-      return { activity: 'failing', problem: advised(sources, `it serves no reads (${read.failure})`), needs: ['store'] };
+      return {
+        activity: 'failing',
+        problem: advised(sources, say('member.no-reads', { error: read.failure })),
+        needs: ['store'],
+      };
     const refusal = whileRefusingWrites(signals, sources);
     if (refusal !== undefined) return refusal;
   }
@@ -136,19 +153,19 @@ function whileAnswering(sources: SubjectSources, { since, isUnwell }: Living, si
   if (sources.isDrained?.(subject) === true)
     return {
       activity: 'impaired',
-      problem: { text: 'it is still drained, so its proxy sends it nothing', next: 'reknit logs agent' },
+      problem: { ...say('instance.drained'), next: 'reknit logs agent' },
     };
   const doubt = whyInDoubt(host, subject);
   if (doubt !== undefined) return { activity: 'impaired', problem: advised(sources, doubt) };
   const [complaint] = badAmong(signals);
   if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
   const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
-  return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
+  return { activity: 'impaired', problem: advised(sources, text ?? say('instance.suspected')), needs };
 }
 
-function whyLeftRunning({ supervisor, view }: SubjectSources): string {
+function whyLeftRunning({ supervisor, view }: SubjectSources): readonly Said[] {
   const reason = supervisor.incident?.rootCause && reasonOf(supervisor.heldBy(view), 'outside-cause');
-  return reason === undefined ? '' : `; ${reason.text}`;
+  return reason === undefined ? [] : [reason];
 }
 
 const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string | undefined =>
@@ -162,15 +179,18 @@ function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources
   const shards = alarms.flatMap((alarm) => alarm.shards ?? []);
   if (shards.length === 0) return undefined;
   const fullKeyspaces = [...new Set(shards.map((shard) => shard.split('/')[0]!))];
-  const text = `its quota or its disk is full, so writes are refused in ${shards.join(', ')}; delete keys, raise cluster.quota or free space, and then disarm the alarm`;
-  return { activity: 'impaired', problem: { text, next: `reknit keyspace disarm ${fullKeyspaces[0]} --compact` }, fullKeyspaces };
+  const full = say('member.shards-full', { shards: shards.join(', ') });
+  return {
+    activity: 'impaired',
+    problem: { ...full, next: `reknit keyspace disarm ${fullKeyspaces[0]} --compact` },
+    fullKeyspaces,
+  };
 }
 
 function whyWritesAreRefused({ alarm }: StoreSignal, { host, supervisor: { subject } }: SubjectSources): Problem {
-  if (alarm !== 'nospace')
-    return { text: 'its data differ from those of the others, so the store refuses writes', next: 'reknit check' };
+  if (alarm !== 'nospace') return { ...say('member.diverged'), next: 'reknit check' };
   return {
-    text: 'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space, and then disarm the alarm',
+    ...say('member.full'),
     next: `etcdctl --endpoints ${host.driver.endpoint(subject)} alarm disarm`,
   };
 }
@@ -183,26 +203,36 @@ function whileNotLiving(sources: SubjectSources): Finding {
   if (where !== undefined)
     return { activity: 'elsewhere', problem: { text: `it ${where}` }, placedOn: host.places.hostOf?.(subject) };
   if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) return whileStopped(sources);
-  const { reason, heldBy, next } = subjectStatus(host, supervisor, view);
-  if (state.kind === 'elsewhere') {
-    const text = [`it ${reason}`, ...(heldBy ?? [])].join('; ');
-    const problem = { text, next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`) };
-    return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
-  }
-  if (host.places.planned?.isEndingInOrder(subject)) return { activity: 'starting', problem: { text: 'it is moving' } };
+  const status = subjectStatus(host, supervisor, view);
+  const { next, coded } = status;
+  const reason = status.reason === undefined ? undefined : { text: status.reason, ...coded?.reason };
+  if (state.kind === 'elsewhere')
+    return { activity: 'elsewhere', problem: whyElsewhere(status), placedOn: host.places.hostOf?.(subject) };
+  if (host.places.planned?.isEndingInOrder(subject)) return { activity: 'starting', problem: say('instance.moving') };
   const hold = state.kind === 'held' ? describeHold(host, subject) : undefined;
   if (hold !== undefined) return hold;
   if (isOrderlyStart(sources)) {
-    const doing = view.policy.oneShot === true ? 'it is running' : 'it is starting';
-    return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };
+    const doing = view.policy.oneShot === true ? say('instance.running') : say('instance.starting');
+    return {
+      activity: 'starting',
+      problem: reason === undefined ? doing : say('instance.detailed', { state: doing, detail: reason }),
+    };
   }
-  return afterFailure(sources, { reason, next });
+  return afterFailure(sources, reason, next);
+}
+
+function whyElsewhere({ subject, reason, heldBy, next, coded }: SubjectStatus): Problem {
+  const restraints = (heldBy ?? []).map((text, at) => ({ text, ...coded?.heldBy?.[at] }));
+  return {
+    ...joined([`it ${reason}`, ...restraints]),
+    next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`),
+  };
 }
 
 function describeHold({ roles, remoteJobs }: HostContext, subject: string): Finding | undefined {
   const [job] = remoteJobs?.unheardBy(subject) ?? [];
   if (job === undefined) return roles.describeHold(subject);
-  return { activity: 'starting', problem: { text: `it waits for the host of the job ${job}` } };
+  return { activity: 'starting', problem: say('instance.awaits-job', { job }) };
 }
 
 function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSources): Finding {
@@ -211,19 +241,20 @@ function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSou
     return {
       activity: 'stopped',
       isStranded: true,
-      problem: { text: `its host was stopped, and it could not move: ${stranded}` },
+      problem: say('instance.stranded', { reason: stranded }),
     };
-  const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
-  return { activity: 'stopped', problem: { text, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
+  const stopped = say('instance.stopped', { by: view.memory.mark?.by ?? say('term.operator') });
+  return { activity: 'stopped', problem: { ...stopped, next: commandAfterStop(subject, view.hostView(state, view.memory)) } };
 }
 
-function afterFailure(sources: SubjectSources, { reason, next }: Record<'reason' | 'next', string | undefined>): Finding {
+function afterFailure(sources: SubjectSources, reason: Said | undefined, next: string | undefined): Finding {
   const { host, supervisor, view } = sources;
   const { subject, state, incident, handedOver } = supervisor;
   const record = incident ?? handedOver;
   const unconfirmed = host.places.objectionTo(subject);
-  const cause = state.kind === 'starting' && reason !== undefined ? `it is not ready after its start (${reason})` : reason;
-  const text = cause ?? (record === undefined ? (unconfirmed ?? `it is ${state.kind}`) : describeIncident(record));
+  const cause = state.kind === 'starting' && reason !== undefined ? say('instance.not-ready', { reason }) : reason;
+  const text =
+    cause ?? (record === undefined ? (unconfirmed ?? say('instance.state', { state: state.kind })) : describeIncident(record));
   const needs = [...(unconfirmed === undefined ? [] : ['store']), ...view.policy.dependsOn];
   return { activity: 'failing', problem: advised(sources, text, next), needs };
 }
@@ -238,18 +269,19 @@ function isOrderlyStart({ supervisor: { state, incident, handedOver, refusal }, 
   return incident.request !== undefined && !hasFailed && state.kind !== 'held' && state.kind !== 'halted';
 }
 
-function describeIncident(incident: Incident): string {
+function describeIncident(incident: Incident): Wording {
   const { phase, diagnosis, request, cause, subject } = incident;
-  if ('reason' in phase) return phase.reason;
-  const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : 'it has failed';
+  if ('reason' in phase) return phase.kind === 'rejected' ? phase.reason : { text: phase.reason, ...codeAndValues(phase) };
+  const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : say('instance.failed');
   const [limit] = diagnosis?.verdict === 'unhealthy' ? breached(diagnosis.facts) : [];
-  const title = limit === undefined ? classOf(diagnosis?.verdict)?.title : describeSignal(limit);
-  const fault = request === undefined ? (title ?? evidence) : `${request.action} by ${request.by}`;
-  const text = `${fault} (${phase.kind})`;
+  const known = classOf(diagnosis?.verdict);
+  const title = limit === undefined ? known && say(`fault.${known.name}`) : describeSignal(limit);
+  const fault = request === undefined ? (title ?? evidence) : say('instance.ordered', { action: request.action, by: request.by });
+  const text = say('instance.detailed', { state: fault, detail: phase.kind });
   return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));
 }
 
-function advised({ supervisor: { subject, incident, handedOver } }: SubjectSources, text: string, next?: string): Problem {
+function advised({ supervisor: { subject, incident, handedOver } }: SubjectSources, problem: Wording, next?: string): Problem {
   const record = incident ?? handedOver;
-  return { text, next: next ?? (record === undefined ? `reknit why ${subject}` : `reknit incident ${record.id}`) };
+  return { ...said(problem), next: next ?? (record === undefined ? `reknit why ${subject}` : `reknit incident ${record.id}`) };
 }

@@ -1,5 +1,7 @@
 // The part of a planned move that belongs to the host that takes the instance. placement/move-record.ts lists the phases.
+
 import type { Millis } from '@reknit/base';
+import { textOf } from '@reknit/base/codes';
 import { formatSeconds, withLastWords } from '../../model/format.js';
 import type { Move } from '../placement/move-record.js';
 import { isServing } from '../serving.js';
@@ -79,7 +81,7 @@ function verify(turn: Turn, move: Move): TaskOutcome | undefined {
   const detail = report?.problem?.text ?? 'it is not ready';
   if (fleet.availabilityOf(move.to) === 'stopping') return { failure: `host ${move.to} is stopping` };
   if (supervisor.restarts > memory.restarts || ['waiting', 'halted', 'finished'].includes(supervisor.state.kind))
-    return { failure: supervisor.refusal ?? withLastWords('it has exited', driver.lastWords(subject)) };
+    return { failure: supervisor.refusal ?? textOf(withLastWords('it has exited', driver.lastWords(subject))) };
   if (isServing(report)) return verifyServing(turn, move);
   if (memory.servingSince !== undefined) return { failure: detail };
   return turn.ageMs > startWithinMs ? { failure: `after ${formatSeconds(startWithinMs)}: ${detail}` } : undefined;

@@ -1,3 +1,4 @@
+import { say } from '@reknit/base/codes';
 import { DEFAULT_POLICY } from '../../recover/brakes.js';
 import type { SwitchReading } from '../../recover/kill-switch.js';
 import type { Restraint } from '../../recover/restraint.js';
@@ -53,7 +54,7 @@ function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all
     killSwitch: records.find(({ killSwitch }) => killSwitch !== undefined)?.killSwitch,
     plannedStop: records.find(({ plannedStop }) => plannedStop !== undefined)?.plannedStop,
   };
-  return whyNot(action, { subject, asker, view }).map((reason) => ({ ...reason, text: `on host ${host}: ${reason.text}` }));
+  return whyNot(action, { subject, asker, view }).map((reason) => ({ ...reason, ...say('restraint.on-host', { host, reason }) }));
 }
 
 /**
@@ -63,7 +64,9 @@ function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all
 export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' | 'asker'>, hosts: Hosts): readonly Reason[] {
   const facts = { mismatch: mismatchOf(place, hosts.declarations.get(host)) };
   const closures = hosts.restraints.flatMap(({ closure }): readonly Reason[] =>
-    closure?.host === host ? [{ kind: 'place', text: closure.text, next: closure.next }] : [],
+    closure?.host === host
+      ? [{ kind: 'place', ...say('restraint.host-closed', { reason: closure.text }), next: closure.next }]
+      : [],
   );
   return [...closures, ...whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints)];
 }

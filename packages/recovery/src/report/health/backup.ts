@@ -1,5 +1,7 @@
 // The condition of the backup. It is `ok` only while a recent check has found that a restore would return recent data.
+
 import type { Millis } from '@reknit/base';
+import { cleaned, joined, say, withCode } from '@reknit/base/codes';
 import { BACKUP_ID, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type BackupEvidence, type HealthEvidence, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
 import { describeAge } from './hosts.js';
@@ -37,8 +39,11 @@ export function backupConditions(evidence: HealthEvidence, known: readonly Healt
 /** A restore would lack these keyspaces, so the backup is not good, however recent it is. */
 function withLeftOut(judgement: Omit<Judgement, 'evidenceAt'>, keyspaces: readonly string[]): Omit<Judgement, 'evidenceAt'> {
   if (keyspaces.length === 0) return judgement;
-  const leftOut = `it does not hold the ${keyspaces.length === 1 ? 'keyspace' : 'keyspaces'} ${keyspaces.join(', ')} yet`;
-  if (judgement.state !== 'ok') return { ...judgement, reason: `${judgement.reason.replace(/\.$/, '')}; ${leftOut}` };
+  const leftOut = say(keyspaces.length === 1 ? 'backup.lacks-keyspace' : 'backup.lacks-keyspaces', {
+    names: keyspaces.join(', '),
+  });
+  if (judgement.state !== 'ok')
+    return { ...judgement, reason: joined([cleaned(judgement.reason, (text) => text.replace(/\.$/, '')), leftOut]) };
   return { state: 'degraded', reason: leftOut, next: 'reknit backup verify' };
 }
 
@@ -46,15 +51,21 @@ function judgeBackup(backup: BackupEvidence, store: HealthCondition | undefined)
   const { hasRunner, atRiskMs, confirmedAgoMs, problem } = backup;
   const next = 'reknit backup verify';
   if (problem !== undefined)
-    return { state: atRiskMs === undefined ? 'down' : 'degraded', reason: problem.text, next: problem.next ?? next };
+    return {
+      state: atRiskMs === undefined ? 'down' : 'degraded',
+      reason: withCode(problem, 'backup.failing'),
+      next: problem.next ?? next,
+    };
   if (store?.outage === true)
-    return { state: 'unknown', reason: 'it cannot run without the store', expected: store.expected, causedBy: STORE_ID };
-  if (!hasRunner) return { state: 'unknown', reason: 'no agent runs it yet', next: 'reknit why backup' };
+    return { state: 'unknown', reason: say('backup.no-store'), expected: store.expected, causedBy: STORE_ID };
+  if (!hasRunner) return { state: 'unknown', reason: say('backup.no-runner'), next: 'reknit why backup' };
   // The agent that runs it reports a problem if the first snapshot takes too long.
-  if (atRiskMs === undefined) return { state: 'unknown', reason: 'nothing is known to be stored yet', expected: true };
-  if (confirmedAgoMs === undefined) return { state: 'unknown', reason: 'its destination has not been checked yet', next };
+  if (atRiskMs === undefined) return { state: 'unknown', reason: say('backup.nothing-stored'), expected: true };
+  if (confirmedAgoMs === undefined) return { state: 'unknown', reason: say('backup.unchecked'), next };
   if (confirmedAgoMs > CONFIRMED_WITHIN_MS)
-    return { state: 'unknown', reason: `its destination was last checked ${describeAge(confirmedAgoMs)} ago`, next };
-  const reason = `at most ${describeAge(Math.ceil(atRiskMs / 1000) * 1000)} of writes are at risk`;
-  return atRiskMs > AT_RISK_MS_MAX ? { state: 'degraded', reason, next } : { state: 'ok', reason };
+    return { state: 'unknown', reason: say('backup.check-overdue', { age: describeAge(confirmedAgoMs) }), next };
+  const reason = say('backup.at-risk', { age: describeAge(Math.ceil(atRiskMs / 1000) * 1000) });
+  return atRiskMs > AT_RISK_MS_MAX
+    ? { state: 'degraded', reason: say('backup.behind', { reason }), next }
+    : { state: 'ok', reason };
 }

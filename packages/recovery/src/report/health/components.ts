@@ -1,4 +1,5 @@
 // The condition of each component, over its instances on all hosts.
+import { joined, type Message, say } from '@reknit/base/codes';
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting } from './evidence.js';
 import { withRoles } from './roles.js';
@@ -70,8 +71,13 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
   const evidenceAt = times.length === 0 ? undefined : Math.min(...times);
   const serving = instances.filter(serves).length;
   const unwell = instances.filter((each) => !isWell(each));
-  const count = `${serving} of ${instances.length} ${instances.length === 1 ? 'instance serves' : 'instances serve'}`;
-  if (unwell.length === 0) return { state: 'ok', reason: serving === 0 ? 'it has finished' : count, evidenceAt };
+  const count = say(instances.length === 1 ? 'component.count-of-one' : 'component.count', { serving, all: instances.length });
+  if (unwell.length === 0)
+    return {
+      state: 'ok',
+      reason: serving === 0 ? say('component.finished') : say('component.ok', { reason: count }),
+      evidenceAt,
+    };
   const unexpected = unwell.filter(({ isExpected }) => !isExpected);
   const leading = [...unexpected, ...unwell.filter(({ isExpected }) => isExpected)];
   const first = leading.find(({ next }) => next !== undefined);
@@ -83,14 +89,16 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
   const isUnknown =
     !unwell.some(({ isFenced }) => isFenced) && unwell.some((each) => each.activity === 'unknown' || mayRunElsewhere(each));
   const causes = (unexpected.length > 0 ? unexpected : unwell).map(({ causedBy }) => causedBy);
+  const state =
+    serving > 0 || (isJob && unwell.every(({ activity }) => activity === 'starting'))
+      ? 'degraded'
+      : isUnknown
+        ? 'unknown'
+        : 'down';
+  const reason = joined([isJob ? say('component.unfinished') : count, ...describeInstances(leading, hosts.length > 1)]);
   return {
-    state:
-      serving > 0 || (isJob && unwell.every(({ activity }) => activity === 'starting'))
-        ? 'degraded'
-        : isUnknown
-          ? 'unknown'
-          : 'down',
-    reason: `${isJob ? 'it has not finished' : count}; ${describeInstances(leading, hosts.length > 1)}`,
+    state,
+    reason: say(`component.${state}`, { reason }),
     evidenceAt,
     next: commandForAll(instances) ?? first?.next,
     nextOn: first?.nextOn,
@@ -108,10 +116,13 @@ function commandForAll(instances: readonly KnownSubject[]): string | undefined {
   return isStopped ? `reknit start ${component}` : undefined;
 }
 
-function describeInstances(instances: readonly KnownSubject[], hasFleet: boolean): string {
+function describeInstances(instances: readonly KnownSubject[], hasFleet: boolean): readonly Message[] {
   const described = instances.slice(0, NAMED_MAX).map(({ subject, host, activity, reason }) => {
-    const where = hasFleet && host !== undefined ? ` on ${host}` : '';
-    return `${subject}${where}${activity === 'failing' ? ' is down' : ''}: ${reason}`;
+    const name = hasFleet && host !== undefined ? say('instance.on-host', { subject, host }) : subject;
+    return say(activity === 'failing' ? 'instance.down' : 'instance.named', { name, reason });
   });
-  return [...described, ...(instances.length > NAMED_MAX ? [`and ${instances.length - NAMED_MAX} more`] : [])].join('; ');
+  return [
+    ...described,
+    ...(instances.length > NAMED_MAX ? [say('component.more', { count: instances.length - NAMED_MAX })] : []),
+  ];
 }

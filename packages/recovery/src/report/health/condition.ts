@@ -1,5 +1,6 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
+import { type Coded, codeAndValues, type Said } from '@reknit/base/codes';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
 
 export type ConditionKind =
@@ -17,7 +18,7 @@ export type ConditionKind =
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
 
-export interface HealthCondition {
+export interface HealthCondition extends Coded {
   /** `store`, `backup`, or the kind and the name, such as `host/a`. */
   readonly id: string;
   readonly kind: ConditionKind;
@@ -50,6 +51,7 @@ export interface HealthCondition {
   readonly roles?: readonly InstanceRole[];
   /** Why no replica would take over if the primary failed now. It is absent while there is no primary. */
   readonly whyNoFailover?: string;
+  readonly coded?: { readonly whyNoFailover?: Coded | undefined };
   /** What a change of primary would lose, because it does not replicate. */
   readonly unreplicated?: readonly string[];
   /** One text for each setting whose value in force differs between the instances. */
@@ -66,6 +68,7 @@ export interface HostLoss {
   readonly done: readonly string[];
   readonly underWay: readonly string[];
   readonly left: readonly string[];
+  readonly coded?: Readonly<Record<'affected' | 'done' | 'underWay' | 'left', readonly Coded[]>>;
 }
 
 /** Returns the parts that have something to say, each with its label. */
@@ -134,7 +137,7 @@ export const conditionId = (kind: ConditionKind, name: string): string =>
 /** The parts of a condition that a rule decides. Those that are undefined or false are left out. */
 export interface Judgement {
   readonly state: ConditionState;
-  readonly reason: string;
+  readonly reason: Said;
   readonly evidenceAt: number | undefined;
   readonly next?: string | undefined;
   readonly nextOn?: string | undefined;
@@ -143,7 +146,7 @@ export interface Judgement {
   readonly expected?: boolean | undefined;
   readonly causedBy?: string | undefined;
   readonly roles?: readonly InstanceRole[] | undefined;
-  readonly whyNoFailover?: string | undefined;
+  readonly whyNoFailover?: Said | undefined;
   readonly unreplicated?: readonly string[] | undefined;
   readonly differences?: readonly string[] | undefined;
 }
@@ -156,7 +159,9 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     kind,
     name,
     state,
-    reason,
+    reason: reason.text,
+    code: reason.code,
+    values: reason.values,
     evidenceAt: evidenceAt === undefined ? null : Math.round(evidenceAt),
     next: next ?? null,
     ...(next === undefined || nextOn === undefined ? {} : { nextOn }),
@@ -165,11 +170,15 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(expected === true && state !== 'ok' ? { expected } : {}),
     ...(causedBy === undefined ? {} : { causedBy }),
     ...(roles === undefined ? {} : { roles }),
-    ...(whyNoFailover === undefined ? {} : { whyNoFailover }),
+    ...(whyNoFailover === undefined
+      ? {}
+      : { whyNoFailover: whyNoFailover.text, coded: { whyNoFailover: codeAndValues(whyNoFailover) } }),
     ...(unreplicated.length === 0 ? {} : { unreplicated }),
     ...(differences.length === 0 ? {} : { differences }),
   };
 }
+
+export const reasonIn = ({ reason, code, values }: HealthCondition): Said => ({ text: reason, code, values });
 
 /** With members, `unavailable` speaks of the store. Without them it means that no component serves. */
 export function healthOf(conditions: readonly HealthCondition[]): Health {

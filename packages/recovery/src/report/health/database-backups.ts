@@ -1,5 +1,6 @@
 // The condition of each database's backup. It is `ok` only while a recent survey has found that a restore would return recent data,
 // and every instance could go on with the backup.
+import { say } from '@reknit/base/codes';
 import { problemKindOf } from '../../databases/backup/problem-kinds.js';
 import type { InstanceBackupReport } from '../../databases/backup/report.js';
 import { CONFIRMED_WITHIN_MS } from './backup.js';
@@ -78,11 +79,11 @@ function withoutRunner({ name, state }: HealthCondition, lacking: string | undef
   if (lacking !== undefined)
     return {
       state: 'down',
-      reason: `the primary, ${lacking}, has an older version or runs without  backup:`,
+      reason: say('backup.not-on-primary', { name: lacking }),
       next: 'reknit apply',
     };
   const causedBy = state === 'ok' ? undefined : conditionId('component', name);
-  return { state: 'unknown', reason: 'it waits for a primary', expected: true, causedBy };
+  return { state: 'unknown', reason: say('backup.no-primary'), expected: true, causedBy };
 }
 
 function judge(
@@ -95,25 +96,29 @@ function judge(
   const { lostSeconds, verifiedAt, restoreSeconds, problem, activity } = figures;
   const next = `reknit backup ${lostSeconds === null ? 'list' : 'verify'} --component ${component}`;
   if (failing !== undefined) {
-    const reason = `${problem}: ${failing === primary ? '' : `on ${failing.name}: `}${failing.failures[0]?.message}`;
+    const reason = say('backup.failing', {
+      reason: `${problem}: ${failing === primary ? '' : `on ${failing.name}: `}${failing.failures[0]?.message}`,
+    });
     return { state: lostSeconds === null ? 'down' : 'degraded', reason, next, expected: failing.isExcused };
   }
   const confirmedAgoMs = (primary.runner?.confirmedAgoMs ?? 0) + primary.ageMs;
   if (confirmedAgoMs > CONFIRMED_WITHIN_MS)
     return {
       state: 'unknown',
-      reason: `its destination was last checked ${describeAge(confirmedAgoMs)} ago`,
+      reason: say('backup.check-overdue', { age: describeAge(confirmedAgoMs) }),
       next,
       expected: primary.isExcused,
     };
   // The primary reports a problem if its work takes too long.
   if (lostSeconds === null && activity !== null)
-    return { state: 'unknown', reason: `no restore is known to work yet; under way: ${activity}`, expected: true };
-  if (lostSeconds === null)
-    return { state: 'unknown', reason: 'no restore is known to work yet', next, expected: primary.isExcused };
+    return { state: 'unknown', reason: say('backup.first-under-way', { activity }), expected: true };
+  if (lostSeconds === null) return { state: 'unknown', reason: say('backup.unproven'), next, expected: primary.isExcused };
   const proof =
     verifiedAt === null
-      ? 'it is not verified yet'
-      : `verified ${describeAge(now - verifiedAt)} ago by a restore that took ${describeAge(Math.ceil(restoreSeconds ?? 0) * 1000)}`;
-  return { state: 'ok', reason: `at most ${lostSeconds} s of writes are at risk; ${proof}` };
+      ? say('backup.unverified')
+      : say('backup.verified', {
+          age: describeAge(now - verifiedAt),
+          duration: describeAge(Math.ceil(restoreSeconds ?? 0) * 1000),
+        });
+  return { state: 'ok', reason: say('backup.restorable', { seconds: lostSeconds, proof }) };
 }

@@ -2,6 +2,7 @@
 // others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
 
 import type { Millis } from '@reknit/base';
+import type { Said } from '@reknit/base/codes';
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { FRESH_MS } from '../../model/freshness.js';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
@@ -9,8 +10,7 @@ import type { Ask } from '../../state/promises.js';
 import type { UpstreamsReport } from './upstreams-report.js';
 
 /** Something that is wrong, with its remedy. */
-export interface Problem {
-  readonly text: string;
+export interface Problem extends Said {
   readonly next?: string | undefined;
 }
 

@@ -1,4 +1,5 @@
 // The condition of a program that has fallen back. It may serve well, but from settings that its operator has meant to leave.
+import { say } from '@reknit/base/codes';
 import { conditionOf, type HealthCondition } from './condition.js';
 import { type HealthEvidence, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
 
@@ -7,10 +8,13 @@ export function fallBackConditions({ hosts, now }: HealthEvidence): readonly Hea
   return [...new Set(all.map(({ component }) => component))].map((component) => {
     const own = all.filter((each) => each.component === component);
     const fields = [...new Set(own.flatMap((each) => each.fields))].join(', ');
-    const where = hosts.length > 1 ? ` on ${own.map(({ host }) => host.name).join(', ')}` : '';
+    const names = own.map(({ host }) => host.name).join(', ');
     return conditionOf('revision', component, {
       state: 'degraded',
-      reason: `${component} has fallen back to its earlier ${fields}${where}, because it failed with the change; an apply tries the file again`,
+      reason:
+        hosts.length > 1
+          ? say('revision.fallen-back-on', { component, fields, hosts: names })
+          : say('revision.fallen-back', { component, fields }),
       evidenceAt: now - Math.max(...own.map(({ host }) => host.ageMs)),
       next: 'reknit apply -f FILE',
       nextOn: nameIfRemote(own[0]!.host),

@@ -1,5 +1,6 @@
 // The conditions of the sharded keyspaces. One is `ok` only if each of its shards has just served a read with all its replicas.
 
+import { joined, type Message, say } from '@reknit/base/codes';
 import { FRESH_MS } from '../../model/freshness.js';
 import {
   BEING_RESTORED,
@@ -75,8 +76,8 @@ export function keyspaceConditions(evidence: HealthEvidence, known: readonly Hea
 function withoutEvidence(store: HealthCondition | undefined, failure: string | undefined): Judgement {
   const unknown = { state: 'unknown', evidenceAt: undefined } as const;
   if (store?.outage === true)
-    return { ...unknown, reason: 'its shards cannot be found without the store', expected: store.expected, causedBy: STORE_ID };
-  const reason = failure === undefined ? 'its shards have not been read yet' : `its shards cannot be read (${failure})`;
+    return { ...unknown, reason: say('keyspace.no-store'), expected: store.expected, causedBy: STORE_ID };
+  const reason = failure === undefined ? say('keyspace.unread') : say('keyspace.unreadable', { error: failure });
   return { ...unknown, reason, next: 'reknit keyspace list' };
 }
 
@@ -98,32 +99,35 @@ function judge(keyspace: KeyspaceReport, { known, differing, alarmed, held }: Su
     causedBy: (unwell.find((member) => member?.expected !== true) ?? unwell[0])?.id,
     expected: members.length > 0 && members.every((member) => member?.expected === true),
   };
-  const without = unavailable.length === 0 ? '' : `; not available: ${unavailable.join(', ')}`;
-  const some = (indexes: readonly number[]): string =>
-    `${indexes.length} of ${shards} shards (${indexes.slice(0, NAMED_MAX).join(', ')}${indexes.length > NAMED_MAX ? ', …' : ''})`;
+  const without = unavailable.length === 0 ? [] : [say('keyspace.unavailable-members', { members: unavailable.join(', ') })];
+  const some = (indexes: readonly number[]): Message => {
+    const named = `${indexes.slice(0, NAMED_MAX).join(', ')}${indexes.length > NAMED_MAX ? ', …' : ''}`;
+    return say('keyspace.shards', { count: indexes.length, all: shards, indexes: named });
+  };
   // Without an approval the command only shows its plan.
   const recover = `reknit keyspace recover ${name}`;
   // An operator has begun this, so it is paged only if it lasts.
   if (error === BEING_RESTORED)
-    return { state: 'down', reason: `a restore has not finished in ${some(down)}`, next: `${recover} --from backup` };
+    return { state: 'down', reason: say('keyspace.restoring', { shards: some(down) }), next: `${recover} --from backup` };
   if (down.length > 0) {
-    const reason = `no leader with a majority in ${some(down)}${without}`;
+    const reason = joined([say('keyspace.no-majority', { shards: some(down) }), ...without]);
     return { state: 'down', reason, next: unavailable.length === 0 ? next : recover, outage: true, ...cause };
   }
   const different = differing.filter((shard) => shard.startsWith(`${name}/`));
   if (different.length > 0)
-    return { state: 'degraded', reason: `the replicas of ${different.join(', ')} hold different data`, next: 'reknit check' };
+    return { state: 'degraded', reason: say('keyspace.diverged', { shards: different.join(', ') }), next: 'reknit check' };
   if (refusing.length > 0)
     return {
       state: 'degraded',
-      reason: `writes are refused in ${some(refusing)}: ${error}`,
+      reason: say('keyspace.refuses-writes', { shards: some(refusing), error }),
       next,
       refusesWrites: true,
       causedBy: alarmed,
     };
-  const moves = moving.length === 0 ? '' : `; moving: ${some(moving)}`;
-  if (short.length === 0) return { state: 'ok', reason: `every shard serves with all its replicas${moves}` };
-  const reason = `it serves, but replicas are missing in ${some(short)}${without}${moves}`;
-  if (held) return { state: 'degraded', reason: `${reason}; rebalancing is held back`, next: 'reknit why', ...cause };
+  const moves = moving.length === 0 ? [] : [say('keyspace.moving', { shards: some(moving) })];
+  if (short.length === 0) return { state: 'ok', reason: joined([say('keyspace.ok'), ...moves]) };
+  const reason = joined([say('keyspace.replicas-missing', { shards: some(short) }), ...without, ...moves]);
+  if (held)
+    return { state: 'degraded', reason: joined([reason, say('keyspace.rebalancing-held')]), next: 'reknit why', ...cause };
   return { state: 'degraded', reason, next, ...cause };
 }

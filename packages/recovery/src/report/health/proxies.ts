@@ -1,4 +1,5 @@
 // The condition of the upstream files of a host: whether its proxies follow the instances.
+import { say } from '@reknit/base/codes';
 import { conditionOf, type HealthCondition } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
 
@@ -12,7 +13,10 @@ export function proxyConditions(host: HostEvidence, { now }: HealthEvidence): re
   return [
     conditionOf('proxy', host.name, {
       state: first === undefined ? 'ok' : 'degraded',
-      reason: first === undefined ? `it follows the instances of ${names}` : `it keeps an old list of ${names}: ${first.failure}`,
+      reason:
+        first === undefined
+          ? say('proxy.ok', { components: names })
+          : say('proxy.outdated', { components: names, error: first.failure }),
       evidenceAt: now - host.ageMs,
       next: first && 'reknit logs agent',
       nextOn: nameIfRemote(host),

@@ -1,5 +1,6 @@
 // The condition of a fleet whose hosts do not declare the same. It compares the components and not the numbers of the revisions,
 // because hosts that were changed one by one may well agree.
+import { joined, type Message, say } from '@reknit/base/codes';
 import type { Policy } from '../../model/actions.js';
 import { conditionOf, type HealthCondition } from './condition.js';
 import { type DeclarationReport, type HealthEvidence, isInMaintenance, isReporting } from './evidence.js';
@@ -26,15 +27,15 @@ export function revisionConditions({ hosts, now }: HealthEvidence): readonly Hea
   const differing = differingComponents(declaring);
   const stuck = declaring.filter(({ problem }) => problem !== undefined);
   if (differing.length + stuck.length === 0) return [];
-  const revisions = declaring.map((each) => describeRevision(each, differing)).join(', ');
+  const revisions = declaring.map((each) => describeRevision(each, differing));
   const reasons = [
-    ...(differing.length === 0 ? [] : [`the hosts declare ${differing.join(', ')} differently (${revisions})`]),
-    ...stuck.map(({ host, problem }) => `host ${host} is behind, because ${problem}`),
+    ...(differing.length === 0 ? [] : [say('revision.differs', { components: differing.join(', '), revisions })]),
+    ...stuck.map(({ host, problem }) => say('revision.behind', { host, reason: problem })),
   ];
   return [
     conditionOf('revision', 'fleet', {
       state: 'degraded',
-      reason: reasons.join('; '),
+      reason: joined(reasons),
       evidenceAt: now - Math.max(...declaring.map(({ ageMs }) => ageMs)),
       next: `reknit apply -f FILE${declaring.every(({ stamp }) => stamp !== undefined) ? ' --fleet' : ''}`,
       // An operator may try a version on one host for as long as they like.
@@ -44,10 +45,10 @@ export function revisionConditions({ hosts, now }: HealthEvidence): readonly Hea
 }
 
 /** Hosts with one revision may still differ in their releases. */
-function describeRevision({ host, revision, components }: Declaring, differing: readonly string[]): string {
+function describeRevision({ host, revision, components }: Declaring, differing: readonly string[]): Message {
   const releases = components.filter(({ name }) => differing.includes(name)).map(({ mark }) => mark.replace(/^\S+ \d+ /, ''));
   const named = [...new Set(releases)].filter(Boolean).join(' and ');
-  return `revision ${revision}${named && ` with release ${named}`} on ${host}`;
+  return named ? say('revision.with-release', { revision, release: named, host }) : say('revision.of-host', { revision, host });
 }
 
 function differingComponents(declaring: readonly Declaring[]): readonly string[] {

@@ -1,5 +1,8 @@
 // Adds the roles of a database to the condition of its component. Running instances are not enough: clients need a primary, and the
 // primary needs a successor.
+
+import { PHRASES } from '@reknit/base';
+import { joined, type Message, means, type Said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { lagBehind } from '../../databases/replication/record.js';
 import { labelOf } from '../../databases/replication/step.js';
@@ -52,10 +55,16 @@ export function withRoles(base: Judgement, component: string, { hosts, isStartin
     return {
       ...withNotes(withPrimary(base, all, primary, roles), all, primary),
       roles,
-      whyNoFailover: primary.report.term?.whyNoFailover,
+      whyNoFailover: whyNoFailoverIn(primary.report),
     };
   return { ...withoutPrimary(base, all, epoch, isStarting === true, unobserved), roles };
 }
+
+const whyNoFailoverIn = ({ term }: RoleReport): Said | undefined =>
+  term?.whyNoFailover === undefined ? undefined : { text: term.whyNoFailover, ...term.coded?.whyNoFailover };
+
+export const whyNotPromotedIn = ({ whyNotPromoted: text, coded }: RoleReport): Said | undefined =>
+  text === undefined ? undefined : { text, ...coded?.whyNotPromoted };
 
 /** Without a fleet an instance is known by its subject alone. */
 const hostOf = ({ name, subject }: RoleReport): string | undefined => (name === subject ? undefined : name);
@@ -84,12 +93,15 @@ function roleOf(subject: string, known: Known | undefined, primary: Known | unde
   };
 }
 
-export function describeRole({ role, isKept, isSynchronous, isStreaming, lagBytes, replayBlockedBy }: InstanceRole): string {
+export const describeRole = (role: InstanceRole): string => textOf(wordsForRole(role));
+
+function wordsForRole({ role, isKept, isSynchronous, isStreaming, lagBytes, replayBlockedBy }: InstanceRole): Wording {
   if (role !== 'replica') return role;
-  if (isKept) return 'kept copy, detached';
-  const state = isStreaming !== true ? ', not streaming' : lagBytes === undefined ? '' : `, ${formatBytes(lagBytes)} behind`;
-  const blocked = replayBlockedBy === undefined ? '' : `, its replay is blocked (${replayBlockedBy})`;
-  return `${isSynchronous === true ? 'synchronous ' : ''}replica${state}${blocked}`;
+  if (isKept) return say('role.kept');
+  const replica = say(isSynchronous === true ? 'role.synchronous' : 'role.replica');
+  const lagging = lagBytes === undefined ? replica : say('role.behind', { role: replica, lag: formatBytes(lagBytes) });
+  const state = isStreaming === true ? lagging : say('role.not-streaming', { role: replica });
+  return replayBlockedBy === undefined ? state : say('role.replay-blocked', { role: state, reason: replayBlockedBy });
 }
 
 const inspectionsOf = (all: readonly Known[]): readonly (Inspection & { readonly label: string })[] =>
@@ -113,27 +125,30 @@ function withNotes(judgement: Judgement, all: readonly Known[], { report }: Know
   const more = differences.length - DIFFERENCES_SHOWN;
   const notes = [
     ...differences.slice(0, DIFFERENCES_SHOWN),
-    ...(more > 0 ? [`status --json lists ${more} more of such differences`] : []),
-    ...(unreplicated.length === 0 ? [] : [`a change of primary would lose ${unreplicated.join(', and ')}`]),
+    ...(more > 0 ? [say('database.more-differences', { count: more })] : []),
+    ...(unreplicated.length === 0 ? [] : [say('database.unreplicated', { data: unreplicated.join(', and ') })]),
   ];
-  return { ...judgement, reason: [judgement.reason, ...notes].join('; '), differences, unreplicated };
+  return { ...judgement, reason: joined([judgement.reason, ...notes]), differences, unreplicated };
 }
 
 function withPrimary(base: Judgement, all: readonly Known[], primary: Known, roles: readonly InstanceRole[]): Judgement {
-  const { term, restraint, component } = primary.report;
+  const { term, component } = primary.report;
+  const whyNoFailover = whyNoFailoverIn(primary.report);
   const { isVerified = false, refusesWrites = false } = term ?? {};
   const kept = all.filter(({ report, host }) => isReporting(host) && report.kept !== undefined);
   const ill = [primary, ...kept, ...all].find(({ report, host }) => isReporting(host) && report.problem !== undefined);
-  const told = `${base.reason} ${term?.whyNoFailover}`;
+  const told = `${base.reason.text} ${term?.whyNoFailover}`;
   const idle = roles.filter(({ role, isStreaming, isKept }) => role !== 'primary' && !isKept && isStreaming !== true);
-  const describeIdle = (each: InstanceRole): string =>
-    `${labelOf(each)} ${each.role === 'unknown' ? 'cannot be observed' : 'does not stream from it'}`;
+  const describeIdle = (each: InstanceRole): Message =>
+    say(each.role === 'unknown' ? 'database.replica-unobserved' : 'database.replica-idle', { name: labelOf(each) });
   // Clients that are connected, or have the right password, may still write.
-  const isShutOut = /refuses (the password|new connections)/.test(primary.report.problem ?? '');
-  const refusal = isShutOut ? 'no write can be verified' : 'it takes no writes';
+  const isShutOut = [PHRASES.refusesPassword, PHRASES.refusesConnections].some((phrase) =>
+    primary.report.problem?.includes(phrase),
+  );
+  const refusal = isShutOut ? say('database.shut-out') : say('database.no-writes');
   const problems = [
-    ...(isVerified ? [] : [refusesWrites ? refusal : 'no write has been verified yet']),
-    ...(term?.whyNoFailover === undefined ? [] : [`it could not fail over now, because ${term.whyNoFailover}`]),
+    ...(isVerified ? [] : [refusesWrites ? refusal : say('database.unverified')]),
+    ...(whyNoFailover === undefined ? [] : [say('database.no-failover', { reason: whyNoFailover })]),
     ...[...new Set([ill ?? [], kept].flat())].flatMap((each) =>
       told.includes(each.report.problem ?? '') ? [] : [`${labelIn(each)}: ${each.report.problem}`],
     ),
@@ -141,22 +156,23 @@ function withPrimary(base: Judgement, all: readonly Known[], primary: Known, rol
     ...findingsOf(all),
     ...partialArchive(inspectionsOf(all)),
   ];
-  const lead = `${labelIn(primary)} is the primary`;
-  const replicas = roles.filter(({ role }) => role !== 'primary').map((role) => `${labelOf(role)}: ${describeRole(role)}`);
-  if (problems.length === 0) return { ...base, reason: [lead, ...replicas].join('; ') };
-  const reason = [lead, ...problems].join('; ');
+  const lead = say('database.primary', { name: labelIn(primary) });
+  const replicas = roles
+    .filter(({ role }) => role !== 'primary')
+    .map((role) => say('instance.named', { name: labelOf(role), reason: wordsForRole(role) }));
+  if (problems.length === 0) return { ...base, reason: say('database.ok', { reason: joined([lead, ...replicas]) }) };
+  const code = refusesWrites ? 'database.refuses-writes' : 'database.degraded';
+  const reason = say(kept.length > 0 ? 'database.kept-copy' : code, { reason: joined([lead, ...problems]) });
   if (kept.length > 0)
     return { state: 'degraded', reason, refusesWrites, evidenceAt: base.evidenceAt, next: `reknit copies ${component}` };
   if (base.state !== 'ok') return { ...base, reason, refusesWrites, expected: base.expected === true && !refusesWrites };
-  const isRestrained = [restraint, ...all.map(({ report }) => report.restraint)].some(
-    (each) => each !== undefined && term?.whyNoFailover?.includes(each.text),
-  );
+  const isRestrained = means(whyNoFailover, 'failover.restrained');
   return {
     ...{ state: 'degraded', reason, refusesWrites, evidenceAt: base.evidenceAt },
     next: ill === undefined ? `reknit why ${component}` : `reknit logs ${ill.report.subject}`,
     nextOn: ill && nameIfRemote(ill.host),
     expected: problems.length === 1 && isRestrained,
-    causedBy: term?.whyNoFailover?.includes('the store') === true ? STORE_ID : undefined,
+    causedBy: means(whyNoFailover, 'failover.no-store') ? STORE_ID : undefined,
   };
 }
 
@@ -171,16 +187,17 @@ function withoutPrimary(
   const silent =
     unobserved ??
     all.find(({ report, observation }) => report.epoch === epoch && report.term?.serves === true && observation === undefined);
-  const asking = reporting.find(({ report }) => report.whyNotPromoted?.includes('approval') === true);
+  const asking = reporting.find(({ report }) => means(whyNotPromotedIn(report), 'promotion.needs-approval'));
   const reasonOf = ({ report }: Known): string | undefined => report.problem ?? report.activity ?? report.whyNotPromoted;
   const telling = reporting.filter((known) => reasonOf(known) !== undefined);
-  const reasons = [...new Set(telling.map(reasonOf))].map(
-    (text) =>
-      `${telling
-        .filter((known) => reasonOf(known) === text)
-        .map(labelIn)
-        .join(', ')}: ${text}`,
-  );
+  const reasons = [...new Set(telling.map(reasonOf))].map((text) => {
+    const alike = telling.filter((known) => reasonOf(known) === text);
+    const { report } = alike[0]!;
+    return say('instance.named', {
+      name: alike.map(labelIn),
+      reason: report.problem ?? report.activity ?? whyNotPromotedIn(report),
+    });
+  });
   // Only its supervisor knows why an instance that has data does not run.
   const isTold =
     telling.length >= reporting.length &&
@@ -188,8 +205,8 @@ function withoutPrimary(
       ({ observation, report }) =>
         observation?.role === 'stopped' && observation.data === 'present' && report.problem === undefined,
     );
-  const silence = unobserved === undefined ? 'does not report' : 'cannot be observed, so new clients are not routed to it';
-  const lead = silent === undefined ? 'no primary takes writes' : `its primary, ${labelIn(silent)}, ${silence}`;
+  const silence = unobserved === undefined ? 'database.primary-silent' : 'database.primary-unobserved';
+  const lead = silent === undefined ? say('database.no-primary') : say(silence, { name: labelIn(silent) });
   const isBeginning = isStarting && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
   const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
   const advice =
@@ -201,7 +218,7 @@ function withoutPrimary(
   return {
     ...base,
     state: silent === undefined ? 'down' : 'unknown',
-    reason: [lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason])].join('; '),
+    reason: joined([lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason])]),
     ...advice,
     outage: true,
     // A stop of one replica does not excuse the loss of the primary.

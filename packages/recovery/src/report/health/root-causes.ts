@@ -1,6 +1,7 @@
 // Adds what the examinations have found to the conditions of the components. A dependency that passes its own probes, but is the
 // confirmed cause of a caller's failure, is degraded and explains that failure, so that all its callers share one page.
-import { conditionId, type HealthCondition } from './condition.js';
+import { codeAndValues, joined, say } from '@reknit/base/codes';
+import { conditionId, type HealthCondition, reasonIn } from './condition.js';
 import type { KnownSubject } from './subjects.js';
 
 export function withRootCauses(
@@ -45,6 +46,12 @@ function withFindings(condition: HealthCondition, instances: readonly KnownSubje
 function withBlame(condition: HealthCondition, callers: readonly KnownSubject[]): HealthCondition {
   if (callers.length === 0) return condition;
   const names = [...new Set(callers.map(({ component }) => component))].join(', ');
-  const reason = `it passes its own probes, but makes ${names} fail; ${condition.reason}`;
-  return { ...condition, state: 'degraded', reason, next: `reknit why ${callers[0]?.component}` };
+  const reason = joined([say('component.fails-callers', { callers: names }), reasonIn(condition)]);
+  return {
+    ...condition,
+    state: 'degraded',
+    reason: reason.text,
+    ...codeAndValues(reason),
+    next: `reknit why ${callers[0]?.component}`,
+  };
 }

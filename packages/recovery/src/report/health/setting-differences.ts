@@ -1,5 +1,7 @@
 // Compares the settings in force on the instances of a database. One that differs changes at the next failover.
+
 import { ownValue } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import type { Inspection } from '../../model/replication-driver.js';
 
 type Instance = Pick<Inspection, 'settings'> & { readonly label: string };
@@ -30,11 +32,9 @@ export function unsharedSettings(instances: readonly Pick<Inspection, 'settings'
 const ARCHIVE_SETTINGS = ['archive_mode', 'archive_command', 'archive_library'];
 
 /** Returns a problem if only some instances are set up for an archive, as after ALTER SYSTEM on one of them. */
-export function partialArchive(instances: readonly Instance[]): readonly string[] {
+export function partialArchive(instances: readonly Instance[]): readonly Message[] {
   const names = ARCHIVE_SETTINGS.filter((name) => new Set(instances.map(({ settings }) => name in settings)).size > 1);
   const lacking = instances.filter(({ settings }) => names.some((name) => !(name in settings))).map(({ label }) => label);
   if (lacking.length === 0) return [];
-  return [
-    `no WAL is archived while ${lacking.join(' or ')} is the primary, because it lacks ${names.join(' and ')}: declare the archive under  settings:  , which reaches every instance`,
-  ];
+  return [say('database.partial-archive', { instances: lacking.join(' or '), settings: names.join(' and ') })];
 }

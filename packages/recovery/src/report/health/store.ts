@@ -1,7 +1,8 @@
 // The conditions of the store and of its members. The store serves if a linearizable read has just succeeded on some host.
 
+import { joined, say, withCode } from '@reknit/base/codes';
 import { FRESH_MS } from '../../model/freshness.js';
-import { conditionId, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
+import { conditionId, conditionOf, type HealthCondition, type Judgement, reasonIn, STORE_ID } from './condition.js';
 import {
   type HealthEvidence,
   isInMaintenance,
@@ -55,21 +56,21 @@ function membersOf(
     if (answer === undefined && isListKnown && subject?.activity === 'unknown') return [];
     const reported = subject === undefined ? undefined : judgeReported(subject, known);
     const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
-    const judgement = isOutsider ? { ...reported, ...NOT_LISTED } : withAnswer(reported, answer, now);
+    const judgement = isOutsider ? { ...reported, ...notListed() } : withAnswer(reported, answer, now);
     const needsMajority = answer?.status === 'no-leader' || (subject?.activity === 'failing' && subject.needs.includes('store'));
     const hasAlarm = subject?.refusesWrites === true || (answer?.alarm !== undefined && judgement.state !== 'ok');
     return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm }];
   });
 }
 
-const NOT_LISTED = { state: 'degraded', reason: 'the cluster does not list it as a member', next: 'reknit member list' } as const;
+const notListed = (): Verdict => ({ state: 'degraded', reason: say('member.not-listed'), next: 'reknit member list' });
 
 function judgeReported(subject: KnownSubject, known: readonly HealthCondition[]): Judgement {
   const { activity, host, reason, evidenceAt, next, nextOn, isExpected } = subject;
-  if (activity === 'serving') return { state: 'ok', reason: 'it serves linearizable reads', evidenceAt };
+  if (activity === 'serving') return { state: 'ok', reason: say('member.ok'), evidenceAt };
   const state = activity === 'impaired' ? 'degraded' : activity === 'unknown' ? 'unknown' : 'down';
   const causedBy = subject.causedBy ?? (activity === 'failing' ? brokenCertificates(known, host)?.id : undefined);
-  return { state, reason, evidenceAt, next, nextOn, expected: isExpected, causedBy };
+  return { state, reason: withCode(reason, 'member.unhealthy'), evidenceAt, next, nextOn, expected: isExpected, causedBy };
 }
 
 const brokenCertificates = (known: readonly HealthCondition[], host: string | undefined): HealthCondition | undefined =>
@@ -81,13 +82,13 @@ function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | un
   if (answer.status === 'follows-leader')
     return reported === undefined || reported.state === 'unknown' ? judgeFollower(answer, now) : reported;
   if (reported !== undefined && reported.state !== 'ok') return { ...reported, state: 'down', evidenceAt: now };
-  const silence = `it does not answer${answer.reason === undefined ? '' : ` (${answer.reason})`}`;
-  return { state: 'down', reason: answer.status === 'no-leader' ? 'it has no leader' : silence, evidenceAt: now };
+  const silence = answer.reason === undefined ? say('member.silent') : say('member.unreachable', { error: answer.reason });
+  return { state: 'down', reason: answer.status === 'no-leader' ? say('member.no-leader') : silence, evidenceAt: now };
 }
 
 function judgeFollower({ alarm }: MemberEvidence, now: number): Judgement {
-  if (alarm === undefined) return { state: 'ok', reason: 'it follows the leader', evidenceAt: now };
-  const reason = `it follows the leader, but its alarm ${alarm} makes the store refuse writes`;
+  if (alarm === undefined) return { state: 'ok', reason: say('member.follows'), evidenceAt: now };
+  const reason = say('member.alarm', { alarm });
   return { state: 'degraded', reason, next: 'etcdctl alarm list', evidenceAt: now };
 }
 
@@ -120,7 +121,7 @@ function judgeStore(facts: StoreFacts): Judgement {
   if (served.length === 0 && read.length > 0) return { ...(isExternal ? lostEtcd(facts) : lostMajority(facts)), evidenceAt };
   if (served.length === 0 && (answers.length === 0 || isExternal)) {
     const expected = hosts.every(({ report }) => report.store?.isStarting === true);
-    return { state: 'unknown', reason: 'no read has completed yet', evidenceAt: undefined, outage: true, expected };
+    return { state: 'unknown', reason: say('store.unread'), evidenceAt: undefined, outage: true, expected };
   }
   return { ...whileServing(facts, read), evidenceAt };
 }
@@ -131,29 +132,31 @@ function whileServing({ members, known }: StoreFacts, read: readonly ReportingHo
   const alarmed = members.find(({ hasAlarm }) => hasAlarm);
   if (alarmed !== undefined) {
     const { name, expected } = alarmed;
-    const reason = `it serves reads, but refuses writes because of an alarm about ${name}`;
+    const reason = say('store.refuses-writes', { member: name });
     return { state: 'degraded', reason, refusesWrites: true, expected, causedBy: conditionId('member', name) };
   }
   const unwell = members.filter(({ state }) => state !== 'ok');
   const first = unwell.find(({ expected }) => expected !== true) ?? unwell[0];
   if (first !== undefined) {
     // A read counts for some seconds, and the members may have ended since.
-    const serves = members.every(({ state }) => state === 'down') ? 'it served the last read' : 'it serves';
-    const reason = `${serves}, but ${unwell.map(({ name, state }) => `${name} is ${state}`).join(', ')}`;
+    const states = unwell.map(({ name, state }) => say('store.member-state', { name, state: say(`term.${state}`) }));
+    const reason = say(members.every(({ state }) => state === 'down') ? 'store.members-down' : 'store.degraded', {
+      members: states,
+    });
     return { state: 'degraded', reason, expected: first.expected, causedBy: conditionId('member', first.name) };
   }
   const cutOff = read.find(({ report }) => report.store?.failure !== undefined);
-  if (cutOff === undefined) return { state: 'ok', reason: 'it serves its clients' };
+  if (cutOff === undefined) return { state: 'ok', reason: say('store.ok') };
   const refused = read.find(isRefused);
   if (refused !== undefined) {
     const { name, report } = refused;
-    const reason = `it serves, but not host ${name}: ${report.store?.refusal}`;
+    const reason = say('store.refuses-host', { host: name, reason: report.store?.refusal });
     const causedBy = brokenCertificates(known, name)?.id;
     return { state: 'degraded', reason, next: report.store?.next, nextOn: nameIfRemote(refused), causedBy };
   }
   return {
     state: 'degraded',
-    reason: `it serves, but host ${cutOff.name} cannot read from it (${cutOff.report.store?.failure}); check the network there`,
+    reason: say('store.host-cut-off', { host: cutOff.name, error: cutOff.report.store?.failure }),
     expected: cutOff.report.store?.isStarting === true || isInMaintenance(cutOff.report, cutOff),
     causedBy: brokenCertificates(known, cutOff.name)?.id,
   };
@@ -169,10 +172,16 @@ function lostMajority(facts: StoreFacts): Verdict {
   // A planned stop of one member does not excuse the failure of a second.
   const isPlanned = voters.length > 0 && voters.filter(({ expected }) => expected === true).length * 2 >= voters.length;
   const cause = outerCause(facts);
-  const details = missing.map(({ name, reason }) => `${name}: ${reason}`).join('; ') || failureOf(facts);
+  const details =
+    missing.length > 0 ? joined(missing.map(({ name, reason }) => say('instance.named', { name, reason }))) : failureOf(facts);
   return {
     state: 'down',
-    reason: cause?.kind === 'certificates' ? cause.reason : `no leader with a majority${details === '' ? '' : ` (${details})`}`,
+    reason:
+      cause?.kind === 'certificates'
+        ? reasonIn(cause)
+        : details === ''
+          ? say('store.no-leader')
+          : say('store.no-majority', { details }),
     ...(cause?.kind === 'certificates' || first === undefined
       ? { next: cause?.next ?? 'reknit incidents', nextOn: cause?.nextOn }
       : { next: first.next ?? 'reknit incidents', nextOn: first.nextOn }),
@@ -190,11 +199,10 @@ function lostEtcd(facts: StoreFacts): Verdict {
   const endpoints = external?.join(',');
   const outer = outerCause(facts);
   const cause = refusal === undefined || outer?.kind === 'certificates' ? outer : undefined;
-  const reason =
-    refusal ?? `the etcd at ${endpoints} does not serve (${failureOf(facts)}); check that it runs and can be reached`;
+  const reason = refusal ?? say('store.etcd-down', { endpoints, error: failureOf(facts) });
   return {
     state: 'down',
-    reason: cause?.kind === 'certificates' ? cause.reason : reason,
+    reason: cause?.kind === 'certificates' ? reasonIn(cause) : withCode(reason, 'store.etcd-refuses'),
     next:
       cause?.kind === 'certificates' ? (cause.next ?? undefined) : (next ?? `etcdctl --endpoints ${endpoints} endpoint health`),
     nextOn: refusal === undefined ? undefined : nameIfRemote(host),

@@ -1,5 +1,6 @@
 // Finds, for each member and instance of the fleet, the one report that speaks for it. Every host that may run a subject lists it, but
 // only the host that has it knows how it is.
+import { say, type Wording } from '@reknit/base/codes';
 import { conditionId, type HealthCondition } from './condition.js';
 import {
   type Activity,
@@ -19,7 +20,7 @@ export interface KnownSubject
   /** `unknown` means that no host with a fresh report has it. */
   readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
   readonly host: string | undefined;
-  readonly reason: string;
+  readonly reason: Wording;
   readonly evidenceAt: number | undefined;
   readonly next: string | undefined;
   readonly nextOn: string | undefined;
@@ -84,7 +85,7 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     refusesWrites,
     activity,
     host: host.name,
-    reason: problem?.text ?? activity,
+    reason: problem ?? activity,
     evidenceAt: now - (host.ageMs ?? 0),
     next: problem?.next,
     nextOn: nameIfRemote(host),
@@ -109,15 +110,15 @@ function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonl
   const isSettled = last?.report.activity === 'stopped' || last?.report.activity === 'finished';
   const isWanted = last?.report.isStranded !== true && (isSettled || host?.expected === true);
   const isHeld = seen?.report.problem?.next !== undefined;
-  const lost = `its host is ${host?.state === 'unknown' ? 'not reporting' : 'down'}`;
-  const reason = host === undefined || isHeld ? (problem?.text ?? 'no host reports it') : lost;
+  const lost = say(host?.state === 'unknown' ? 'instance.host-silent' : 'instance.host-down');
+  const reason = host === undefined || isHeld ? (problem ?? say('instance.unreported')) : lost;
   return {
     subject,
     component,
     isJob,
     activity: isSettled ? last.report.activity : 'unknown',
     host: name,
-    reason: isSettled ? (last.report.problem?.text ?? reason) : reason,
+    reason: isSettled ? (last.report.problem ?? reason) : reason,
     evidenceAt: last?.host.ageMs === undefined ? undefined : evidence.now - last.host.ageMs,
     next: isHeld ? problem?.next : (host?.next ?? undefined),
     nextOn: isHeld && seen !== undefined ? nameIfRemote(seen.host) : host?.nextOn,

@@ -1,5 +1,6 @@
 // The words of the pages about conditions. The cause comes first, then what it breaks.
 
+import type { Said } from '@reknit/base/codes';
 import { describeRootCause } from '../../model/advice.js';
 import type { RootCause } from '../../model/root-cause.js';
 import { causeChain, describeHostLoss, describeState, type HealthCondition, nounOf } from '../health/condition.js';
@@ -13,7 +14,7 @@ export function describeProblem(
   lead: HealthCondition,
   effects: readonly HealthCondition[],
   all: readonly HealthCondition[],
-): string {
+): Said {
   const chain = causeChain(lead, all);
   const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
   const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
@@ -22,7 +23,10 @@ export function describeProblem(
     ...(origin?.rootCause === undefined ? [] : [describeRootCause(origin.rootCause)]),
   ].join(': ');
   const also = describeEffects(effects.filter((each) => each !== origin));
-  return `${describeState(lead)}: ${cause === '' ? '' : `${cause}; `}${lead.reason}${also}${describeLosses(lost)}`;
+  return {
+    code: lead.code,
+    text: `${describeState(lead)}: ${cause === '' ? '' : `${cause}; `}${lead.reason}${also}${describeLosses(lost)}`,
+  };
 }
 
 export const describeEffects = (effects: readonly HealthCondition[]): string =>

@@ -2,6 +2,7 @@
 // least once. Its key lets the receiver drop duplicates.
 
 import { backOffMs, type Millis } from '@reknit/base';
+import type { Said } from '@reknit/base/codes';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { describeRootCause } from '../../model/advice.js';
 import { isFinal } from '../../model/incident.js';
@@ -24,12 +25,12 @@ export interface PageChannel {
 }
 
 /** Something that a human must act on although it is no incident, such as a certificate that will expire. */
-export interface Notice {
+export interface Notice extends Said {
   /** What it is about. A page carries it in place of an incident's id, too. */
   readonly subject: string;
   /** It tells this notice from others about the same subject. */
   readonly key: string;
-  readonly text: string;
+
   /** The command to type. */
   readonly next: string;
 }

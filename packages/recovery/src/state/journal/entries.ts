@@ -2,6 +2,7 @@
 // agent and its successor use the same fold, so both remember the same.
 
 import { type Millis, unreachable } from '@reknit/base';
+import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus, PastExit } from '../../model/facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../model/incident.js';
@@ -39,7 +40,7 @@ export interface PauseMark {
 export const EVERYTHING = '*';
 
 /** The engine has given up on the subject until a human acts. */
-export interface Halt {
+export interface Halt extends Coded {
   readonly at: number;
   readonly reason: string;
   /** If true, it is started again with growing pauses. Otherwise only a human starts it. */
@@ -58,6 +59,8 @@ export interface Page {
   readonly incident: string;
   readonly subject: string;
   readonly verdict?: string;
+  /** The code of the condition or the failure that it reports. */
+  readonly code?: string | undefined;
   /** The cause with its evidence and the next step, if it is known. `text` names it too. */
   readonly rootCause?: RootCause;
   readonly text: string;

@@ -1,9 +1,11 @@
 // Decides whether the other side's certificate is acceptable. A reason is also sent to the other side, so it describes that
 // side's certificate and reveals none of our settings.
+
 import { X509Certificate } from 'node:crypto';
 import { lookupService } from 'node:dns/promises';
 import { isIP, SocketAddress } from 'node:net';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { PHRASES } from '@reknit/base';
 import { lookupLocalFirst } from '../lookup.js';
 import { type IssuerAndSerial, issuerAndSerialOf } from './revocation-list.js';
 import type { TlsSettings } from './settings.js';
@@ -36,7 +38,7 @@ export function judgeCertificate(socket: TLSSocket, { settings, revoked, serverN
   const { allowedCommonNames = [], allowedHostnames = [] } = settings;
   const refused = (why: string): Verdict => ({
     kind: 'refused',
-    reason: `the ${side} certificate${commonName === undefined ? '' : ` of ${JSON.stringify(commonName)}`} ${why}`,
+    reason: `${side === 'client' ? PHRASES.clientCertificate : `the ${side} certificate`}${commonName === undefined ? '' : ` of ${JSON.stringify(commonName)}`} ${why}`,
   });
   const chainError = verifyError(socket);
   if (chainError !== null) return refused(explain(chainError, certificate, side));

@@ -1,9 +1,11 @@
 // TLS for the sockets that one endpoint accepts and dials. A socket is handed on only after the other side's certificate has
 // passed every check. A failure is logged here, and the other side is told the reason.
+
 import { isIP, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import type { CertificateUsage, Millis } from '@reknit/base';
+import { PHRASES } from '@reknit/base';
 import type { Logger } from '../../logger.js';
 import { remoteAddressOf } from '../session.js';
 import { coversAddress, judgeCertificate, UNVERIFIED, type Verdict } from './certificate-checks.js';
@@ -255,7 +257,7 @@ class TlsEndpoint implements Tls {
     const address = socket.remoteAddress;
     if (verdict.kind === 'refused' || this.#settings.checkClientAddress !== true || address === undefined)
       return conclude(verdict);
-    const reason = `the client certificate is valid for ${verdict.hosts.join(', ')}, but the connection comes from ${address}`;
+    const reason = `${PHRASES.clientCertificate} is valid for ${verdict.hosts.join(', ')}, but the connection comes from ${address}`;
     void coversAddress(verdict.hosts, address).then((covers) => conclude(covers ? verdict : { kind: 'refused', reason }));
   }
 }

@@ -1,6 +1,6 @@
 // Decides what the proof of the cluster's secret opens while authentication is on. No user is involved, so neither a lost quorum nor a
 // forgotten password locks the agents out. A secret that was derived from the cluster token opens only the routes that report state.
-import { challengeText, currentSecret, FEATURES, isDerivedSecret, PROOF_HEADER, speaks } from '@reknit/base';
+import { challengeText, currentSecret, FEATURES, isDerivedSecret, PHRASES, PROOF_HEADER, speaks } from '@reknit/base';
 import { type CallContext, type Failure, type HttpHead, Status } from '@reknit/grpc';
 import { agentsIn } from '../../cluster/agents.js';
 import { EtcdErrors } from '../../errors.js';
@@ -12,11 +12,9 @@ import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
 
 const REFUSALS = {
-  absent:
-    'reknit: while authentication is enabled, this needs the proof of the cluster secret, whatever the user; use the reknit command',
-  unsure:
-    'reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
-  wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
+  absent: `reknit: while authentication is enabled, this needs the proof of the ${PHRASES.clusterSecret}, whatever the user; use the reknit command`,
+  unsure: `reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the ${PHRASES.clusterSecret}; use the reknit command`,
+  wrong: `reknit: the proof of the ${PHRASES.clusterSecret} does not hold; compare the secret file with the member's --secret-file`,
   derived: `reknit: while authentication is enabled, a secret that was derived from the cluster token is not accepted; ${DERIVED_CURE}`,
 } as const;
 

@@ -1,5 +1,5 @@
 // The answers of reknit.v1.Keyspaces. The table says where a shard is, and one of its replicas reports the rest.
-import { utf8Encode } from '@reknit/base';
+import { PHRASES, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Method } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';
@@ -128,7 +128,7 @@ export function describeShard(member: ApiMember, shard: ShardRecord, index: numb
       ...(move.to !== undefined && !member.shards.answers(move.to.member) && { unreachable: true }),
     },
     ...figures,
-    ...(shard.opensAt !== undefined && { filling: true, error: figures.error ?? 'being restored' }),
+    ...(shard.opensAt !== undefined && { filling: true, error: figures.error ?? PHRASES.beingRestored }),
   };
 }
 
@@ -151,7 +151,7 @@ export const reportMethod = (member: ApiMember): Method => ({
         bytes: size.inUseBytes,
         revision: space.revision,
         copiedBytes: share && Math.round(share * size.inUseBytes),
-        error: failure ?? (raised === '' ? undefined : `alarm ${raised}`),
+        error: failure ?? (raised === '' ? undefined : `${PHRASES.alarm} ${raised}`),
       };
       reply.ok(utf8Encode(JSON.stringify(report)));
     };

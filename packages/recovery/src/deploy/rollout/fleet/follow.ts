@@ -69,7 +69,7 @@ function catchUp(
   fleet: FleetRecord,
   { declaration, revision }: RolloutRecord,
 ): Rollout | undefined {
-  const { by, phase, changes: ofFleet } = fleet.rollout;
+  const { by, code, phase, changes: ofFleet } = fleet.rollout;
   const isApplied = phase === 'applied';
   const hasNewFiles = isApplied && ofFleet.some(({ causes }) => causes.some((cause) => cause.startsWith('/')));
   const inherited = inheritedFrom(own.rollout, declaration.components, view.rules);
@@ -85,7 +85,17 @@ function catchUp(
   const steps = planned.steps.filter((step) => isRemoval(step) || !spared.includes(step.subject));
   if (steps.length === 0) return undefined;
   const onFailure = hasFollowed(own, fleet) && !isApplied ? 'stop' : 'restore';
-  return { revision, by, phase: 'applying', onFailure, changes: planned.changes, steps, isCatchUp: true, ...inherited };
+  return {
+    revision,
+    by,
+    ...(code && { code }),
+    phase: 'applying',
+    onFailure,
+    changes: planned.changes,
+    steps,
+    isCatchUp: true,
+    ...inherited,
+  };
 }
 
 /** Returns the instances that a following host declares no more, and that it need not stop, or has stopped. */

@@ -1,5 +1,7 @@
 // Causes in a database that answers its own probe, but does not serve this client.
+
 import type { Millis } from '@reknit/base';
+import { joined, type Message, type Said, say } from '@reknit/base/codes';
 import { formatBytes } from '../../../model/format.js';
 import type { CauseEvidence } from '../../../model/root-cause.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, isSilent, says } from '../cause-entry.js';
@@ -11,7 +13,7 @@ const BLOCKED_MS_MIN: Millis = 1000;
 /** A client that is at work sends its next statement sooner. */
 const ABANDONED_MS_MIN: Millis = 5000;
 
-const seen = (text: string): CauseEvidence => ({ source: 'database', text });
+const seen = (fact: Said): CauseEvidence => ({ source: 'database', ...fact });
 
 /** Follows the queue to the session that waits for nobody. */
 function headOfQueue(waiter: DatabaseSession, sessions: readonly DatabaseSession[]): DatabaseSession | undefined {
@@ -37,18 +39,24 @@ function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undef
   // A session that is at work may be a migration or a backup.
   const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
   return {
-    summary: `queries wait for a lock in ${name}, which ${isOwn(holder) ? 'its own ' : ''}session ${holder.id} holds`,
+    summary: say(isOwn(holder) ? 'cause.database-lock.own' : 'cause.database-lock.held', { database: name, session: holder.id }),
     support: isConfirmed ? 'confirmed' : unproven,
     ...(isOwn(holder) ? { location: 'process' } : { blamed: blameComponent(dependency) }),
     evidence: [
       seen(
-        `session ${holder.id} (${holder.client}) has been ${holder.state} for ${describeSpan(holder.stateMs)}: ${holder.statement}`,
+        say('evidence.lock-holder', {
+          session: holder.id,
+          client: holder.client,
+          state: holder.state,
+          duration: describeSpan(holder.stateMs),
+          statement: holder.statement,
+        }),
       ),
-      seen(`${waiters.length} blocked, such as session ${waiter.id}: ${waiter.statement}`),
+      seen(say('evidence.lock-waiters', { count: waiters.length, session: waiter.id, statement: waiter.statement })),
     ],
     nextStep: isAbandoned
-      ? `finish that transaction, or roll it back with  select pg_terminate_backend(${holder.id})`
-      : `find out what that session does, with  select * from pg_stat_activity where pid = ${holder.id}`,
+      ? say('fix.database-lock.abandoned', { session: holder.id })
+      : say('fix.database-lock.active', { session: holder.id }),
   };
 }
 
@@ -57,12 +65,11 @@ export const databaseLock: CauseEntry = {
   location: 'dependency',
   meaning: "The program's queries wait for a lock that another transaction holds.",
   confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
-  nextStep: 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
   clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
   fromError(error, facts) {
     const { words, blamed } = calleeOf(error, facts, ({ dependency }) => dependency?.database !== undefined);
     return {
-      summary: `its queries fail on a ${says(error, /deadlock/i) ? 'deadlock' : 'lock'} in ${words}`,
+      summary: say(says(error, /deadlock/i) ? 'cause.database-lock.deadlock' : 'cause.database-lock.failed', { service: words }),
       support: 'said',
       blamed,
     };
@@ -79,18 +86,19 @@ function withoutConnections(dependency: DependencyFacts, support: Finding['suppo
   const clients = [...counts]
     .sort((a, b) => b[1] - a[1])
     .slice(0, 3)
-    .map(([client, count]) => `; ${count} by ${client}`);
+    .map(([client, count]) => say('evidence.client-connections', { count, client }));
   const { clientPorts, siblingConnections = [] } = dependency;
   const held = siblingConnections.reduce((sum, count) => sum + count, clientPorts.length);
   // The restart of an instance that holds far fewer than the others would free too little.
   const isOwnLeak = held > connections.limit / 2 && 2 * clientPorts.length >= Math.max(...siblingConnections);
   return {
-    summary: `${dependency.name} has reached its connection limit (${connections.setting})${isOwnLeak ? ', and this program holds most of them' : ''}`,
+    summary: say(isOwnLeak ? 'cause.database-connections.leaked' : 'cause.database-connections.full', {
+      database: dependency.name,
+      setting: connections.setting,
+    }),
     support,
     ...(isOwnLeak ? { location: 'process' } : { blamed: blameComponent(dependency) }),
-    evidence: [
-      seen(`${connections.used} connections are in use, and ordinary clients may have ${connections.limit}${clients.join('')}`),
-    ],
+    evidence: [seen(joined([say('evidence.connections', { used: connections.used, limit: connections.limit }), ...clients]))],
   };
 }
 
@@ -99,14 +107,15 @@ export const databaseConnections: CauseEntry = {
   location: 'dependency',
   meaning: 'A database accepts no more connections.',
   confirmedBy: 'a managed database counts as many connections as it allows',
-  nextStep: 'find out which clients hold the connections, and shrink their pools or raise the limit',
   clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
   fromError(error, facts) {
     const full = facts.dependencies.find(isAtLimit);
     if (full !== undefined) return withoutConnections(full, 'confirmed');
     const { words, blamed } = calleeOf(error, facts);
     return {
-      summary: `${isAboutItself(error.source, blamed) ? 'it' : words} has reached its connection limit`,
+      summary: isAboutItself(error.source, blamed)
+        ? say('cause.database-connections.own')
+        : say('cause.database-connections.reported', { service: words }),
       support: 'said',
       blamed,
     };
@@ -120,23 +129,15 @@ export const databaseConnections: CauseEntry = {
 /** A server that calls nobody gives its probe its own errors. */
 const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
 
-const REFUSALS: readonly (readonly [clue: RegExp, reason: string, nextStep: string])[] = [
-  [
-    /OOM command not allowed/,
-    'it has reached its memory limit (maxmemory)',
-    'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
-  ],
-  [
-    /\bMISCONF\b/,
-    'it cannot save to its disk',
-    "check the space and the permissions of the database's directory; its log gives the reason",
-  ],
+const refusals = (): readonly (readonly [clue: RegExp, reason: Message, nextStep: Message])[] => [
+  [/OOM command not allowed/, say('term.at-maxmemory'), say('fix.writes-refused.memory')],
+  [/\bMISCONF\b/, say('term.cannot-save'), say('fix.writes-refused.disk')],
   [
     /READONLY You can't|in a read-only transaction|--(?:super-)?read-only option/,
-    'it is read-only, as a replica is',
-    'connect to the primary',
+    say('term.read-only'),
+    say('fix.writes-refused.replica'),
   ],
-  [/\bNOREPLICAS\b/, 'it has too few replicas', 'bring its replicas back'],
+  [/\bNOREPLICAS\b/, say('term.too-few-replicas'), say('fix.writes-refused.replicas')],
 ];
 
 export const writesRefused: CauseEntry = {
@@ -144,19 +145,22 @@ export const writesRefused: CauseEntry = {
   location: 'dependency',
   meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
   confirmedBy: 'a managed Redis is at `maxmemory`',
-  nextStep: 'connect to the primary, or give the database the memory or disk that it lacks',
-  clue: anyOf(...REFUSALS.map(([clue]) => clue)),
+  clue: anyOf(...refusals().map(([clue]) => clue)),
   fromError(error, facts) {
     const { words, blamed, dependency } = calleeOf(error, facts, (each) => each.dependency?.database !== undefined);
-    const [, reason, nextStep = ''] = REFUSALS.find(([clue]) => says(error, clue)) ?? [];
+    const [, reason, nextStep] = refusals().find(([clue]) => says(error, clue)) ?? [];
     const memory = says(error, /OOM/) ? dependency?.database?.memory : undefined;
-    if (reason === undefined) return undefined;
+    if (reason === undefined || nextStep === undefined) return undefined;
     return {
-      summary: `${isAboutItself(error.source, blamed) ? 'it' : words} refuses writes, because ${reason}`,
+      summary: isAboutItself(error.source, blamed)
+        ? say('cause.writes-refused.own', { reason })
+        : say('cause.writes-refused.dependency', { service: words, reason }),
       support: confirmedIf(isNearLimit(memory)),
       nextStep,
       blamed,
-      evidence: [memory && seen(`it uses ${formatBytes(memory.used)} of ${formatBytes(memory.limit)}`)],
+      evidence: [
+        memory && seen(say('evidence.database-memory', { used: formatBytes(memory.used), limit: formatBytes(memory.limit) })),
+      ],
     };
   },
 };
@@ -165,7 +169,6 @@ export const schemaMismatch: CauseEntry = {
   name: 'schema-mismatch',
   location: 'deployment',
   meaning: 'A database, table or column that the program uses does not exist.',
-  nextStep: 'run the missing migration, or deploy the version that fits the schema',
   clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database)|\b42P01\b/i,
-  fromError: () => ({ summary: "the database's schema lacks a table or column that it uses", support: 'said' }),
+  fromError: () => ({ summary: say('cause.schema-mismatch'), support: 'said' }),
 };

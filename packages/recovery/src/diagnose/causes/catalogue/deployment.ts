@@ -1,4 +1,5 @@
 // Causes in what was deployed: something is missing, is set wrongly, or does not fit this host.
+import { type Message, say } from '@reknit/base/codes';
 import {
   anyOf,
   blameProcess,
@@ -16,15 +17,18 @@ import type { CauseFacts, LoggedError } from '../facts.js';
 import { SERVER_ERROR } from '../log/lines.js';
 import { pathsIn, portsIn } from '../log/mentions.js';
 
-const missing = (kind: string, name: string | undefined): string =>
-  name === undefined ? `a ${kind} that it needs is missing` : `the ${kind} ${name} is missing`;
+const missing = (kind: 'library' | 'module' | 'program' | 'interpreter' | 'file', name: string | undefined): Message =>
+  name === undefined ? say(`cause.missing-${kind}.unnamed`) : say(`cause.missing-${kind}`, { name });
 
 const takenPort = ({ port, holder }: CauseFacts['takenPorts'][number], support: Finding['support']): Finding => ({
-  summary: `port ${port} is in use by ${holder === undefined ? 'another process' : describeProcess(holder)}`,
+  summary:
+    holder === undefined
+      ? say('cause.port-in-use.unknown-holder', { port })
+      : say('cause.port-in-use', { port, holder: describeProcess(holder) }),
   support,
   blamed: blameProcess(holder),
-  evidence: [system(`a socket that is not its own listens on port ${port}`)],
-  nextStep: `declare another port, or find out why that process has this one; to see it, run  ss -ltnp sport = :${port}`,
+  evidence: [system(say('evidence.foreign-socket', { port }))],
+  nextStep: say('fix.port-in-use.known', { port }),
 });
 
 export const portInUse: CauseEntry = {
@@ -32,7 +36,6 @@ export const portInUse: CauseEntry = {
   location: 'host',
   meaning: "Another process listens on the program's port.",
   confirmedBy: 'the listening socket belongs to another process',
-  nextStep: 'declare another port, or find out which process has this one with  ss -ltnp',
   clue: /\bEADDRINUSE\b|(?:address|port(?: \d+)?|connection) (?:is |was )?(?:already )?in use/i,
   fromError(error, facts) {
     const named = portsIn(error);
@@ -42,12 +45,12 @@ export const portInUse: CauseEntry = {
     const socket = pathsOf(error, facts).find(({ isInUse }) => isInUse);
     if (socket !== undefined)
       return {
-        summary: `another process listens on the socket ${socket.path}`,
+        summary: say('cause.port-in-use.socket', { path: socket.path }),
         support: 'said',
-        nextStep: 'give it another path, or find out which process has this one with  ss -lxp',
+        nextStep: say('fix.port-in-use.socket'),
       };
     return {
-      summary: `${named[0] === undefined ? 'its port' : `port ${named[0]}`} was in use when it started`,
+      summary: named[0] === undefined ? say('cause.port-in-use.unnamed') : say('cause.port-in-use.at-start', { port: named[0] }),
       support: 'guessed',
     };
   },
@@ -62,18 +65,17 @@ export const notListening: CauseEntry = {
   name: 'not-listening',
   location: 'process',
   meaning: 'The program runs, but does not listen on the port that is probed.',
-  nextStep: 'make it listen on $PORT, or correct  ports:  and the probe',
   fromState({ ports, probe, state }) {
     if (ports === undefined || probe?.outcome !== 'refused' || ports.listening.includes(ports.probed)) return undefined;
     if (state === 'failing')
       return {
-        summary: `it has stopped listening on port ${ports.probed}`,
+        summary: say('cause.not-listening', { port: ports.probed }),
         support: 'guessed',
-        nextStep: 'look in its log for why its server closed',
+        nextStep: say('fix.not-listening.closed'),
       };
     if (state !== 'starting' || ports.listening.length === 0) return undefined;
     return {
-      summary: `it listens on port ${ports.listening.join(', ')}, but port ${ports.probed} is probed`,
+      summary: say('cause.not-listening.other-port', { listening: ports.listening.join(', '), probed: ports.probed }),
       support: 'guessed',
       location: 'deployment',
     };
@@ -84,11 +86,8 @@ export const earlyExit: CauseEntry = {
   name: 'early-exit',
   location: 'deployment',
   meaning: 'The program is declared as a service, but exits with code 0 before it has served.',
-  nextStep: 'make it keep running; if it is meant to end, declare  oneShot: true  or  restart: on-failure',
   fromState: ({ exit, isService, failedAtStart }) =>
-    exit?.code === 0 && isService && failedAtStart
-      ? { summary: 'it finishes at its start, but is declared to keep running', support: 'guessed' }
-      : undefined,
+    exit?.code === 0 && isService && failedAtStart ? { summary: say('cause.early-exit'), support: 'guessed' } : undefined,
 };
 
 export const missingLibrary: CauseEntry = {
@@ -96,10 +95,9 @@ export const missingLibrary: CauseEntry = {
   location: 'deployment',
   meaning: 'A shared library is missing, or has the wrong version.',
   confirmedBy: 'the loader has ended it with exit code 127',
-  nextStep: 'install the library, or correct LD_LIBRARY_PATH;  ldd  lists what a program needs',
   clue: /loading shared librar|cannot open shared object|UnsatisfiedLinkError|undefined symbol|version .[A-Z]{1,12}_[\d.]{1,12}. not found/i,
   fromError: (error, { exit }) => ({
-    summary: `${missing('shared library', captured(error, /[ /"]([\w+.-]{1,80}\.so[.\d]{0,12})|no (\S+) in java/))} or does not fit`,
+    summary: missing('library', captured(error, /[ /"]([\w+.-]{1,80}\.so[.\d]{0,12})|no (\S+) in java/)),
     support: confirmedIf(exit?.code === 127),
   }),
 };
@@ -113,7 +111,6 @@ export const missingModule: CauseEntry = {
   name: 'missing-module',
   location: 'deployment',
   meaning: 'A module, package or class cannot be loaded.',
-  nextStep: "install the program's dependencies, or deploy it again",
   clue: anyOf(MODULE, /MODULE_NOT_FOUND|PACKAGE_PATH_NOT_EXPORTED/),
   fromError: (error) => ({ summary: missing('module', captured(error, MODULE)), support: 'said' }),
 };
@@ -131,7 +128,6 @@ export const missingProgram: CauseEntry = {
   location: 'deployment',
   meaning: 'The command, its interpreter, or a program that it runs is not installed.',
   confirmedBy: 'Reknit does not find it either, or the exit code is 127',
-  nextStep: 'install it, or correct PATH, the command or the first line of the script',
   clue: anyOf(PROGRAM, /no such file/),
   fromError(error, { exit }) {
     const name = programIn(error);
@@ -148,9 +144,8 @@ export const wrongRuntime: CauseEntry = {
   name: 'wrong-runtime',
   location: 'deployment',
   meaning: 'The program was built for another processor, runtime or version of a library.',
-  nextStep: 'build it for this host, or install the version that it needs',
   clue: /exec format error|\bENOEXEC\b|UnsupportedClassVersion|NoSuchMethodError|NODE_MODULE_VERSION|wrong ELF class|invalid ELF header|ERR_REQUIRE_ESM/i,
-  fromError: () => ({ summary: 'it was built for another platform or version of its runtime', support: 'said' }),
+  fromError: () => ({ summary: say('cause.wrong-runtime'), support: 'said' }),
 };
 
 /** Returns the words of an error that look like names of environment variables. */
@@ -164,7 +159,6 @@ export const missingVariable: CauseEntry = {
   location: 'deployment',
   meaning: 'An environment variable that the program needs is not set.',
   confirmedBy: 'it exits with an error about an environment variable that is not set',
-  nextStep: 'set it under  env:  or in an  envFile:',
   clue: /KeyError|key not found|unbound variable|\b(?:not (?:set|defined|provided)|unset|undefined|missing|required|must be (?:set|defined|provided)|is empty)\b|resolve placeholder|getenv/i,
   fromError(error, facts) {
     const isExplicit = says(error, /\benv\b|environ|getenv|unbound variable|parameter (?:null or )?not set/i);
@@ -174,13 +168,11 @@ export const missingVariable: CauseEntry = {
     );
     if (says(error, /ReferenceError|NameError/)) return undefined;
     if (name === undefined)
-      return says(error, /getenv.{0,30}null/)
-        ? { summary: 'an environment variable that it needs is not set', support: 'said' }
-        : undefined;
+      return says(error, /getenv.{0,30}null/) ? { summary: say('cause.missing-variable.unnamed'), support: 'said' } : undefined;
     return {
-      summary: `the environment variable ${name} is not set`,
+      summary: say('cause.missing-variable', { name }),
       support: confirmedIf(isExplicit && isFatal(error, facts)),
-      evidence: [system(`its environment has no value for ${name}`)],
+      evidence: [system(say('evidence.no-variable', { name }))],
     };
   },
 };
@@ -200,7 +192,6 @@ export const missingFile: CauseEntry = {
   location: 'deployment',
   meaning: 'A file or directory that the program needs does not exist.',
   confirmedBy: 'it exits, or fails its probe, because of one of its own paths that does not exist',
-  nextStep: 'restore it, or correct the path',
   clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
   fromError(error, facts) {
     const paths = pathsOf(error, facts);
@@ -211,15 +202,15 @@ export const missingFile: CauseEntry = {
     const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
     if (error.request !== undefined && !isProbed) return undefined;
     const relative = relativeFileIn(error, facts);
-    const summary = missing('file or directory', relative ?? file?.path);
+    const summary = missing('file', relative ?? file?.path);
     if (file === undefined) {
-      const evidence = paths.map(({ path }) => system(`${path} exists, so it may have looked in another directory`));
+      const evidence = paths.map(({ path }) => system(say('evidence.file-exists', { path })));
       return paths.length > 0 && relative === undefined ? undefined : { summary, support: 'said', evidence };
     }
     return {
       summary,
       support: confirmedIf(file.isOwn && file.named.includes('/') && (error.source === 'probe' || isFatal(error, facts))),
-      evidence: [system(`${file.path} does not exist`)],
+      evidence: [system(say('evidence.no-file', { path: file.path }))],
     };
   },
 };
@@ -240,11 +231,10 @@ export const badConfiguration: CauseEntry = {
   location: 'deployment',
   meaning: 'The program rejects a configuration file, a setting or an argument.',
   confirmedBy: 'it exits because of a configuration file that was just changed',
-  nextStep: 'correct the setting, or undo the last change',
   clue: anyOf(SETTING, PARSING),
   fromState({ hasDaemonised }) {
-    const nextStep = 'make it stay in the foreground: turn its daemon option off, or remove the  &  from its script';
-    return hasDaemonised ? { summary: 'it puts itself into the background', support: 'observed', nextStep } : undefined;
+    const nextStep = say('fix.bad-configuration.daemon');
+    return hasDaemonised ? { summary: say('cause.bad-configuration.daemon'), support: 'observed', nextStep } : undefined;
   },
   fromError(error, facts) {
     const named = pathsOf(error, facts).find(({ path, exists }) => exists && CONFIG_FILE.test(path))?.path;
@@ -257,8 +247,10 @@ export const badConfiguration: CauseEntry = {
     return {
       summary:
         file === undefined && !says(error, SETTING)
-          ? 'it cannot parse a setting or a file that it reads at its start'
-          : `it has an invalid configuration${file === undefined ? '' : ` in ${file}`}`,
+          ? say('cause.bad-configuration.unparsable')
+          : file === undefined
+            ? say('cause.bad-configuration')
+            : say('cause.bad-configuration.file', { file }),
       support: confirmedIf(named !== undefined && changed !== undefined && !hasReason && isFatal(error, facts)),
     };
   },
@@ -280,12 +272,14 @@ export const newError: CauseEntry = {
   name: 'new-error',
   location: 'process',
   meaning: 'No other cause fits, but the program logs an error that it did not log while it was healthy.',
-  nextStep: 'read the whole error with  reknit logs  and correct the code, or undo the last change',
   clue: /./,
   fromError(error, { changes: [change] }) {
     if (error.severity === 'remark' || error.source === 'probe' || error.headline.startsWith(SERVER_ERROR)) return undefined;
     return {
-      summary: `a new error${change === undefined ? '' : ` since ${change.what} was changed`}: ${nameOfError(error)}`,
+      summary:
+        change === undefined
+          ? say('cause.new-error', { error: nameOfError(error) })
+          : say('cause.new-error.after-change', { changed: change.what, error: nameOfError(error) }),
       support: isBug(error) ? 'said' : 'guessed',
       ...(change !== undefined && { location: 'deployment' }),
     };

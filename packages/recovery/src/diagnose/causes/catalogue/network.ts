@@ -1,5 +1,7 @@
 // Causes in the services that a program calls, and on the way to them.
+
 import type { Millis } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import {
   anyOf,
   type CauseEntry,
@@ -19,7 +21,7 @@ import { isBug } from './deployment.js';
 
 interface Callee {
   /** Words such as "its dependency api". */
-  readonly words: string;
+  readonly words: Message;
   readonly blamed?: Finding['blamed'];
   readonly peer?: PeerFacts | undefined;
   readonly dependency?: DependencyFacts | undefined;
@@ -29,7 +31,7 @@ export const blameComponent = ({ name, relation }: DependencyFacts): Finding['bl
   relation === 'self' ? undefined : { kind: 'component', name };
 
 const componentCallee = (dependency: DependencyFacts): Callee => ({
-  words: `its ${dependency.relation === 'called' ? 'undeclared ' : ''}dependency ${dependency.name}`,
+  words: say(dependency.relation === 'called' ? 'term.undeclared-dependency' : 'term.dependency', { name: dependency.name }),
   blamed: blameComponent(dependency),
   dependency,
 });
@@ -41,7 +43,7 @@ function calleeAt(address: string, facts: CauseFacts): Callee {
   const dependency = othersOf(facts).find(({ addresses }) => addresses.includes(address));
   const peer = facts.peers.find((each) => each.address === address);
   if (dependency !== undefined) return { ...componentCallee(dependency), peer };
-  return { words: `its dependency at ${address}`, blamed: { kind: 'address', name: address }, peer };
+  return { words: say('term.dependency-at', { address }), blamed: { kind: 'address', name: address }, peer };
 }
 
 /** Finds the service that an error is about: the one that it names, or else the only one that is suspect, or the only one at all. */
@@ -50,11 +52,11 @@ export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (call
   if (named.length > 0) return named.find(isSuspect) ?? named[0]!;
   const all = [...othersOf(facts).map(componentCallee), ...facts.peers.map(({ address }) => calleeAt(address, facts))];
   const only = (callees: readonly Callee[]): Callee | undefined =>
-    new Set(callees.map(({ words }) => words)).size === 1 ? callees.at(-1) : undefined;
+    new Set(callees.map(({ blamed }) => `${blamed?.kind} ${blamed?.name}`)).size === 1 ? callees.at(-1) : undefined;
   const isWeb = says(error, /http|fetch|url|status/i);
   return (
     only(all.filter(isSuspect)) ??
-    only(all.filter(({ dependency }) => !(isWeb && dependency?.database))) ?? { words: 'a dependency' }
+    only(all.filter(({ dependency }) => !(isWeb && dependency?.database))) ?? { words: say('term.some-dependency') }
   );
 }
 
@@ -63,7 +65,6 @@ export const nameNotResolved: CauseEntry = {
   location: 'dependency',
   meaning: 'A host name cannot be resolved.',
   confirmedBy: 'the name is declared for the program, and Reknit cannot resolve it either',
-  nextStep: 'check the spelling of the name, its DNS record and /etc/resolv.conf',
   clue: anyOf(
     /\bENOTFOUND\b|\bEAI_[A-Z]|name or service not known|failure in name resolution|no such host|UnknownHost|UnresolvedAddress|gaierror|NXDOMAIN/,
     /no address associated|(?:not|failed to|unable to|can't) (?:resolve|translate) (?:host|address|')|could not be resolved|host not found|\blookup \S{1,100} on /,
@@ -74,10 +75,10 @@ export const nameNotResolved: CauseEntry = {
     if (peer?.reach === 'accepted') return undefined;
     const name = named ?? (peer && hostOf(peer.address));
     return {
-      summary: `the DNS name ${name ?? 'of a dependency'} does not resolve`,
+      summary: name === undefined ? say('cause.dns-failure.unnamed') : say('cause.dns-failure', { name }),
       support: confirmedIf(peer?.reach === 'unresolved' && named !== undefined),
       blamed: name === undefined ? undefined : { kind: 'address', name },
-      evidence: [peer?.reach === 'unresolved' ? system(`Reknit cannot resolve ${name} either`) : undefined],
+      evidence: [peer?.reach === 'unresolved' ? system(say('evidence.unresolved', { name })) : undefined],
     };
   },
 };
@@ -87,36 +88,35 @@ export const certificateExpired: CauseEntry = {
   location: 'dependency',
   meaning: 'A TLS certificate has expired, or is not valid yet.',
   confirmedBy: 'a known peer presents an expired certificate to Reknit too',
-  nextStep: "renew the certificate, and check this host's clock",
   clue: /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID|certificate.{0,40}(?:expired|not ?yet ?valid)|expired certificate|validity check failed/i,
   fromError(error, facts) {
     if (error.headline === facts.probe?.detail || says(error, /alert certificate|remote error/))
-      return { summary: 'its own TLS certificate has expired', support: 'said', location: 'deployment' };
+      return { summary: say('cause.certificate-expired.own'), support: 'said', location: 'deployment' };
     const { words, blamed, peer } = calleeOf(error, facts, (each) => each.peer?.certificate?.isExpired === true);
     const isEarly = !says(error, /expired|NotAfter/i) || says(error, / is before /);
     return {
-      summary: `the TLS certificate of ${words} ${isEarly ? 'is not valid yet' : 'has expired'}`,
+      summary: say(isEarly ? 'cause.certificate-expired.early' : 'cause.certificate-expired', { service: words }),
       support: confirmedIf(peer?.certificate?.isExpired),
       blamed,
       evidence: [
-        peer?.certificate && system(`${peer.address} presents a certificate that is valid until ${peer.certificate.validTo}`),
+        peer?.certificate && system(say('evidence.certificate', { address: peer.address, until: peer.certificate.validTo })),
       ],
     };
   },
 };
 
-const TLS_PROBLEMS: readonly (readonly [RegExp, string])[] = [
+const TLS_PROBLEMS: readonly (readonly [RegExp, Message])[] = [
   [
     /ALTNAME_INVALID|(?:hostname|address) mismatch|certificate is (?:not )?valid for|no (?:subject alternative|name matching)|any IP SANs|certificate.{0,20}does not match/i,
-    'its certificate is for another host name',
+    say('term.wrong-name'),
   ],
   [
     /self.signed.cert|unknown (?:authority|ca\b)|unable.to.(?:verify|get.(?:local.)?issuer)|PKIX path|certificate.verify.(?:failed|error)|x509: /i,
-    'its certificate is not trusted',
+    say('term.untrusted'),
   ],
   [
     /wrong.version.number|handshake.fail|SSLHandshake|SSL_do_handshake|SSL routines|SSLError|\bEPROTO\b|\btls: |HTTP response to HTTPS|unrecognized SSL/i,
-    'the handshake is rejected',
+    say('term.handshake'),
   ],
 ];
 const OWN_KEY =
@@ -126,19 +126,16 @@ export const tlsFailure: CauseEntry = {
   name: 'tls-failure',
   location: 'dependency',
   meaning: 'A certificate is untrusted, is for another name or does not fit its key, or the two sides share no protocol.',
-  nextStep:
-    'compare the certificate, its chain and its key with what is expected;  openssl s_client  shows what a server presents',
   clue: anyOf(OWN_KEY, ...TLS_PROBLEMS.map(([clue]) => clue)),
   fromError(error, facts) {
     // Any client can fail a handshake with a server.
     if (says(error, /handshake error from|while SSL handshaking(?! to upstream)|no such file/i)) return undefined;
-    if (says(error, OWN_KEY))
-      return { summary: 'its TLS certificate and key are damaged or do not match', support: 'said', location: 'deployment' };
+    if (says(error, OWN_KEY)) return { summary: say('cause.tls-failure.key'), support: 'said', location: 'deployment' };
     const problem = TLS_PROBLEMS.find(([clue]) => says(error, clue))?.[1];
     if (error.headline === facts.probe?.detail)
-      return { summary: `TLS to it fails: ${problem}`, support: 'said', location: 'deployment' };
+      return { summary: say('cause.tls-failure.own', { problem }), support: 'said', location: 'deployment' };
     const { words, blamed } = calleeOf(error, facts);
-    return { summary: `TLS to ${words} fails: ${problem}`, support: 'said', blamed };
+    return { summary: say('cause.tls-failure', { service: words, problem }), support: 'said', blamed };
   },
 };
 
@@ -153,14 +150,13 @@ export const credentialsRejected: CauseEntry = {
   location: 'deployment',
   meaning: "A service refuses the program's password, token or privileges.",
   confirmedBy: 'a managed database logs that it refuses the same user',
-  nextStep: 'give the program the current password or token, or restore its access',
   clue: REFUSED_LOGIN,
   fromError(error, facts) {
     if (error.source === 'probe' && /^40[13]/.test(facts.probe?.detail ?? ''))
       return {
-        summary: 'it refuses the credentials of its probe',
+        summary: say('cause.credentials-rejected.probe'),
         support: 'guessed',
-        nextStep: 'check what the probed path requires',
+        nextStep: say('fix.credentials-rejected.probe'),
       };
     const user = captured(error, /(?:user|role) ("[^"]{1,64}")/);
     const refusalIn = ({ dependency }: Callee): string | undefined =>
@@ -169,7 +165,10 @@ export const credentialsRejected: CauseEntry = {
     const callee = calleeOf(error, facts, (each) => refusalIn(each) !== undefined);
     const refusal = refusalIn(callee);
     return {
-      summary: `${callee.words} rejects its credentials${user === undefined ? '' : ` (user ${user})`}`,
+      summary:
+        user === undefined
+          ? say('cause.credentials-rejected', { service: callee.words })
+          : say('cause.credentials-rejected.user', { service: callee.words, user }),
       support: confirmedIf(refusal !== undefined && isCurrent(error, facts)),
       evidence: [refusal === undefined ? undefined : { source: 'database', text: refusal }],
     };
@@ -195,15 +194,17 @@ function downCallee(callee: Callee, support: Finding['support']): Finding {
   const { words, blamed, peer, dependency } = callee;
   const seen =
     dependency !== undefined && isDown(dependency)
-      ? `no instance of ${dependency.name} ${dependency.state === 'down' ? 'runs' : 'passes its probe'}`
-      : `${peer?.address} ${peer?.reach === 'refused' ? 'refuses' : 'does not answer'} Reknit's connection too`;
+      ? say(dependency.state === 'down' ? 'evidence.none-runs' : 'evidence.none-passes', { name: dependency.name })
+      : say(peer?.reach === 'refused' ? 'evidence.refused' : 'evidence.silent', { address: peer?.address });
   return {
     summary:
-      dependency?.relation === 'declared' ? `it depends on ${dependency.name}, which is down` : `${words} is down or unreachable`,
+      dependency?.relation === 'declared'
+        ? say('cause.dependency-down', { name: dependency.name })
+        : say('cause.dependency-down.unreachable', { service: words }),
     support,
     blamed,
     evidence: [isUnreachable(callee) ? system(seen) : undefined],
-    ...(dependency && { nextStep: `repair ${dependency.name} first; see  reknit why ${dependency.name}` }),
+    ...(dependency && { nextStep: say('fix.dependency-down.component', { name: dependency.name }) }),
   };
 }
 
@@ -221,7 +222,6 @@ export const dependencyDown: CauseEntry = {
   location: 'dependency',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
   confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
-  nextStep: 'start that service, or correct its address and the firewall',
   clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY),
   fromError(error, facts) {
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
@@ -232,14 +232,28 @@ export const dependencyDown: CauseEntry = {
     if (isUnreachable(callee)) return downCallee(callee, confirmedIf(isSpecific && error.countBefore === 0));
     if (says(error, UNREACHABLE))
       return callee.peer?.reach === 'accepted' && addressesIn(error).length > 0 ? undefined : downCallee(callee, 'said');
-    const nextStep = 'look at the log and the limits of that service';
+    const nextStep = say('fix.dependency-down.errors');
     if (says(error, ANSWERS_BADLY)) {
-      const what = says(error, /\b429\b|too many requests|rate limit/i) ? 'applies a rate limit' : 'answers with errors';
-      return { summary: `${callee.words} ${what}`, support: 'said', blamed: callee.blamed, nextStep };
+      return {
+        summary: say(
+          says(error, /\b429\b|too many requests|rate limit/i)
+            ? 'cause.dependency-down.rate-limit'
+            : 'cause.dependency-down.errors',
+          { service: callee.words },
+        ),
+        support: 'said',
+        blamed: callee.blamed,
+        nextStep,
+      };
     }
     // Its own clients break connections too.
     if (callee.blamed === undefined || isSilent(facts)) return undefined;
-    return { summary: `${callee.words} drops connections`, support: 'guessed', blamed: callee.blamed, nextStep };
+    return {
+      summary: say('cause.dependency-down.drops', { service: callee.words }),
+      support: 'guessed',
+      blamed: callee.blamed,
+      nextStep,
+    };
   },
   fromState(facts) {
     const dependency = othersOf(facts).find(isDown);
@@ -263,20 +277,26 @@ const isAwaited = ({ connections, usualConnections }: PeerFacts): boolean => con
 
 function slowCallee({ words, blamed, dependency, peer }: Callee, support: Finding['support']): Finding {
   const { name, probeMs = 0, usualProbeMs } = dependency ?? {};
-  const usual = usualProbeMs === undefined ? '' : `, usually ${describeSpan(usualProbeMs)}`;
   return {
-    summary: `${words} is slow or does not answer`,
+    summary: say('cause.dependency-slow', { service: words }),
     support,
     blamed,
     evidence: [
       dependency && isSlow(dependency)
-        ? { source: 'history', text: `the probe of ${name} takes ${describeSpan(probeMs)}${usual}` }
+        ? {
+            source: 'history',
+            ...(usualProbeMs === undefined
+              ? say('evidence.probe-time', { name, duration: describeSpan(probeMs) })
+              : say('evidence.slow-probe', { name, duration: describeSpan(probeMs), usual: describeSpan(usualProbeMs) })),
+          }
         : undefined,
       peer && isAwaited(peer)
-        ? system(`connections to ${peer.address}: ${peer.connections}, usually ${peer.usualConnections}`)
+        ? system(
+            say('evidence.peer-connections', { address: peer.address, count: peer.connections, usual: peer.usualConnections }),
+          )
         : undefined,
     ],
-    ...(dependency && { nextStep: `find out what slows ${name}; see  reknit why ${name}` }),
+    ...(dependency && { nextStep: say('fix.dependency-slow.component', { name }) }),
   };
 }
 
@@ -287,7 +307,6 @@ export const dependencySlow: CauseEntry = {
   location: 'dependency',
   meaning: 'A service that the program calls answers too late, or never.',
   confirmedBy: "that component's own probe takes five times as long as usual, and at least 0.8 s",
-  nextStep: 'find out what slows that service',
   clue: TIMEOUT,
   fromError(error, facts) {
     const isMeasured = ({ dependency }: Callee): boolean => dependency !== undefined && isSlow(dependency);

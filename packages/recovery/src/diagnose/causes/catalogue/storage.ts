@@ -1,6 +1,7 @@
 // Causes in disks, mounts and the files on them.
 
 import { shellWord } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
 import { formatBytes } from '../../../model/format.js';
 import {
   anyOf,
@@ -54,17 +55,21 @@ const NO_SPACE =
 function fullDisk({ mount, bytes, largestOpen: file }: DiskFacts, support: Finding['support']): Finding {
   const isDeleted = file?.path.endsWith(' (deleted)') === true;
   return {
-    summary: `the disk of ${mount} is ${support === 'confirmed' ? 'full' : 'full or nearly so'}: no space is left`,
+    summary: say(support === 'confirmed' ? 'cause.disk-full' : 'cause.disk-full.nearly', { mount }),
     support,
     ...(isDeleted && (file.isOwn ? { location: 'process' } : { blamed: blameProcess(file.holder) })),
     evidence: [
-      bytes && system(`${formatBytes(bytes.limit - bytes.used)} of ${formatBytes(bytes.limit)} are free`),
-      file && system(`${describeProcess(file.holder)} holds ${file.path} open, ${formatBytes(file.bytes)}`),
+      bytes &&
+        system(say('evidence.free-space', { free: formatBytes(bytes.limit - bytes.used), total: formatBytes(bytes.limit) })),
+      file &&
+        system(
+          say('evidence.open-file', { holder: describeProcess(file.holder), path: file.path, size: formatBytes(file.bytes) }),
+        ),
     ],
     nextStep:
       isDeleted && support === 'confirmed'
-        ? `restart ${describeProcess(file.holder)} to release the deleted file, or free other space on ${mount}`
-        : `free space on ${mount}; to see what uses it, run  du -xh -d 2 ${shellWord(mount)}`,
+        ? say('fix.disk-full.deleted', { holder: describeProcess(file.holder), mount })
+        : say('fix.disk-full.mount', { mount, argument: shellWord(mount) }),
   };
 }
 
@@ -73,16 +78,15 @@ export const diskFull: CauseEntry = {
   location: 'host',
   meaning: 'A disk to which the program writes has no space, or its quota is used up.',
   confirmedBy: 'that file system has no free blocks',
-  nextStep: 'free space, or enlarge the disk or the quota',
   clue: NO_SPACE,
   fromError(error, facts) {
-    if (says(error, /EDQUOT|quota/i)) return { summary: 'its disk quota is used up', support: 'said' };
+    if (says(error, /EDQUOT|quota/i)) return { summary: say('cause.disk-full.quota'), support: 'said' };
     const found = diskOf(error, facts, isFull);
     if (found !== undefined) return fullDisk(...found);
     // A program may remove the file that did not fit.
     const [tight] = diskOf(error, facts, ({ bytes, state }) => state === 'writable' && isNearLimit(bytes)) ?? [];
     if (tight !== undefined) return fullDisk(tight, 'guessed');
-    return isFatal(error, facts) ? { summary: 'a disk had no space for what it wrote', support: 'guessed' } : undefined;
+    return isFatal(error, facts) ? { summary: say('cause.disk-full.unnamed'), support: 'guessed' } : undefined;
   },
   fromState(facts) {
     const disk = suspectDisks(facts).find(isFull);
@@ -91,10 +95,10 @@ export const diskFull: CauseEntry = {
 };
 
 const withoutInodes = ({ mount, inodes }: DiskFacts, support: Finding['support']): Finding => ({
-  summary: `the disk of ${mount} has no free inodes`,
+  summary: say('cause.inodes-exhausted', { mount }),
   support,
-  evidence: [inodes && system(`${inodes.used} of ${inodes.limit} inodes are used`)],
-  nextStep: `find out what makes so many files; to count them, run  du -x --inodes -d 2 ${shellWord(mount)}`,
+  evidence: [inodes && system(say('evidence.inodes', { used: inodes.used, limit: inodes.limit }))],
+  nextStep: say('fix.inodes-exhausted.mount', { mount: shellWord(mount) }),
 });
 
 export const inodesExhausted: CauseEntry = {
@@ -102,7 +106,6 @@ export const inodesExhausted: CauseEntry = {
   location: 'host',
   meaning: 'A disk has free bytes, but too many files.',
   confirmedBy: 'that file system has no free inodes',
-  nextStep: 'find out what makes so many files, such as old sessions;  du --inodes  counts them',
   clue: NO_SPACE,
   fromError(error, facts) {
     const found = diskOf(error, facts, lacksInodes);
@@ -119,13 +122,16 @@ export const readOnlyMount: CauseEntry = {
   location: 'host',
   meaning: 'The program writes to a file system that is mounted read-only.',
   confirmedBy: 'the mount has the flag `ro`',
-  nextStep: 'look for disk errors with  dmesg  before you mount it read-write again',
   clue: /\bEROFS\b|read-?only file ?system|readonly database/i,
   fromError(error, facts) {
     const found = diskOf(error, facts, ({ state }) => state === 'read-only');
     if (found === undefined) return undefined;
     const [{ mount }, support] = found;
-    return { summary: `${mount} is mounted read-only`, support, evidence: [system(`the mount ${mount} has the flag ro`)] };
+    return {
+      summary: say('cause.read-only-mount', { mount }),
+      support,
+      evidence: [system(say('evidence.read-only', { mount }))],
+    };
   },
 };
 
@@ -134,27 +140,24 @@ export const mountLost: CauseEntry = {
   location: 'host',
   meaning: 'A file system that the program uses was unmounted, does not answer, or reports I/O errors.',
   confirmedBy: 'the mount of a path in a new error has disappeared',
-  nextStep: 'check the device or the file server (dmesg, findmnt), and mount it again',
   clue: /\bE(?:IO|STALE)\b|input\/output error|disk i\/o error|stale (?:NFS )?file handle|structure needs cleaning/i,
   fromError: (error, facts) => ({
-    summary: `the disk of ${pathsOf(error, facts)[0]?.path ?? 'one of its files'} reports I/O errors`,
+    summary: say('cause.mount-lost.io-errors', { path: pathsOf(error, facts)[0]?.path ?? say('term.some-file') }),
     support: 'said',
   }),
   fromState(facts) {
     const disk = facts.disks.find(({ state, use }) => use !== 'named' && (state === 'unmounted' || state === 'unresponsive'));
     const waiting = isSilent(facts) ? facts.process?.waits.disk : undefined;
-    const evidence = [waiting === undefined ? undefined : system(`${waiting} of its threads are in uninterruptible sleep`)];
+    const evidence = [waiting === undefined ? undefined : system(say('evidence.disk-sleep', { count: waiting }))];
     if (disk === undefined)
-      return waiting === undefined
-        ? undefined
-        : { summary: 'it waits for a disk that is slow or frozen', support: 'observed', evidence };
+      return waiting === undefined ? undefined : { summary: say('cause.mount-lost.slow'), support: 'observed', evidence };
     if (disk.state === 'unresponsive')
-      return { summary: `the mount ${disk.mount} does not answer`, support: 'observed', evidence };
+      return { summary: say('cause.mount-lost.silent', { mount: disk.mount }), support: 'observed', evidence };
     const isMissed = facts.paths.some(({ path }) => `${path}/`.startsWith(`${disk.mount}/`));
     return {
-      summary: `${disk.mount} is no longer mounted`,
+      summary: say('cause.mount-lost', { mount: disk.mount }),
       support: isMissed ? 'confirmed' : 'guessed',
-      evidence: [system(`${disk.mount} was a mount point while it was healthy`)],
+      evidence: [system(say('evidence.was-mounted', { mount: disk.mount }))],
     };
   },
 };
@@ -164,37 +167,37 @@ export const permissionDenied: CauseEntry = {
   location: 'deployment',
   meaning: "The program's user may not use a file, a directory or a port.",
   confirmedBy: 'the mode of one of its own paths keeps its user out, and that is new or keeps it from starting',
-  nextStep: 'give its user access, or declare another  user:',
   clue: /\bE(?:ACCES|PERM)\b|permission denied(?! for )|operation not permitted|AccessDeniedException|is not (?:executable|writable|readable)|may not execute|readonly database|(?:invalid|wrong|bad) (?:permissions|ownership)/i,
   fromError(error, facts) {
     const paths = pathsOf(error, facts);
     if (paths.length === 0 && says(error, /\b(?:bind|listen)/i))
       return {
-        summary: 'it has no permission to listen on its port',
+        summary: say('cause.permission-denied.port'),
         support: 'said',
-        nextStep: 'use a port above 1023, or grant CAP_NET_BIND_SERVICE',
+        nextStep: say('fix.permission-denied.port'),
       };
     const closed = paths.find(({ denied }) => denied !== undefined);
     const isCertain = isFatal(error, facts);
     if (closed?.denied === undefined) {
       if (paths.length > 0 && !isCertain && !paths.some(({ isOwn }) => isOwn)) return undefined;
-      const summary = `it has no permission for ${paths[0]?.path ?? 'something that it needs'}`;
+      const summary = say('cause.permission-denied', { path: paths[0]?.path ?? say('term.something') });
       return { summary, support: paths.length === 0 || isCertain ? 'said' : 'guessed' };
     }
     const { path, to, user, owner, mode, changedAt } = closed.denied;
+    const access = say(`term.${to}`);
     const isNew = isCertain || facts.state === 'starting' || changedAt >= facts.since;
     if (!closed.isOwn && !isNew) return undefined;
     // Many files are meant to be only read, so that mode proves something only while the error recurs.
     const support =
       isNew && (closed.isOwn || isCertain) ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts))) : 'guessed';
     return {
-      summary: `it has no permission to ${to} ${path}`,
+      summary: say('cause.permission-denied.mode', { access, path }),
       support,
-      evidence: [system(`${path} has mode ${mode} and belongs to uid ${owner}; the program runs as uid ${user}`)],
+      evidence: [system(say('evidence.mode', { path, mode, owner, user }))],
       nextStep:
         support === 'confirmed'
-          ? `let uid ${user} ${to} ${path}, with chown or chmod`
-          : `check whether uid ${user} should be able to ${to} it; to see the modes, run  namei -l ${shellWord(path)}`,
+          ? say('fix.permission-denied.grant', { user, access, path })
+          : say('fix.permission-denied.check', { user, access, path: shellWord(path) }),
     };
   },
 };
@@ -205,12 +208,12 @@ const LOCK_CLUE = anyOf(
 );
 const OTHER_FILE_ERROR = /no such file|ENOENT|denied|EACCES|read-only|no space/i;
 
-const lookAt = (path: string): string => `find out which process uses it, with  fuser -v ${shellWord(path)}`;
+const lookAt = (path: string): Message => say('fix.lock-held.file', { path: shellWord(path) });
 
 const heldByUnknown = (path: string): Finding => ({
-  summary: `${path} is locked, probably by another process`,
+  summary: say('cause.lock-held.unknown-holder', { path }),
   support: 'said',
-  evidence: [system('/proc/locks lists a lock on it')],
+  evidence: [system(say('evidence.locked'))],
   nextStep: lookAt(path),
 });
 
@@ -220,7 +223,6 @@ export const lockHeld: CauseEntry = {
   meaning: 'Another process holds a file lock that the program needs.',
   confirmedBy:
     'the kernel lists the program as waiting for that lock, or it exits because of a file that a running process holds',
-  nextStep: 'find out what the other process does;  lslocks  lists the locks',
   clue: LOCK_CLUE,
   fromError(error, facts) {
     const named = pathsOf(error, facts);
@@ -235,19 +237,19 @@ export const lockHeld: CauseEntry = {
     if (holder === undefined && locked !== undefined) return heldByUnknown(locked.path);
     if (holder === undefined)
       return says(error, /database is locked|SQLITE_BUSY/i)
-        ? { summary: 'its database file is locked', support: 'said' }
+        ? { summary: say('cause.lock-held.database'), support: 'said' }
         : undefined;
     const support = confirmedIf(isOwn && named.length > 0 && isFatal(error, facts));
-    return { summary: `${describeProcess(holder)} holds the lock on ${path}`, support, blamed: blameProcess(holder) };
+    return { summary: say('cause.lock-held', { holder: describeProcess(holder), path }), support, blamed: blameProcess(holder) };
   },
   fromState(facts) {
     if (facts.process?.awaitedLock === undefined) return undefined;
     const { path, holder } = facts.process.awaitedLock;
     return {
-      summary: `it waits for the lock on ${path}, which ${describeProcess(holder)} holds`,
+      summary: say('cause.lock-held.waiting', { path, holder: describeProcess(holder) }),
       support: isSilent(facts) || facts.state === 'starting' ? 'confirmed' : 'guessed',
       blamed: blameProcess(holder),
-      evidence: [system('/proc/locks lists it as blocked')],
+      evidence: [system(say('evidence.blocked'))],
     };
   },
 };
@@ -261,23 +263,19 @@ const CONTENDED = /temporarily unavailable|EAGAIN|would ?block/i;
 const OF_DATABASE = /\/(?:postmaster\.pid|mongod\.lock)$/;
 
 function leftOver({ path, deadPid, isOwn }: PathFacts, hasEndedIt: boolean): Finding {
-  const evidence = [
-    system(
-      deadPid === undefined ? 'it exists, and no process is seen to use it' : `it names pid ${deadPid}, which does not exist`,
-    ),
-  ];
+  const evidence = [system(deadPid === undefined ? say('evidence.unused-file') : say('evidence.dead-pid', { pid: deadPid }))];
   if (deadPid === undefined || !hasEndedIt || !isOwn || OF_DATABASE.test(path))
     return {
-      summary: `${path} keeps it from starting, and may be a stale lock or socket of an earlier process`,
+      summary: say('cause.stale-lock-file.possible', { path }),
       support: 'said',
       evidence,
       nextStep: lookAt(path),
     };
   return {
-    summary: `the stale lock file ${path} keeps it from starting`,
+    summary: say('cause.stale-lock-file', { path }),
     support: 'confirmed',
     evidence,
-    nextStep: `make sure that no copy runs in a container or on another host, then run  rm ${shellWord(path)}`,
+    nextStep: say('fix.stale-lock-file.remove', { path: shellWord(path) }),
   };
 }
 
@@ -286,7 +284,6 @@ export const staleLockFile: CauseEntry = {
   location: 'host',
   meaning: 'A pid file, lock file or socket of an earlier process keeps the program from starting.',
   confirmedBy: 'it exits because of its own pid file, which is not locked and names a process that does not exist',
-  nextStep: 'find out whether a process still uses the file, with  fuser -v',
   clue: anyOf(LOCK_CLUE, /EADDRINUSE|already in use|EEXIST|file ?(?:already ?)?exists/),
   fromError(error, facts) {
     if (says(error, OTHER_FILE_ERROR) || (facts.state !== 'exited' && facts.state !== 'starting')) return undefined;
@@ -312,19 +309,20 @@ export const corruptData: CauseEntry = {
   name: 'corrupt-data',
   location: 'deployment',
   meaning: 'A data file is damaged, or has a format that this version cannot read.',
-  nextStep: "keep a copy of the file, and check it with the program's own tool before you repair or restore anything",
   clue: anyOf(DAMAGE, PARSING),
   fromError(error, facts) {
     if (!says(error, DAMAGE)) {
       // A parser does not say whether it read data or settings, but the files that were written last do.
       const isOfData = facts.failedAtStart && facts.changes.length > 0 && facts.changes.every(({ what }) => DATA_FILE.test(what));
       return isOfData
-        ? { summary: `it cannot parse its data, probably in ${facts.changes[0]?.what}`, support: 'said' }
+        ? { summary: say('cause.corrupt-data.unparsable', { path: facts.changes[0]?.what }), support: 'said' }
         : undefined;
     }
     if (says(error, /malloc|free\(\)|double free|double-linked/)) return undefined;
     return {
-      summary: `${pathsOf(error, facts).find(({ exists }) => exists)?.path ?? 'one of its data files'} is corrupt`,
+      summary: say('cause.corrupt-data', {
+        path: pathsOf(error, facts).find(({ exists }) => exists)?.path ?? say('term.some-data-file'),
+      }),
       support: 'said',
     };
   },

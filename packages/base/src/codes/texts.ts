@@ -1,0 +1,13 @@
+// The English text of every code. A released code keeps its meaning and the names of its values; its text may change.
+// The text `{reason}` only classifies what another part of Reknit, or another program, has said.
+import { CAUSES } from './texts/causes.js';
+import { CONDITIONS } from './texts/conditions.js';
+import { DATABASES } from './texts/databases.js';
+import { FIXES } from './texts/fixes.js';
+import { REFUSALS } from './texts/refusals.js';
+import { REPAIRS } from './texts/repairs.js';
+
+export type Texts = typeof CONDITIONS & typeof DATABASES & typeof CAUSES & typeof FIXES & typeof REPAIRS & typeof REFUSALS;
+export type MessageCode = keyof Texts;
+
+export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS };
