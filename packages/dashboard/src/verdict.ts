@@ -1,6 +1,8 @@
 // Turns the conditions into the page's first answers: is all well, what is wrong, and which incident deals with it.
+
 import type { HealthCondition, IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import type { Text } from './text/chinese.js';
+import { clausesOf } from './text/coded.js';
 import { type Tone, WORK } from './text/states.js';
 import { t } from './text/translate.js';
 
@@ -93,5 +95,5 @@ export function workOn(
   if (phase.kind === 'planned' && isRunning && rootCause?.confidence === 'confirmed' && !rootCause.restartCures)
     return t('Not restarting {name} for now, because the cause lies outside it', name);
   if (phase.kind !== 'escalated' || !overview.conditions.some(({ id }) => id === subject)) return t(WORK[phase.kind], name);
-  return lostHostOf(overview, subject)?.loss?.underWay.join('; ') || t('Reported. Reknit keeps watching it');
+  return clausesOf(lostHostOf(overview, subject)?.loss, 'underWay').join('; ') || t('Reported. Reknit keeps watching it');
 }

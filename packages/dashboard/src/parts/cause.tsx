@@ -1,30 +1,40 @@
 // A root cause or a notice, with its evidence and the next step.
+
 import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
+import { summaryOf, translated } from '../text/coded.js';
 import { capitalised } from '../text/format.js';
 import { t } from '../text/translate.js';
 import { Ago, Card, Fact } from './basics.js';
 
 type RootCause = NonNullable<HealthCondition['rootCause']>;
 
-export function CauseDetails({ evidence, nextStep }: Pick<RootCause, 'evidence'> & { nextStep?: string }): JSX.Element {
+/** A newer agent may name another source. */
+const SOURCES: readonly string[] = ['log', 'probe', 'system', 'history', 'database', 'driver'];
+
+export function CauseDetails({
+  evidence,
+  nextStep,
+  coded,
+}: Pick<RootCause, 'evidence' | 'coded'> & { nextStep?: string }): JSX.Element {
   return (
     <dl class="cause">
-      {evidence.map(({ source, text }, index) => (
-        <Fact key={index} name={source}>
-          {source === 'log' ? <code>{text}</code> : text}
+      {evidence.map(({ source, text, ...fact }, index) => (
+        <Fact key={index} name={SOURCES.includes(source) ? t(source) : source}>
+          {source === 'log' ? <code>{translated(text, fact)}</code> : translated(text, fact)}
         </Fact>
       ))}
-      {nextStep !== undefined && <Fact name={t('to fix')}>{nextStep}</Fact>}
+      {nextStep !== undefined && <Fact name={t('to fix')}>{translated(nextStep, coded?.nextStep)}</Fact>}
     </dl>
   );
 }
 
-export function CauseSummary({ summary, confidence }: RootCause): JSX.Element {
+export function CauseSummary(cause: RootCause): JSX.Element {
   return (
     <>
-      <b>{capitalised(summary)}</b> <span class="tag plain">{t(confidence === 'confirmed' ? 'confirmed' : 'likely')}</span>
+      <b>{capitalised(summaryOf(cause))}</b>{' '}
+      <span class="tag plain">{t(cause.confidence === 'confirmed' ? 'confirmed' : 'likely')}</span>
     </>
   );
 }
@@ -51,7 +61,7 @@ export function Notices({ conditions }: { conditions: readonly HealthCondition[]
       {notices.map((notice) => (
         <div key={`${notice.subject} ${notice.kind}`} class="body stack">
           <p>
-            <a href={componentLink(notice.subject)}>{notice.subject}</a>: <strong>{notice.summary}</strong>{' '}
+            <a href={componentLink(notice.subject)}>{notice.subject}</a>: <strong>{summaryOf(notice)}</strong>{' '}
             <span class="muted">
               · <Ago at={notice.since} />
             </span>

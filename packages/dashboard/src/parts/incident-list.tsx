@@ -1,7 +1,9 @@
 // Incidents as rows that lead to their pages.
+
 import type { IncidentRow } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { incidentLink } from '../route.js';
+import { summaryOf } from '../text/coded.js';
 import { duration } from '../text/format.js';
 import { PHASES } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -14,7 +16,7 @@ export function IncidentList({ incidents }: { incidents: readonly IncidentRow[] 
         <li key={id}>
           <div class="grow">
             <a href={incidentLink(id)}>{[subject, verdict ?? request?.action].filter(Boolean).join(' · ')}</a>
-            <p class="muted clamped">{rootCause?.summary ?? evidence.replace(`${subject}: `, '')}</p>
+            <p class="muted clamped">{rootCause ? summaryOf(rootCause) : evidence.replace(`${subject}: `, '')}</p>
           </div>
           <div class="when muted">
             <Ago at={onset} />

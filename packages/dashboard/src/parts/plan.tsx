@@ -1,7 +1,9 @@
 // A repair plan, what it may lose, and the buttons that decide on it.
+
 import type { Incident } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useFleet } from '../fleet.js';
+import { translated } from '../text/coded.js';
 import { clock, duration } from '../text/format.js';
 import { t } from '../text/translate.js';
 import { ActionButton } from './action-button.js';
@@ -12,18 +14,19 @@ export function Plan({ incident: { plan } }: { incident: Incident }): JSX.Elemen
   return (
     <>
       <ol class="plan">
-        {plan.steps.map(({ text, rung = 0, skipped }, index) => (
+        {plan.steps.map(({ text, rung = 0, skipped, ...step }, index) => (
           <li key={index} class={skipped === undefined ? '' : 'muted'}>
             {index > 0 && rung !== (plan.steps[index - 1]?.rung ?? 0) && <span class="muted">{t('If that fails:')} </span>}
-            {text} {skipped !== undefined && t('(skipped: {reason})', { reason: skipped })}
+            {translated(text, step)}{' '}
+            {skipped !== undefined && t('(skipped: {reason})', { reason: translated(skipped, step.coded?.skipped) })}
           </li>
         ))}
       </ol>
       <dl class="facts boxed">
         <Fact name={t('May lose')}>
-          <strong>{plan.expectedLoss}</strong>
+          <strong>{translated(plan.expectedLoss, plan.coded?.expectedLoss)}</strong>
         </Fact>
-        <Fact name={t('Affects')}>{plan.blastRadius}</Fact>
+        <Fact name={t('Affects')}>{translated(plan.blastRadius, plan.coded?.blastRadius)}</Fact>
         <Fact name={t('Takes about')}>{duration(plan.expectedDurationMs)}</Fact>
       </dl>
     </>

@@ -13,6 +13,7 @@ import { IncidentList } from '../parts/incident-list.js';
 import { Log } from '../parts/log.js';
 import { SubjectList } from '../parts/subject-list.js';
 import { componentLink, withQuery } from '../route.js';
+import { reasonOf } from '../text/coded.js';
 import { clock, duration } from '../text/format.js';
 import { CONDITIONS, lookOf, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -54,7 +55,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
           kind === 'instance' && parent ? (
             <a href={componentLink(parent)}>{t('Instance of {name}', { name: parent })}</a>
           ) : (
-            condition?.reason
+            condition && reasonOf(condition)
           )
         }
       >

@@ -1,10 +1,12 @@
 // The instances of a database on all hosts: their roles, their lag, and whether one could take over.
+
 import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Notice } from '../parts/basics.js';
 import { componentLink } from '../route.js';
+import { reasonOf, translated } from '../text/coded.js';
 import { ago, duration, size } from '../text/format.js';
 import { CONDITIONS, type Look } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -24,7 +26,7 @@ const lookOf = ({ role, isStreaming }: Role): Look =>
 
 /** It shows nothing for a condition that is not a database's. */
 export function Database({
-  condition: { name, roles, whyNoFailover, unreplicated = [] },
+  condition: { name, roles, whyNoFailover, coded, unreplicated = [] },
 }: {
   condition: HealthCondition;
 }): JSX.Element | null {
@@ -37,7 +39,9 @@ export function Database({
     >
       {!hasPrimary && <Notice tone="bad">{t('No primary is known to take writes.')}</Notice>}
       {whyNoFailover !== undefined && (
-        <Notice tone="warn">{t('It could not fail over now, because {reason}.', { reason: whyNoFailover })}</Notice>
+        <Notice tone="warn">
+          {t('It could not fail over now, because {reason}.', { reason: translated(whyNoFailover, coded?.whyNoFailover) })}
+        </Notice>
       )}
       <ul class="rows subjects">
         {roles.map((role) => (
@@ -55,7 +59,7 @@ function Backup({ name }: { name: string }): JSX.Element | null {
   const { lostSeconds, verifiedAt, restoreSeconds } = condition.backup;
   return (
     <li>
-      <div class="grow row" title={condition.reason}>
+      <div class="grow row" title={reasonOf(condition)}>
         <strong>{t('Backup')}</strong>
         <span class="muted">
           {lostSeconds === null

@@ -10,6 +10,7 @@ import { CauseCard } from '../parts/cause.js';
 import { Log } from '../parts/log.js';
 import { Decision, Plan } from '../parts/plan.js';
 import { incidentLink } from '../route.js';
+import { translated } from '../text/coded.js';
 import { dateAndClock, duration } from '../text/format.js';
 import { PHASES } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -99,7 +100,7 @@ function Now({ incident, next }: { incident: Incident; next: string | undefined 
         <strong>
           {repair === undefined ? workOn(overview, incident) : <a href={incidentLink(repair.id)}>{workOn(overview, repair)}</a>}
         </strong>{' '}
-        {'reason' in phase && `· ${phase.reason}`}
+        {'reason' in phase && `· ${phase.kind === 'rejected' ? phase.reason : translated(phase.reason, phase)}`}
       </span>
       {next !== undefined && <Command text={next} />}
     </Notice>

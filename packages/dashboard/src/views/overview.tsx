@@ -10,6 +10,7 @@ import { Notices } from '../parts/cause.js';
 import { IncidentList } from '../parts/incident-list.js';
 import { SubjectList } from '../parts/subject-list.js';
 import type { Text } from '../text/chinese.js';
+import { reasonOf } from '../text/coded.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -83,15 +84,15 @@ function Tile({ title, kinds, none }: { title: Text; kinds: readonly HealthCondi
   const conditions = useFleet().overview.conditions.filter(({ kind }) => kinds.includes(kind));
   const [worst] = conditions.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
   const good = conditions.filter(({ state }) => state === 'ok').length;
-  const describe = ({ kind, name, reason, backup }: HealthCondition): string =>
-    kind === 'component'
+  const describe = (condition: HealthCondition): string =>
+    condition.kind === 'component'
       ? t('{good} of {all} OK', { good, all: conditions.length })
-      : backup
-        ? `${name}: ${reason}`
-        : capitalised(withoutCommand(reason));
+      : condition.backup
+        ? `${condition.name}: ${reasonOf(condition)}`
+        : capitalised(withoutCommand(reasonOf(condition)));
   return (
     <Card title={t(title)} aside={<Badge look={worst ? CONDITIONS[worst.state] : ['plain', 'None']} />}>
-      <p class="muted clamped" title={worst?.reason}>
+      <p class="muted clamped" title={worst && reasonOf(worst)}>
         {worst ? describe(worst) : t(none)}
       </p>
     </Card>

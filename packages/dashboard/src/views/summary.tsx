@@ -7,6 +7,7 @@ import { Ago, Badge, Command, Fact } from '../parts/basics.js';
 import { CauseDetails, CauseSummary } from '../parts/cause.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
+import { clausesOf, reasonOf, summaryOf, translated } from '../text/coded.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -30,7 +31,7 @@ export function Summary(): JSX.Element {
             ) : first.rootCause ? (
               <CauseSummary {...first.rootCause} />
             ) : (
-              capitalised(withoutCommand(first.reason))
+              capitalised(withoutCommand(reasonOf(first)))
             )}
           </p>
         </div>
@@ -44,7 +45,7 @@ export function Summary(): JSX.Element {
             <li key={other.id}>
               <p class="grow">
                 <strong>{nameOf(other)}</strong>{' '}
-                <span class="muted">· {other.rootCause?.summary ?? withoutCommand(other.reason)}</span>
+                <span class="muted">· {other.rootCause ? summaryOf(other.rootCause) : withoutCommand(reasonOf(other))}</span>
               </p>
               {other.next !== null && other.next !== first?.next && <Command text={other.next} host={other.nextOn} />}
               <Badge look={CONDITIONS[other.state]} />
@@ -58,12 +59,12 @@ export function Summary(): JSX.Element {
 
 type HostLoss = NonNullable<HealthCondition['loss']>;
 
-function Loss({ host, affected, done }: HostLoss & { host: HealthCondition }): JSX.Element {
+function Loss({ host, ...loss }: HostLoss & { host: HealthCondition }): JSX.Element {
   return (
     <dl class="cause">
       <Fact name={t('Root cause')}>{t('{what} is down', { what: nameOf(host) })}</Fact>
-      {affected.length > 0 && <Fact name={t('Affected')}>{affected.join(', ')}</Fact>}
-      {done.length > 0 && <Fact name={t('Done')}>{done.join('; ')}</Fact>}
+      {loss.affected.length > 0 && <Fact name={t('Affected')}>{clausesOf(loss, 'affected').join(', ')}</Fact>}
+      {loss.done.length > 0 && <Fact name={t('Done')}>{clausesOf(loss, 'done').join('; ')}</Fact>}
     </dl>
   );
 }
@@ -73,7 +74,10 @@ function Answers({ problem, loss }: { problem: HealthCondition; loss: HostLoss |
   const incident = incidentOf(overview, problem);
   const since = overview.since[problem.id] ?? incident?.onset;
   const next = problem.next ?? incident?.next;
-  const advice = problem.rootCause?.nextStep ?? loss?.left.join('; ');
+  const { rootCause } = problem;
+  const advice = rootCause
+    ? translated(rootCause.nextStep, rootCause.coded?.nextStep)
+    : loss && clausesOf(loss, 'left').join('; ');
   return (
     <dl class="facts answers">
       <Fact name={t('Since when')}>
@@ -87,7 +91,7 @@ function Answers({ problem, loss }: { problem: HealthCondition; loss: HostLoss |
       </Fact>
       <Fact name={t('What is being done')}>
         {loss?.underWay.length ? (
-          loss.underWay.join('; ')
+          clausesOf(loss, 'underWay').join('; ')
         ) : incident === undefined ? (
           t(problem.expected ? 'Nothing: a maintenance, a stop or a start explains it' : 'No repair is running')
         ) : (

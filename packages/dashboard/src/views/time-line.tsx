@@ -1,10 +1,12 @@
 // The four stages of an incident, each with what happened in it.
+
 import type { Incident } from '@reknit/operations/dashboard-api';
 import type { ComponentChildren, JSX } from 'preact';
 import { Card } from '../parts/basics.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
 import type { Text } from '../text/chinese.js';
+import { translated } from '../text/coded.js';
 import { clock, duration, rounded } from '../text/format.js';
 import type { Tone } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -78,7 +80,11 @@ function Detection({ cause, observers, request }: Incident): JSX.Element {
   return (
     <>
       <p>
-        {cause.kind === 'root' ? cause.evidence : <a href={incidentLink(cause.id)}>{t('It follows from an earlier incident')}</a>}
+        {cause.kind === 'root' ? (
+          translated(cause.evidence, cause)
+        ) : (
+          <a href={incidentLink(cause.id)}>{t('It follows from an earlier incident')}</a>
+        )}
       </p>
       {request && <p class="muted">{t('Requested by {user}', { user: request.by })}</p>}
       {observers.length > 0 && <p class="muted">{observers.map(({ name, vote }) => t(VOTES[vote], { name })).join(' · ')}</p>}
@@ -122,7 +128,7 @@ function Recovery({ runs, approval, phase }: Incident): JSX.Element {
     <>
       {phase.kind === 'awaiting-approval' && <p>{t('Needs approval')}</p>}
       {approval && <p>{t('Approved by {user}', { user: approval.by })}</p>}
-      {runs.slice(-RUNS_SHOWN).map(({ action, attempt, startedAt, endedAt, outcome, detail }) => (
+      {runs.slice(-RUNS_SHOWN).map(({ action, attempt, startedAt, endedAt, outcome, detail, ...run }) => (
         <Result
           key={`${action}${startedAt}`}
           name={action}
@@ -132,7 +138,7 @@ function Recovery({ runs, approval, phase }: Incident): JSX.Element {
             t('attempt {n}', { n: attempt }),
             outcome !== undefined && outcome !== 'succeeded' && t(outcome === 'failed' ? 'Failed' : 'Interrupted'),
             endedAt !== undefined && duration(endedAt - startedAt),
-            detail,
+            detail && translated(detail, run),
           ]
             .filter(Boolean)
             .join(' · ')}
