@@ -8,10 +8,11 @@ import { build } from 'rolldown';
 import { limitsOf, runSoak } from './soak-frame.mjs';
 import { isWorker, Workers } from './soak-workers.mjs';
 
-const USAGE = `npm run soak:truth -- [--world W] [--edits] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
+const USAGE = `npm run soak:truth -- [--world W] [--edits] [--nonsense] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
 
   --world W        virtual (default) or real
   --edits          draw edits of reknit.yaml instead of operations and faults, three for each 50 s (default: 100 s)
+  --nonsense       replace the text of every code by nonsense, to show that no decision reads it
   --seeds N        how many (default: 100 virtual, 4 real)
   --first S        the first seed (default 1)
   --jobs J         seeds at once (default: one a core)
@@ -29,7 +30,9 @@ const DEFAULTS = { virtual: { seeds: 100, seconds: 900 }, real: { seeds: 4, seco
 
 const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
 const texts = ['world', 'seeds', 'first', 'jobs', 'seconds', 'launcher', 'minutes', 'json'].map((name) => [name, string]);
-const { values } = parseArgs({ options: { ...Object.fromEntries(texts), edits: boolean, verbose: boolean, help: boolean } });
+const { values } = parseArgs({
+  options: { ...Object.fromEntries(texts), edits: boolean, nonsense: boolean, verbose: boolean, help: boolean },
+});
 const { world = 'virtual' } = values;
 
 function refuse(message) {
@@ -45,6 +48,7 @@ function whole(name, fallback, least = 1) {
 if (!Object.hasOwn(DEFAULTS, world)) refuse(`--world ${world}: use virtual or real.`);
 if (values.launcher !== undefined && world !== 'real') refuse('--launcher needs --world real.');
 if (values.edits && world !== 'virtual') refuse('--edits needs --world virtual.');
+if (values.nonsense && (world !== 'virtual' || values.edits)) refuse('--nonsense needs --world virtual, without --edits.');
 const [seeds, first] = [whole('seeds', DEFAULTS[world].seeds), whole('first', 1, 0)];
 const [jobs, seconds] = [whole('jobs', availableParallelism()), whole('seconds', values.edits ? 100 : DEFAULTS[world].seconds)];
 const launcher = resolve(values.launcher ?? join(ROOT, 'packages/cli/bin/reknit.mjs'));
@@ -79,14 +83,15 @@ async function checkEdits({ seed, directory }) {
 async function checkSeed({ seed, directory }) {
   if (values.edits) return await checkEdits({ seed, directory });
   const { describeDeployment, drawPlan, judge, transcriptOf } = await load(directory, 'core');
-  const { runReal, runVirtual } = await load(directory, 'world');
+  const { runReal, runVirtual, withNonsense } = await load(directory, 'world');
   const plan = drawPlan(seed, seconds * 1000, world);
   const flags = `--world ${world} --first ${seed} --seeds 1 --seconds ${seconds}${values.launcher ? ` --launcher ${launcher}` : ''}`;
-  const hints = [`replay: npm run soak:truth -- ${flags}`];
+  const hints = [`replay: npm run soak:truth -- ${flags}${values.nonsense ? ' --nonsense' : ''}`];
   const title = `seed ${seed} (${describeDeployment(plan)}, ${plan.store})`;
   try {
     const onKept = (kept) => hints.push(`logs: ${kept}`);
-    const history = await (world === 'real' ? runReal(plan, { launcher, onKept }) : runVirtual(plan));
+    const run = () => (world === 'real' ? runReal(plan, { launcher, onKept }) : runVirtual(plan));
+    const history = await (values.nonsense ? withNonsense(run) : run());
     const violations = judge(history);
     const kinds = [...new Set(violations.map(({ kind }) => kind))].join(', ');
     const { steps, statuses, restores, pages } = history;

@@ -4,7 +4,7 @@ import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
 import { drawPlan, planOf } from '../truth/plan.js';
 import { OPERATIONS, type Round } from '../truth/rounds.js';
-import { runVirtual } from '../truth/virtual/index.js';
+import { runVirtual, withNonsense } from '../truth/virtual/index.js';
 import { drawWalk } from '../truth/walk.js';
 import { type Deployment, fleetOn, type History, HOSTS, hasDatabase, type Plan, type Step } from '../truth/world.js';
 
@@ -174,4 +174,25 @@ test('a primary that is fenced for a lost store, beside a stopped host, gets no 
   ];
   const { pages } = await expectTruth({ ...fleetOn('external'), workload: 'redis', seed: 1, steps });
   expect(pages.filter(({ resolved }) => !resolved).map(({ subject }) => subject)).toEqual(['store']);
+});
+
+test('mode observe and a failover that needs an approval go the same way with nonsense for every coded text', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'mode', component: 'db', mode: 'observe' }, holdMs: 8000 },
+    { step: { kind: 'mode', component: 'db', mode: 'passive' }, holdMs: 0 },
+    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 15_000 },
+    { step: { kind: 'approve', component: 'db' }, holdMs: 3000 },
+  ];
+  const plan: Plan = { ...oneHost('redis'), seed: 1, steps };
+  const [english, nonsense] = [await expectTruth(plan), await withNonsense(() => expectTruth(plan))];
+  const decisionsIn = ({ statuses, pages }: History) =>
+    JSON.stringify(
+      [statuses, pages],
+      ['conditions', 'id', 'state', 'code', 'expected', 'causedBy', 'outage', 'next', 'receivedAt'],
+      1,
+    );
+  expect(decisionsIn(nonsense)).toBe(decisionsIn(english));
+  expect(nonsense.pages[0]).toMatchObject({ code: 'page.approval', text: expect.stringMatching(/^zq/) });
+  for (const code of ['failover.restrained', 'promotion.needs-approval'])
+    expect(JSON.stringify(nonsense.statuses)).toContain(code);
 });

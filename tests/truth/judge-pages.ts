@@ -275,7 +275,8 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
     return [];
   const deserved = idsOf(page).filter((id) => deservesPage(timeline, id, at));
   // A plan asks for a decision, which is news beside the page of the outage.
-  if (/(waits for|needs) an approval/.test(page.text) && (deserved.length > 0 || deservesPage(timeline, 'store', at))) return [];
+  const asksForApproval = page.code?.endsWith('approval') || /(waits for|needs) an approval/.test(page.text);
+  if (asksForApproval && (deserved.length > 0 || deservesPage(timeline, 'store', at))) return [];
   const { pages } = timeline.history;
   // A cause that was found after the page is news, once.
   const same = pages.slice(0, pages.indexOf(page)).filter(({ incident }) => incident === page.incident);

@@ -255,6 +255,7 @@ export interface ReceivedPage {
   readonly incident: string;
   readonly subject: string;
   readonly text: string;
+  readonly code?: string;
   /** The fleet's name of the host that sent it. */
   readonly host?: string;
   readonly resolved?: boolean;

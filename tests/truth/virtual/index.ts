@@ -15,3 +15,4 @@ export async function runVirtual(plan: Plan, onLog?: LogListener): Promise<Histo
 
 export { drawEdits } from '../edits/draw.js';
 export { runEdits } from '../edits/run.js';
+export { withNonsense } from './nonsense.js';
