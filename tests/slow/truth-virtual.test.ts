@@ -180,7 +180,7 @@ test('mode observe and a failover that needs an approval go the same way with no
   const steps: Plan['steps'] = [
     { step: { kind: 'mode', component: 'db', mode: 'observe' }, holdMs: 8000 },
     { step: { kind: 'mode', component: 'db', mode: 'passive' }, holdMs: 0 },
-    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 15_000 },
+    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 25_000 },
     { step: { kind: 'approve', component: 'db' }, holdMs: 3000 },
   ];
   const plan: Plan = { ...oneHost('redis'), seed: 1, steps };

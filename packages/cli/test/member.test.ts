@@ -49,16 +49,20 @@ test('a change that is under way is listed, and can be taken back', async () => 
   output = '';
   expect(await reknit('member', 'list')).toBe(0);
   expect(output).toMatch(/under way .*adding member .*: planned/);
-  await using client = createClient({ endpoints: cluster.endpoints });
-  await expect(
-    client.configuration.change({ kind: 'add', peerUrls: ['http://127.0.0.1:2'] }, { id: 'second' }),
-  ).rejects.toMatchObject({
-    detailCode: 'store.change-under-way',
-  });
   expect(await reknit('member', 'cancel')).toBe(0);
   output = '';
   expect(await reknit('member', 'list', '--json')).toBe(0);
   expect(JSON.parse(output)).toMatchObject({ plan: null, members: { length: 3 } });
+});
+
+test('the refusal of a second change reaches the client with its code', async () => {
+  await using client = createClient({ endpoints: cluster.endpoints });
+  const { configuration } = client;
+  const member = (await configuration.show()).members[0]!.id;
+  await configuration.change({ kind: 'replace', member, peerUrls: ['http://127.0.0.1:3'] }, { id: 'first' });
+  const second = configuration.change({ kind: 'add', peerUrls: ['http://127.0.0.1:2'] }, { id: 'second' });
+  await expect(second).rejects.toMatchObject({ detailCode: 'store.change-under-way' });
+  expect(await reknit('member', 'cancel')).toBe(0);
 });
 
 test('a switch shows its phases and ends in the other protocol; asked again it is done already', async () => {
