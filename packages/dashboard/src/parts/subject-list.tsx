@@ -1,7 +1,9 @@
 // The members and instances of one host.
+
 import type { HostView, SubjectView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
+import { translated } from '../text/coded.js';
 import { capitalised, withoutCommand } from '../text/format.js';
 import { lookOf } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -28,7 +30,7 @@ export function SubjectList({ host }: { host: HostView }): JSX.Element {
               {one.isLeader && host.isReporting && <span class="tag busy">{t('Leader')}</span>}
               {one.isPaused && <span class="tag warn">{t('Paused')}</span>}
             </div>
-            <p class="muted">{capitalised(withoutCommand(one.problem ?? details(one)))}</p>
+            <p class="muted">{capitalised(withoutCommand(translated(one.problem ?? details(one), one.coded?.problem)))}</p>
           </div>
           <Badge look={lookOf(host, one)} />
         </li>

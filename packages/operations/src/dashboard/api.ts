@@ -5,6 +5,7 @@
 // `Authorization: Bearer TOKEN` with every request below `/api/`, so it reads streams with `fetch`. There are no cookies, because
 // browsers send those to every port of a host. The server has files at `/` and below it, so the page's own routes are fragments.
 
+import type { Coded } from '@reknit/base/codes';
 import type { Operation, Revision } from '@reknit/host/agent';
 import type {
   Activity,
@@ -111,6 +112,7 @@ export interface SubjectView {
   readonly component?: string | undefined;
   readonly activity: Activity;
   readonly problem?: string | undefined;
+  readonly coded?: { readonly problem: Coded } | undefined;
   readonly next?: string | undefined;
   readonly isPaused: boolean;
   /** Its pause is not just that of its host. */

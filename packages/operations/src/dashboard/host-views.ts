@@ -1,4 +1,5 @@
 // Lists each member and instance under the host that has it. It appears twice only if two processes of it serve.
+import { codeAndValues } from '@reknit/base/codes';
 import { type HostEvidence, isReporting, isServing, type SubjectReport, type SubjectStatus } from '@reknit/recovery';
 import type { HostView } from './api.js';
 
@@ -40,6 +41,7 @@ export function hostViews(
         component,
         activity,
         problem: problem?.text,
+        coded: problem && { problem: codeAndValues(problem) },
         next: problem?.next,
         isPaused: Math.max(maintenanceMs, hostPauseMs) > ageMs,
         hasOwnPause: maintenanceMs > Math.max(hostPauseMs + SAME_PAUSE_MS, ageMs),
