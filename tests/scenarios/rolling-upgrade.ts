@@ -105,7 +105,8 @@ export async function testSideBySide(commit: string): Promise<void> {
       expect(await levels()).toMatchObject(HOSTS.map(() => ({ level, knows: NEXT })));
       // All at once: what the older version knows then is what it finds on the disks.
       await Promise.all(HOSTS.map((host) => change(host, 'released')));
-      expect(await levels()).toMatchObject(HOSTS.map(() => ({ level, knows: level })));
+      // In a fleet, `up` stops waiting after 10 s, although its member may not listen yet.
+      await expect.poll(levels).toMatchObject(HOSTS.map(() => ({ level, knows: level })));
 
       await expectCleanHistory(1000);
       await Promise.all(HOSTS.map((host) => expectCleanStop(bench.upOf(host))));
