@@ -40,10 +40,14 @@ Route alerts and write scripts by the code: it keeps its meaning, while a text m
 | \`coded\` | the codes of the object's other texts, by field, such as \`coded.nextStep\` |
 
 A page has the code of the condition or failure that it reports, and no values of its own. A later page of the same incident may have another code.
+So **route by \`alertCode\`**, which is the same in all pages of an incident and in its end. It is the code of the first page's root cause, or else that page's own.
+Alertmanager gets it as the label \`code\`, for a matcher such as \`code=~"cause.disk-full.*"\`.
+
 A code whose text is only \`{reason}\` classifies what its value says. The codes of one root cause share its \`name\`, such as \`disk-full\`.
 
 Values are redacted like texts. They are absent if the text was cut, and from a channel with \`quotes: false\`.
-There is no code in what version 0.4.0 or older has written, in the cause that a custom driver reports, or in the end of a page whose host was lost.
+There is no code in what version 0.4.0 or older has written, or in the cause that a custom driver reports.
+The codes of refused commands pass only between the agent and the CLI. A failed command prints its text, and a script reads its exit code.
 
 ${SECTIONS.map(section).join('\n\n')}
 `;

@@ -11,18 +11,31 @@ const alertsOf = async (subject: string): Promise<unknown> => (await fetch(`${we
 beforeAll(async () => {
   const address = `127.0.0.1:${await freePortBlock(1)}`;
   webhook = `http://${address}/api/v2/alerts`;
-  bench.write('alertmanager.yml', { route: { receiver: 'none' }, receivers: [{ name: 'none' }] });
+  bench.write('alertmanager.yml', {
+    route: { receiver: 'none', routes: [{ receiver: 'disks', matchers: ['code=~"cause.disk-full.*"'] }] },
+    receivers: [{ name: 'none' }, { name: 'disks' }],
+  });
   const flags = ['--config.file=alertmanager.yml', '--storage.path=data', '--cluster.listen-address='];
   bench.startProgram('prometheus-alertmanager', ...flags, `--web.listen-address=${address}`);
   await vi.waitFor(() => alertsOf('web'), { timeout: 120_000 });
 });
 
-test('the pages of an incident are one alert, which another host can end although its clock is ahead', async () => {
+test('the pages of an incident are one alert that is routed by its code, which another host can end although its clock is ahead', async () => {
   const { send } = channelOf({ webhook, format: 'alertmanager' });
-  const page = { key: 'web-x/1', at: Date.now(), incident: 'web-x', subject: 'web', text: 'web is slow', host: 'a' };
+  const page = {
+    key: 'web-x/1',
+    at: Date.now(),
+    incident: 'web-x',
+    subject: 'web',
+    text: 'web is slow',
+    host: 'a',
+    alertCode: 'cause.disk-full',
+  };
   await send(page);
   await send({ ...page, key: 'web-x/2', text: 'web is down', outage: true, verdict: 'crash' });
-  expect(await alertsOf('web')).toMatchObject([{ annotations: { summary: 'web is down' }, status: { state: 'active' } }]);
+  expect(await alertsOf('web')).toMatchObject([
+    { annotations: { summary: 'web is down' }, status: { state: 'active' }, receivers: [{ name: 'disks' }] },
+  ]);
   vi.setSystemTime(Date.now() + 30_000);
   await send({ ...page, key: 'web-x/resolved', at: Date.now(), host: 'b', resolved: true }).finally(() => vi.useRealTimers());
   expect(await alertsOf('web')).toEqual([]);

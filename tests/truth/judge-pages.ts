@@ -332,6 +332,10 @@ function judgeResolution(timeline: Timeline, page: ReceivedPage): Violation[] {
   const alarm = timeline.history.pages.find(({ incident, resolved }) => incident === page.incident && !resolved);
   if (alarm === undefined || alarm.receivedAt > at)
     return [{ kind: 'needless-page', at, text: `${describe(page)} resolves what was never paged` }];
+  if (page.alertCode !== alarm.alertCode)
+    return [
+      { kind: 'missing-resolved', at, text: `${describe(page)} has the alert code ${page.alertCode}, not ${alarm.alertCode}` },
+    ];
   const isStillDown = (id: string): boolean =>
     id === 'backup'
       ? timeline.backupOutages().some(({ from, to }) => from <= at - BACKUP_LAG_MS && to >= at)

@@ -256,6 +256,7 @@ export interface ReceivedPage {
   readonly subject: string;
   readonly text: string;
   readonly code?: string;
+  readonly alertCode?: string;
   /** The fleet's name of the host that sent it. */
   readonly host?: string;
   readonly resolved?: boolean;

@@ -174,8 +174,12 @@ export class Reporter {
   }
 
   /** Announces the end of a page that a lost host has sent. */
-  endForeignPage({ incident, subject }: Pick<Page, 'incident' | 'subject'>, scope: PageScope, text: string): void {
-    this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, host: this.#hostName, ...scope });
+  endForeignPage(
+    { incident, subject, alertCode }: Pick<Page, 'incident' | 'subject' | 'alertCode'>,
+    scope: PageScope,
+    text: string,
+  ): void {
+    this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, alertCode, host: this.#hostName, ...scope });
   }
 
   notify({ subject, key, text, code = 'page.notice', next }: Notice): void {

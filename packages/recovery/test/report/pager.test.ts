@@ -43,6 +43,7 @@ describe('a page', () => {
       {
         key: expect.stringContaining(id),
         code: 'incident.needs-operator',
+        alertCode: 'incident.needs-operator',
         at: expect.any(Number),
         incident: id,
         subject: 'n2',
@@ -195,4 +196,17 @@ it('a page that is taken after the end of its pager is noted nowhere', async () 
   pager.end();
   await pager.whenTried(1000);
   expect([channel.got.length, told]).toEqual([1, []]);
+});
+
+it('all pages of an incident and its end have the alert code of the first one that was sent', async () => {
+  const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk: new MemoryDisk() };
+  const channel = Object.assign(post('a'), { resolved: true });
+  const pager = new Pager({ runtime, journal: Journal.open(runtime, '/agent'), channels: [channel], onTold: () => undefined });
+  const page = { key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down', code: 'incident.crash-loop' };
+  pager.page({ ...page, held: true });
+  pager.release(page, { rootCause: { code: 'cause.disk-full' } });
+  pager.page({ ...page, key: 'n2-x/2', code: 'page.approval' });
+  pager.resolve(2, () => true);
+  await pager.whenTried(1000);
+  expect(channel.got.map(({ alertCode }) => alertCode)).toEqual(Array(3).fill('cause.disk-full'));
 });

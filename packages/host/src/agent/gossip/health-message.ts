@@ -92,6 +92,7 @@ const BACKUP = schemaOf<BackupEvidence>()({
 const ALARM = schemaOf<Alarm>()({
   incident: text,
   subject: text,
+  alertCode: v.optional(text),
   conditions: texts,
   isOutage: v.boolean(),
   stage: v.picklist(['proposed', 'sending', 'sent']),

@@ -13,10 +13,10 @@ export function ownAlarms(host: HostContext, pager: Pager, conditions: readonly 
   const paged = [...unresolvedPages.values()]
     .filter(({ held }) => held !== true)
     .map((page): Alarm => {
-      const { incident, subject } = page;
+      const { incident, subject, alertCode } = page;
       // A page of an earlier version names no conditions.
       const scope = page.conditions && { conditions: page.conditions, isOutage: page.outage === true };
-      return { incident, subject, ...(scope ?? scopeOf(host, subject, conditions)), stage: pager.stageOf(page) };
+      return { incident, subject, alertCode, ...(scope ?? scopeOf(host, subject, conditions)), stage: pager.stageOf(page) };
     });
   // Without a channel, the incident that waits for a person is all there is.
   const unpaged = host

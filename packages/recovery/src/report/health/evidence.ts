@@ -132,6 +132,7 @@ export interface CertificateEvidence {
 export interface Alarm {
   readonly incident: string;
   readonly subject: string;
+  readonly alertCode?: string | undefined;
   /** The ids of the conditions that it speaks for. It ends with the first. */
   readonly conditions: readonly string[];
   readonly isOutage: boolean;

@@ -103,8 +103,14 @@ export class Pager {
     if (!this.hasChannels || this.#ended) return;
     for (const { key, incident } of this.held())
       if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
-    journal.commit({ kind: 'page', page });
+    journal.commit({ kind: 'page', page: page.held || page.resolved ? page : { ...page, alertCode: this.#alertCodeOf(page) } });
     this.begin();
+  }
+
+  /** The first page of an incident decides. A notice has no incident, and stands alone. */
+  #alertCodeOf({ incident, subject, code, rootCause }: Page): string | undefined {
+    const earlier = this.#options.journal.memory.unresolvedPages.get(incident);
+    return earlier === undefined || earlier.held === true || incident === subject ? (rootCause?.code ?? code) : earlier.alertCode;
   }
 
   /** The pages that wait for `release`. */

@@ -61,6 +61,8 @@ export interface Page {
   readonly verdict?: string;
   /** The code of the condition or the failure that it reports. */
   readonly code?: string | undefined;
+  /** It is the same in all pages of an incident and in its end, so a receiver can route by it. */
+  readonly alertCode?: string | undefined;
   /** The cause with its evidence and the next step, if it is known. `text` names it too. */
   readonly rootCause?: RootCause;
   readonly text: string;

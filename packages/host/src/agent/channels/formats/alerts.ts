@@ -42,7 +42,7 @@ export const pagerduty: PageFormat = {
       timestamp: isoTime(page.at),
       component: page.subject,
       class: page.verdict,
-      custom_details: { description: descriptionOf(page), outage: page.outage, code: page.code },
+      custom_details: { description: descriptionOf(page), outage: page.outage, code: page.alertCode },
     };
     return { body: { ...alert, event_action: 'trigger', payload } };
   },
@@ -57,8 +57,14 @@ export const alertmanager: PageFormat = {
     const lifetimeMs = page.test ? TEST_LIFETIME_MS : ALERT_LIFETIME_MS;
     const endsAt = page.resolved ? Math.min(page.at, now - CLOCK_AHEAD_MS_MAX) : now + lifetimeMs;
     const alert = {
-      labels: { alertname: 'ReknitPage', severity: severityOf(page), subject, incident: isNotice(page) ? page.key : incident },
-      annotations: { summary: summaryOf(page), description: descriptionOf(page), host, verdict, code: page.code },
+      labels: {
+        alertname: 'ReknitPage',
+        severity: severityOf(page),
+        subject,
+        incident: isNotice(page) ? page.key : incident,
+        code: page.alertCode,
+      },
+      annotations: { summary: summaryOf(page), description: descriptionOf(page), host, verdict },
       startsAt: isoTime(Math.min(page.at, now, endsAt)),
       endsAt: isoTime(endsAt),
     };
