@@ -10,7 +10,7 @@ import { Notices } from '../parts/cause.js';
 import { IncidentList } from '../parts/incident-list.js';
 import { SubjectList } from '../parts/subject-list.js';
 import type { Text } from '../text/chinese.js';
-import { reasonOf } from '../text/coded.js';
+import { reasonOf, translated } from '../text/coded.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -27,11 +27,13 @@ export function OverviewView(): JSX.Element {
   return (
     <>
       <Summary />
-      {overview.warnings.map((warning) => (
-        <Notice key={warning} tone="warn">
-          {capitalised(warning)}
-        </Notice>
-      ))}
+      {overview.warnings
+        .map((text, at) => translated(text, overview.coded?.warnings[at]))
+        .map((warning) => (
+          <Notice key={warning} tone="warn">
+            {capitalised(warning)}
+          </Notice>
+        ))}
       {overview.pauses.map(({ subject, by, until }) => (
         <Notice key={subject} tone="busy">
           <span>

@@ -96,6 +96,7 @@ export interface Overview {
   readonly rollout?: RolloutView | undefined;
   /** What holds back repairs or pages here, such as the kill switch. */
   readonly warnings: readonly string[];
+  readonly coded?: { readonly warnings: readonly Coded[] };
 }
 
 export interface HostView {

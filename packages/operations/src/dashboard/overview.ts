@@ -1,4 +1,5 @@
 // The state of the fleet, from the same conditions as `reknit status`. It needs no quorum.
+import { codeAndValues, say, textOf, type Wording } from '@reknit/base/codes';
 import type { DashboardSources } from '@reknit/host/agent';
 import {
   deriveConditions,
@@ -56,7 +57,8 @@ export class Overviews {
       open,
       pauses: status.pauses,
       rollout: rollout && { rollout, restraint, waitingFor },
-      warnings: [...warningsOf(status), ...warningsAmong(conditions)],
+      warnings: [...warningsOf(status).map(textOf), ...warningsAmong(conditions)],
+      coded: { warnings: warningsOf(status).map(codeAndValues) },
     };
   }
 
@@ -113,14 +115,12 @@ function warningsOf({
   pageWarnings = [],
   unsharedRestraints,
   modes,
-}: EngineStatus): readonly string[] {
+}: EngineStatus): readonly Wording[] {
   const restraining = modes.filter(({ mode }) => mode === 'observe' || mode === 'passive');
   return [
-    killSwitch?.state === 'present'
-      ? `the kill switch is set, so nothing is repaired; release it with  rm ${killSwitch.path}`
-      : undefined,
-    killSwitch?.state === 'unreadable' ? `the kill switch ${killSwitch.path} cannot be read` : undefined,
-    ...restraining.map(({ subject = 'everything', mode, by }) => `${by} has set the mode of ${subject} to ${mode}`),
+    killSwitch?.state === 'present' ? say('warning.kill-switch', { path: killSwitch.path }) : undefined,
+    killSwitch?.state === 'unreadable' ? say('warning.kill-switch-unreadable', { path: killSwitch.path }) : undefined,
+    ...restraining.map(({ subject = 'everything', mode, by }) => say('warning.mode', { by, subject, mode: String(mode) })),
     undeliveredPage,
     ...pageWarnings,
     unsharedRestraints,

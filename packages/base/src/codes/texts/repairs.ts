@@ -142,5 +142,10 @@ export const REPAIRS = {
   'page.notice': '{reason}',
   'page.repair-failed': '{reason}',
   'page.restrained': 'not acted on: {reason}',
+  'page.set-aside': '{reason}',
   'page.stranded': '{reason}',
+
+  'warning.kill-switch': 'the kill switch is set, so nothing is repaired; release it with  rm {path}',
+  'warning.kill-switch-unreadable': 'the kill switch {path} cannot be read',
+  'warning.mode': '{by} has set the mode of {subject} to {mode}',
 } as const;

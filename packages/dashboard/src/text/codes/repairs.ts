@@ -140,5 +140,10 @@ export const REPAIRS = {
   'page.notice': '{reason}',
   'page.repair-failed': '{reason}',
   'page.restrained': '未处理：{reason}',
+  'page.set-aside': '{reason}',
   'page.stranded': '{reason}',
+
+  'warning.kill-switch': '紧急开关已打开，因此不做任何修复；解除它请运行  rm {path}',
+  'warning.kill-switch-unreadable': '无法读取紧急开关 {path}',
+  'warning.mode': '{by} 已将 {subject} 的模式设为 {mode}',
 } as const;

@@ -76,7 +76,7 @@ export class RoleInstance {
         reporter.notify({
           subject: `copy/${subject}`,
           key: `${Math.round(host.wall())}`,
-          text: `${subject}: ${text}`,
+          ...say('page.set-aside', { reason: `${subject}: ${text}` }),
           next: `reknit copies ${options.component}`,
         }),
       onNews: () => options.onNews(this),
