@@ -21,7 +21,7 @@ export const LAUNCHER: string = fileURLToPath(new URL('bin/reknit.mjs', import.m
 if (process.env.TESTS_BUILT === undefined) buildIfStale(fileURLToPath(new URL('../..', import.meta.url)));
 
 /** For a poll that runs a command each time. At the default pace it would keep a processor busy. */
-export const COMMAND_PACE = { interval: 700 } as const;
+export const COMMAND_PACE = { interval: 1200 } as const;
 
 const WITHIN_MS = 180_000;
 const newDirectory = (): string => mkdtempSync(join(tmpdir(), 'reknit-e2e-'));
