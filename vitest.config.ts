@@ -91,7 +91,12 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       sequence: { groupOrder: name === 'alone' ? 2 : 1 },
       // These tests share a machine. A project does not get this from the root, because it reads the root in another mode.
       bail: mode === 'systemd' ? 1 : 0,
-      env: { SUDO_USER: '', ...(mode === 'long' && { REKNIT_TESTS: 'long' }), ...(mode !== 'test' && { TESTS_BUILT: 'true' }) },
+      env: {
+        SUDO_USER: '',
+        ...(mode === 'long' && { REKNIT_TESTS: 'long' }),
+        ...(mode !== 'test' && { TESTS_BUILT: 'true' }),
+        ...(mode === 'gate' && { TESTS_SHORT_LIVED: 'true' }),
+      },
       setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
       // This defers to the root, which alone gets --maxWorkers.
       maxWorkers: 0,

@@ -10,7 +10,9 @@ const FLAGS: Readonly<Record<number, string>> = {
   20: '--interrupt-budget=4000',
 };
 
+/** The compiling takes seconds, which a member wins back only after minutes. Tests start hundreds that live less, and turn it off. */
 export function tuneCompiler(): void {
+  if (process.env.TESTS_SHORT_LIVED !== undefined) return;
   const flag = FLAGS[Number.parseInt(process.versions.node, 10)];
   if (flag !== undefined) setTimeout(() => setFlagsFromString(flag), AFTER_START_MS).unref();
 }
