@@ -83,7 +83,10 @@ test('a protocol switch ends when every shard has switched, and their replicas s
   expect(shards.flat().map(({ protocol }) => protocol)).toEqual(['zab', 'zab', 'zab']);
   await expectValues(root, 'first');
   await write(root, 'second');
-  expect(bench.json('check')).toMatchObject({ verdict: 'equal', comparisons: { length: 5 } });
+  // On a busy machine a replica may miss its three seconds. The first complete comparison counts.
+  let checked: { verdict: string };
+  await expect.poll(() => (checked = bench.json('check')).verdict, PATIENTLY).not.toBe('incomplete');
+  expect(checked).toMatchObject({ verdict: 'equal', comparisons: { length: 5 } });
 });
 
 test('after the loss of all hosts, each is restored from S3 by the command that the first one prints', async () => {
