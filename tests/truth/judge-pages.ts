@@ -38,6 +38,10 @@ const DEGRADED_GRACE_MS = 300_000;
 const BACKUP_GRACE_MS = 30_000;
 /** A resolution waits for the repair to be verified. */
 const RESOLVE_MS = 60_000;
+/** This page is a notice, which has no end. */
+const SET_ASIDE = 'page.set-aside';
+/** An instance that was down so shortly before its promotion has not streamed since. */
+const RESTARTED_MS = 15_000;
 
 export function judgePages(timeline: Timeline): Violation[] {
   const { pages } = timeline.history;
@@ -45,7 +49,7 @@ export function judgePages(timeline: Timeline): Violation[] {
   return [
     ...dutiesOf(timeline).flatMap((duty) => judgeDuty(timeline, duty)),
     ...firsts.flatMap((page) => (page.resolved ? judgeResolution(timeline, page) : judgeAlarm(timeline, page))),
-    ...firsts.flatMap((page) => (page.resolved ? [] : judgeEnd(timeline, page))),
+    ...firsts.flatMap((page) => (page.resolved || page.code === SET_ASIDE ? [] : judgeEnd(timeline, page))),
   ];
 }
 
@@ -268,11 +272,32 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
   return moment.stored && !mayHaveMoved && missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
 }
 
+/** A copy is set aside only after the promotion of a replica that had just restarted. */
+function hasPromotedRestarted({ moments }: Timeline, until: number): boolean {
+  const led = moments.filter(({ data, to }) => data?.primary !== undefined && to <= until);
+  return led.some(({ data, from }, at) => {
+    const isDown = (moment: Moment): boolean =>
+      moment.to <= from && moment.to >= from - RESTARTED_MS && !(data!.primary! in moment.serving);
+    return at > 0 && led[at - 1]!.data!.primary !== data!.primary && moments.some(isDown);
+  });
+}
+
+/** A program falls back only if it fails after a change. */
+function mayHaveFallenBack(timeline: Timeline, { code, subject, receivedAt: to }: ReceivedPage): boolean {
+  const [component, span] = [subject.replace('revision/', '') as Component, { from: to - OUTAGE_PAGE_MS, to }];
+  return (
+    code?.startsWith('revision.fallen-back') === true &&
+    timeline.stepsDuring(span).some((step) => isCommand(step) && 'component' in step && step.component === component) &&
+    timeline.faultsDuring(span).some(({ broken }) => (broken[component] ?? []).length > 0)
+  );
+}
+
 function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
   const at = page.receivedAt;
   // A host that is cut off cannot tell that from the loss of all others, nor agree with them on one page.
   if (timeline.faultsDuring({ from: at - OUTAGE_MIN_MS, to: at }).some(({ cutOff }) => cutOff.some((host) => host === page.host)))
     return [];
+  if (page.code === SET_ASIDE ? hasPromotedRestarted(timeline, at) : mayHaveFallenBack(timeline, page)) return [];
   const deserved = idsOf(page).filter((id) => deservesPage(timeline, id, at));
   // A plan asks for a decision, which is news beside the page of the outage.
   const asksForApproval = page.code?.endsWith('approval') || /(waits for|needs) an approval/.test(page.text);
