@@ -5,8 +5,7 @@ import { attempt, messageOf, readJson } from '@reknit/base';
 import { ownerMark, type ProcessDriver } from '@reknit/drivers';
 import type { FencingWatchdog, ReplicationOptions, RoleMemory } from '@reknit/recovery';
 import * as v from 'valibot';
-import { BACKUP_MEMORY } from './gossip/backup-message.js';
-import { VOLUME, WATERMARK } from './gossip/role-message.js';
+import { BACKUP_MEMORY, VOLUME, WATERMARK } from '../generated/reports.js';
 import type { AgentPlatform, DatabaseDrivers } from './platform.js';
 import { replaceSmallFile } from './small-file.js';
 

@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { createUpstreamsDriver, type ProcessComponent } from '@reknit/drivers';
 import type { UpstreamsOptions } from '@reknit/recovery';
+import * as v from 'valibot';
+import { UPSTREAMS_MEMORY } from '../generated/reports.js';
 import type { AgentConfig } from './agent-config.js';
 import { agentDirectory } from './agent-files.js';
-import { isUpstreamsMemory } from './gossip/upstreams-message.js';
 import type { AgentPlatform } from './platform.js';
 
 export function upstreamsOptionsOf(
@@ -14,7 +15,13 @@ export function upstreamsOptionsOf(
 ): UpstreamsOptions {
   const directory = join(agentDirectory(dataDir), 'upstreams');
   return {
-    driver: createUpstreamsDriver({ runtime, instruments, directory, platform: processes, isMemory: isUpstreamsMemory }),
+    driver: createUpstreamsDriver({
+      runtime,
+      instruments,
+      directory,
+      platform: processes,
+      isMemory: (value) => v.is(UPSTREAMS_MEMORY, value),
+    }),
     declared: () => components().flatMap(({ upstreams = [] }) => upstreams),
     address: gossip?.listen.replace(/:\d+$/, ''),
   };

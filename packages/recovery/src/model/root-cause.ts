@@ -2,6 +2,7 @@
 // All texts are single lines without secrets, and all times are the agent's stamps.
 import type { Coded } from '@reknit/base/codes';
 import type { ExitStatus } from './facts.js';
+import type { Name, OpenSet } from './report-fields.js';
 
 /**
  * `confirmed`: the state of the system agrees. `likely`: the program says so, and nothing refutes it. Anybody can write
@@ -106,7 +107,7 @@ export interface Traffic {
 /** What the calling end shows of its calls to one service. */
 export interface CallSigns {
   /** `named`: a new error names it. `lost`: packets get no answer. `tolerated`: the caller stayed well while it failed. */
-  readonly sign?: 'lost' | 'refused' | 'named' | 'waiting' | 'tolerated' | undefined;
+  readonly sign?: OpenSet<'lost' | 'refused' | 'named' | 'waiting' | 'tolerated'> | undefined;
   /** It is declared or was seen. Otherwise only a log speaks of it. */
   readonly isKnown: boolean;
   readonly connections: number;
@@ -119,9 +120,9 @@ export interface CallSigns {
 export interface Signs {
   readonly state: 'passing' | 'slow' | 'failing';
   /** Its cause lies in itself: the system `shows` that, or it only `says` so, and may be repeating another's error. */
-  readonly ownCause?: 'shows' | 'says' | undefined;
+  readonly ownCause?: OpenSet<'shows' | 'says'> | undefined;
   /** The causes that its new errors suggest. */
-  readonly clues: readonly string[];
+  readonly clues: readonly Name[];
   readonly isWaiting: boolean;
   /** Time ran out, so that nothing was found proves nothing. */
   readonly isPartial?: boolean | undefined;

@@ -9,6 +9,7 @@
 //
 // All times are shares of T, counted from sending the last answered renewal or request.
 import type { Millis } from '@reknit/base';
+import type { Name } from '../model/report-fields.js';
 
 export const AGENT_KILLS_AT = 0.7;
 /** The fencing watchdog kills if the agent cannot. */
@@ -19,7 +20,7 @@ const ASK_EVERY = 0.1;
 
 /** A holder's request not to be replaced. `at` is its own monotonic time, and only it reads that. A promise repeats the request. */
 export interface Ask {
-  readonly term: string;
+  readonly term: Name;
   readonly at: Millis;
   readonly forMs: Millis;
 }

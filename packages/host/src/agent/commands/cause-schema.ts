@@ -25,20 +25,19 @@ export const ROOT_CAUSE = v.object({
   ),
 });
 
-export const NOTICES = list(
-  v.object({
-    subject: text(),
-    kind: text('such as memory-growth'),
-    since: number(),
-    isWeak: mark('no limit is in sight and no work waits, so only  reknit why  prints it'),
-    summary: text(),
-    ...CODED,
-    coded: v.optional(v.object({ nextStep: v.optional(CODE) })),
-    evidence: EVIDENCE,
-    nextStep: text(),
-  }),
-  'what deserves a look although the probes pass',
-);
+export const NOTICE = v.object({
+  subject: text(),
+  kind: text('such as memory-growth'),
+  since: number(),
+  isWeak: mark('no limit is in sight and no work waits, so only  reknit why  prints it'),
+  summary: text(),
+  ...CODED,
+  coded: v.optional(v.object({ nextStep: v.optional(CODE) })),
+  evidence: EVIDENCE,
+  nextStep: text(),
+});
+
+export const NOTICES = list(NOTICE, 'what deserves a look although the probes pass');
 
 export const UNAVAILABLE = texts('the facts that could not be collected');
 

@@ -33,7 +33,7 @@ type EntriesOf<Type, Entries extends v.ObjectEntries> = {
 } & Record<Exclude<keyof Entries, keyof Type>, never>;
 
 /**
- * The schema of a report. The type leads, because the published declarations cannot refer to valibot, and the entries add only limits.
+ * Ties a schema to its type.
  * It does not compile if a field at any depth is missing, extra, of another type or optional on one side only, or if a word is refused.
  */
 export const schemaOf =
@@ -43,5 +43,9 @@ export const schemaOf =
 
 export const text: v.GenericSchema<string> = v.pipe(v.string(), v.nonEmpty(), v.maxLength(1024));
 export const time: v.GenericSchema<number> = v.pipe(v.number(), v.finite());
-export const list = <Item>(item: v.GenericSchema<Item>, max: number): v.GenericSchema<Item[]> =>
+
+/** The size of a message is the tighter limit. */
+const ITEMS_MAX = 10_000;
+
+export const list = <Item>(item: v.GenericSchema<Item>, max: number = ITEMS_MAX): v.GenericSchema<Item[]> =>
   v.pipe(v.array(item), v.maxLength(max));

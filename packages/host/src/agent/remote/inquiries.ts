@@ -1,53 +1,23 @@
 // How one agent has another examine an instance. An older agent ends such a session at its first frame.
 import { say } from '@reknit/base/codes';
 import type { ClockReading, Engine } from '@reknit/recovery';
-import { type Inquiries, LEADS_MAX, type Lead, type Testimony } from '@reknit/recovery/causes';
+import { type Inquiries, LEADS_MAX, type Testimony } from '@reknit/recovery/causes';
 import * as v from 'valibot';
+import { TESTIMONY } from '../../generated/reports.js';
 import { AgentError } from '../agent-error.js';
-import { ROOT_CAUSE } from '../commands/cause-schema.js';
-import { CODED } from '../commands/fields.js';
-import { list, schemaOf, text, time } from '../gossip/checks.js';
+import { text, time } from '../gossip/checks.js';
 import type { Gossip } from '../gossip/gossip.js';
 import { INQUIRY_MARK } from './channel.js';
 import { type Dialler, openLink } from './run-on-host.js';
 
 const READY_WITHIN_MS = 3000;
-const ITEMS_MAX = 1000;
 
 const QUESTION = v.object({ subject: text, agoMs: v.pipe(time, v.minValue(0)), caller: v.picklist(['fails', 'waits']) });
 
-const ports = list(v.number(), ITEMS_MAX);
-const LEAD = schemaOf<Lead>()({
-  subject: text,
-  sign: v.optional(text),
-  isKnown: v.boolean(),
-  connections: v.number(),
-  usualConnections: v.number(),
-  ports,
-});
-const SIGNS = schemaOf<Testimony['signs']>()({
-  state: v.picklist(['passing', 'slow', 'failing']),
-  ownCause: v.optional(text),
-  clues: list(text, ITEMS_MAX),
-  isWaiting: v.boolean(),
-  isPartial: v.optional(v.boolean()),
-  troubleMs: v.optional(time),
-  upMs: v.optional(time),
-  changedMs: v.optional(time),
-  clockOffsetMs: v.optional(time),
-  isLoopbackOnly: v.optional(v.boolean()),
-  clients: v.optional(v.number()),
-  sessions: v.optional(v.object({ blocked: ports, blocking: ports, all: ports })),
-  settings: v.optional(v.record(v.string(), v.string())),
-});
-const TESTIMONY = schemaOf<Testimony>()({
-  signs: SIGNS,
-  cause: v.optional(ROOT_CAUSE),
-  leads: list(LEAD, LEADS_MAX),
-  suspectsOutside: v.optional(v.boolean()),
-  callsOutside: v.optional(v.boolean()),
-  absence: v.optional(v.object({ text: v.string(), ...CODED })),
-});
+const ANSWER = v.pipe(
+  TESTIMONY,
+  v.check(({ leads }) => leads.length <= LEADS_MAX),
+);
 
 export async function testify(engine: Engine | undefined, question: unknown, detail: 'full' | 'codes'): Promise<Testimony> {
   if (engine === undefined) throw new AgentError('refused', say('command.still-starting'));
@@ -67,6 +37,6 @@ export const inquiriesOver = (dialler: Dialler, gossip: Gossip): Inquiries => ({
     const agent = gossip.members.findLast((each) => (each.host === host || each.name === host) && each.standing !== 'dead');
     if (agent === undefined) throw new AgentError('not-running', 'it is not in the fleet');
     using link = await openLink({ ...dialler, mark: INQUIRY_MARK, readyWithinMs: READY_WITHIN_MS }, agent.address);
-    return v.parse(TESTIMONY, await link.client.request('examine', question));
+    return v.parse(ANSWER, await link.client.request('examine', question));
   },
 });

@@ -1,5 +1,6 @@
 // What the instances of a database tell each other about its backup. It travels with their role reports, so it needs no store.
 import type { Millis } from '@reknit/base';
+import type { Integer, Name } from '../../model/report-fields.js';
 import type { BackupFailure } from './driver.js';
 
 export interface Verification {
@@ -13,7 +14,7 @@ export interface Verification {
 
 /** Only the primary changes it. Every instance keeps the highest version on its disk, so it outlasts failovers and restarts. */
 export interface BackupMemory {
-  readonly version: number;
+  readonly version: Integer;
   /** It holds for this place and this database alone. */
   readonly to: string;
   readonly origin: string;
@@ -36,12 +37,12 @@ export interface BackupJob {
 }
 
 export interface JobRequest extends BackupJob {
-  readonly id: string;
-  readonly to: string;
+  readonly id: Name;
+  readonly to: Name;
 }
 
 export interface JobAnswer {
-  readonly id: string;
+  readonly id: Name;
   readonly state: 'running' | 'succeeded' | 'failed';
   /** The progress, the result, or the error. */
   readonly text: string;

@@ -14,6 +14,7 @@ import type {
   ReplicationSettings,
   Volume,
 } from '../../model/replication-driver.js';
+import type { Name } from '../../model/report-fields.js';
 import type { LeaseId } from '../../model/store-client.js';
 import type { Ask } from '../../state/promises.js';
 import type { InstanceBackupReport } from '../backup/report.js';
@@ -30,7 +31,7 @@ export interface RoleRestraint extends Said {
 }
 
 export interface SwitchoverRequest {
-  readonly id: string;
+  readonly id: Name;
   /** It is void once this epoch is over. */
   readonly epoch: number;
   readonly to?: string | undefined;
@@ -39,9 +40,9 @@ export interface SwitchoverRequest {
 
 /** What an operator wants done with a kept copy. It is void once this epoch is over. */
 export interface CopyChoice {
-  readonly id: string;
+  readonly id: Name;
   readonly epoch: number;
-  readonly name: string;
+  readonly name: Name;
   readonly action: 'promote' | 'discard';
   readonly by: string;
 }
@@ -64,7 +65,7 @@ export interface TermReport {
   /** The last write has failed, or is overdue. */
   readonly refusesWrites?: boolean | undefined;
   readonly mode: ReplicationMode;
-  readonly synchronous: readonly string[];
+  readonly synchronous: readonly Name[];
   readonly whyNoFailover?: string | undefined;
   readonly coded?: { readonly whyNoFailover?: Coded | undefined } | undefined;
   /** It waits for a replica to reach a position, so the replicas report theirs more often. */
@@ -74,13 +75,13 @@ export interface TermReport {
 
 /** It travels between hosts as a part of the health report. */
 export interface RoleReport {
-  readonly component: string;
-  readonly name: string;
-  readonly subject: string;
-  readonly address: string;
+  readonly component: Name;
+  readonly name: Name;
+  readonly subject: Name;
+  readonly address: Name;
   readonly port: number;
   /** The subjects of all declared instances. */
-  readonly declared: readonly string[];
+  readonly declared: readonly Name[];
   /** The highest epoch and version of the record that it has ever heard of. */
   readonly epoch: number;
   readonly version: number;
@@ -112,7 +113,7 @@ export interface RoleReport {
   readonly rejectedEpoch?: number | undefined;
   readonly promised?: Ask | undefined;
   readonly request?: SwitchoverRequest | undefined;
-  readonly refusal?: { readonly id: string; readonly text: string } | undefined;
+  readonly refusal?: { readonly id: Name; readonly text: string } | undefined;
   /** The role machine neither writes nor reads it. */
   readonly backup?: InstanceBackupReport | undefined;
 }

@@ -1,6 +1,7 @@
 // What one agent tells another about an instance, and how an examination becomes that.
 import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
+import type { Name } from '../../model/report-fields.js';
 import type { CallSigns, Examination, RootCause, Signs } from '../../model/root-cause.js';
 
 /** An instance of the fleet, as the reports of its host describe it. */
@@ -26,7 +27,7 @@ export interface Question {
 
 /** An instance that the examined one calls. */
 export interface Lead extends CallSigns {
-  readonly subject: string;
+  readonly subject: Name;
 }
 
 export interface Testimony {

@@ -1,6 +1,7 @@
 // The vocabulary of upstream files, which tell a proxy where the instances of a component are. upstreams.ts has the rules.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { Name } from '../../model/report-fields.js';
 import type { Backend } from '../../report/health/upstreams-report.js';
 import type { UpstreamFormat } from './formats.js';
 
@@ -31,7 +32,7 @@ export interface ReloadCommand {
 export interface UpstreamsMemory {
   readonly own: readonly { readonly backend: Backend; readonly process: ProcessIdentity | undefined }[];
   /** The keys are those of `FleetLink.hosts`. */
-  readonly remote: readonly (readonly [host: string, backends: readonly Backend[]])[];
+  readonly remote: readonly (readonly [host: Name, backends: readonly Backend[]])[];
 }
 
 /** `switched` means that new connections get the new list, and `drained` that the earlier ones have ended too. */

@@ -5,6 +5,7 @@ import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { FRESH_MS } from '../../model/freshness.js';
+import type { Name, OpenSet } from '../../model/report-fields.js';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
 import type { Ask } from '../../state/promises.js';
 import type { UpstreamsReport } from './upstreams-report.js';
@@ -30,18 +31,18 @@ export const ACTIVITIES = [
 export type Activity = (typeof ACTIVITIES)[number];
 
 export interface SubjectReport {
-  readonly subject: string;
+  readonly subject: Name;
   /** It is absent for a member of the store. */
-  readonly component?: string | undefined;
+  readonly component?: Name | undefined;
   readonly activity: Activity;
   /** Why it is not simply serving. */
   readonly problem?: Problem | undefined;
   readonly rootCause?: RootCause | undefined;
   readonly notices?: readonly SubjectNotice[] | undefined;
   /** Its addresses, the components that it depends on or was seen to call, and the database whose proxy it is. */
-  readonly listens?: readonly string[] | undefined;
-  readonly calls?: readonly string[] | undefined;
-  readonly standsFor?: string | undefined;
+  readonly listens?: readonly Name[] | undefined;
+  readonly calls?: readonly Name[] | undefined;
+  readonly standsFor?: Name | undefined;
   /** It serves now, but crashes again and again. */
   readonly keepsCrashing?: boolean | undefined;
   /** It has no process, and this host starts none until its place is confirmed. */
@@ -59,9 +60,9 @@ export interface SubjectReport {
   /** An alarm about this member makes shards of these keyspaces refuse writes. */
   readonly fullKeyspaces?: readonly string[] | undefined;
   /** The components, or `store`, whose failure would explain its own. */
-  readonly needs?: readonly string[] | undefined;
+  readonly needs?: readonly Name[] | undefined;
   /** The host that has it, if it is `elsewhere`. */
-  readonly placedOn?: string | undefined;
+  readonly placedOn?: Name | undefined;
   /** It has stopped with its host, although nobody wanted it stopped. */
   readonly isStranded?: boolean | undefined;
   /** The time that is left of its maintenance. */
@@ -76,7 +77,7 @@ export interface StoreReport {
   /** The store has not served since this agent started, and the limit for a start has not passed. */
   readonly isStarting?: boolean | undefined;
   /** The endpoints, if the store is an external etcd. */
-  readonly external?: readonly string[] | undefined;
+  readonly external?: readonly Name[] | undefined;
   /** The cause and the cure, if that etcd answers but refuses this host. */
   readonly refusal?: string | undefined;
   /** A command that checks that etcd from this host. */
@@ -85,7 +86,7 @@ export interface StoreReport {
 
 /** The lists of numbers name shards. Without a look at the shards only the name is known. */
 export interface KeyspaceReport {
-  readonly name: string;
+  readonly name: Name;
   readonly shards?: number | undefined;
   /** A linearizable read has failed. */
   readonly down?: readonly number[] | undefined;
@@ -95,7 +96,7 @@ export interface KeyspaceReport {
   readonly refusing?: readonly number[] | undefined;
   readonly moving?: readonly number[] | undefined;
   /** The members that are unreachable, or have a damaged replica. */
-  readonly unavailable?: readonly string[] | undefined;
+  readonly unavailable?: readonly Name[] | undefined;
   readonly error?: string | undefined;
 }
 
@@ -112,14 +113,14 @@ export interface ShardsReport {
   /** The host has an open incident about lost replicas. */
   readonly hasIncident?: boolean | undefined;
   /** The shards in which its verification has found different hashes. */
-  readonly differing?: readonly string[] | undefined;
+  readonly differing?: readonly Name[] | undefined;
 }
 
 export interface BackupEvidence {
   readonly runsHere: boolean;
   readonly hasRunner: boolean;
   /** The sharded keyspaces that a restore would return. */
-  readonly keyspaces?: readonly string[] | undefined;
+  readonly keyspaces?: readonly Name[] | undefined;
   /** The writes of this long would be lost with all disks. */
   readonly atRiskMs?: Millis | undefined;
   /** The age of the last check that a restore would work. */
@@ -129,21 +130,21 @@ export interface BackupEvidence {
 
 export interface CertificateEvidence {
   readonly expiresInMs?: Millis | undefined;
-  readonly problem?: (Problem & { readonly kind: 'expired' | 'expiring' | 'unusable' }) | undefined;
+  readonly problem?: (Problem & { readonly kind: OpenSet<'expired' | 'expiring' | 'unusable'> }) | undefined;
 }
 
 /** A page that is open, or about to be sent. Hosts tell each other of these, so that only one of them pages for a cause. */
 export interface Alarm {
-  readonly incident: string;
-  readonly subject: string;
-  readonly alertCode?: string | undefined;
+  readonly incident: Name;
+  readonly subject: Name;
+  readonly alertCode?: Name | undefined;
   /** The ids of the conditions that it speaks for. It ends with the first. */
-  readonly conditions: readonly string[];
+  readonly conditions: readonly Name[];
   readonly isOutage: boolean;
   /** `sending` means that no channel has accepted it yet. */
   readonly stage: 'proposed' | 'sending' | 'sent';
   /** The lost host that had sent it, if this host only passes it on. */
-  readonly of?: string | undefined;
+  readonly of?: Name | undefined;
 }
 
 export interface DeclarationReport {
@@ -153,16 +154,16 @@ export interface DeclarationReport {
   /** It takes part in a rollout of the fleet that is under way. */
   readonly isChanging: boolean;
   /** Hosts that declare a component alike have the same mark for it. */
-  readonly components: readonly { readonly name: string; readonly mark: string; readonly hosts: readonly string[] }[];
+  readonly components: readonly { readonly name: Name; readonly mark: Name; readonly hosts: readonly Name[] }[];
   /** Why it has not caught up with the fleet. */
   readonly problem?: string | undefined;
 }
 
 /** A program that runs as it did before its last change, which has failed. */
 export interface FallBackReport {
-  readonly component: string;
+  readonly component: Name;
   /** Names, never values. */
-  readonly fields: readonly string[];
+  readonly fields: readonly Name[];
 }
 
 /** What an agent has found out about itself. */
@@ -202,7 +203,7 @@ export interface HostReport {
 
 /** A host's request not to have its instances replaced, and its promises to the others. */
 export interface HoldReport {
-  readonly host: string;
+  readonly host: Name;
   readonly ask?: Ask | undefined;
   readonly promised: readonly Ask[];
 }

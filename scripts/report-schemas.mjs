@@ -1,0 +1,129 @@
+// Generates the schemas with which an agent checks the reports of others, from the types of `recovery`. The types lead, because the
+// published declarations cannot refer to valibot. A field that is added later must be optional, because older agents do not send it.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import { parseAst } from 'rolldown/parseAst';
+
+export const REPORTS_FILE = new URL('../packages/host/src/generated/reports.ts', import.meta.url);
+const RECOVERY = new URL('../packages/recovery/src/', import.meta.url);
+
+/** These types get a schema, and so do all that they refer to. */
+const ROOTS = [
+  ['HostReport', 'report/health/evidence.ts', '@reknit/recovery'],
+  ['MemberEvidence', 'report/health/evidence.ts', '@reknit/recovery'],
+  ['UpstreamsMemory', 'fleet/upstreams/contract.ts', '@reknit/recovery'],
+  ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/recovery/causes'],
+];
+
+/** Types with limits, those of other packages, and those whose schema also documents `--json`. */
+const GIVEN = {
+  Name: 'text',
+  Integer: 'v.pipe(v.number(), v.safeInteger())',
+  Millis: 'time',
+  Coded: 'v.object(CODED)',
+  Said: 'v.object({ text: v.string(), ...CODED })',
+  ProcessIdentity: 'v.object({ pid: v.number(), startTime: v.number() })',
+  RootCause: 'ROOT_CAUSE',
+  SubjectNotice: 'NOTICE',
+};
+const KEYWORDS = { TSStringKeyword: 'v.string()', TSNumberKeyword: 'time', TSBooleanKeyword: 'v.boolean()' };
+
+const HEAD = `// Generated from the types of the reports by scripts/report-schemas.mjs. Change the type, and run  npm run docs
+${ROOTS.map(([name, , entry]) => `import type { ${name} } from '${entry}';`).join('\n')}
+import * as v from 'valibot';
+import { NOTICE, ROOT_CAUSE } from '../agent/commands/cause-schema.js';
+import { CODED } from '../agent/commands/fields.js';
+import { list, schemaOf, text, time } from '../agent/gossip/checks.js';`;
+
+const statementsByFile = new Map();
+
+/** Finds a type or a constant, and follows relative imports. */
+function declarationOf(name, file) {
+  if (!statementsByFile.has(file.href))
+    statementsByFile.set(file.href, parseAst(readFileSync(file, 'utf8'), { lang: 'ts' }).body);
+  for (const statement of statementsByFile.get(file.href)) {
+    const declared = statement.declaration ?? statement;
+    const node = declared.declarations?.[0] ?? declared;
+    if (node.id?.name === name) return { node, file };
+    if (node.source?.value.startsWith('.') && node.specifiers.some(({ local }) => local.name === name))
+      return declarationOf(name, new URL(node.source.value.replace(/\.js$/, '.ts'), file));
+  }
+  throw new Error(`${file.pathname} takes the type ${name} from another package; add it to GIVEN`);
+}
+
+const constantOf = (name) => name.replace(/\B[A-Z]/g, '_$&').toUpperCase();
+const objectOf = (entries) => `v.object({ ${entries.join(', ')} })`;
+const picklistOf = (literals) => `v.picklist([${literals.map(({ raw }) => raw).join(', ')}])`;
+
+/** @param scope the present `file`, and the `schemas` by name, each after those that it needs */
+function named(name, scope) {
+  if (name in GIVEN) return GIVEN[name];
+  const { node, file } = declarationOf(name, scope.file);
+  const inner = { ...scope, file };
+  if (node.type === 'TSTypeAliasDeclaration') return schemaFor(node.typeAnnotation, inner);
+  const inherited = node.extends.map(({ expression }) => `...${named(expression.name, inner)}.entries`);
+  const entries = [...inherited, ...node.body.body.map((field) => entryFor(field, inner))];
+  // The compiler compares each root with its type, so an outdated file fails the build.
+  const maker = ROOTS.some(([root]) => root === name) ? `schemaOf<${name}>()` : 'v.object';
+  scope.schemas.set(name, `${maker}({\n${entries.map((entry) => `  ${entry},\n`).join('')}})`);
+  return constantOf(name);
+}
+
+function entryFor({ key, optional, typeAnnotation: { typeAnnotation: type } }, scope) {
+  const mayBeAbsent = optional || type.types?.some((each) => each.type === 'TSUndefinedKeyword');
+  return `${key.name}: ${mayBeAbsent ? `v.optional(${schemaFor(type, scope)})` : schemaFor(type, scope)}`;
+}
+
+function referenceFor({ typeName: { name }, typeArguments }, scope) {
+  const [first, second] = typeArguments?.params ?? [];
+  if (name === 'Readonly') return schemaFor(first, scope);
+  if (name === 'OpenSet') return GIVEN.Name;
+  if (name !== 'Record') return named(name, scope);
+  const value = schemaFor(second, scope);
+  return first.types
+    ? objectOf(first.types.map(({ literal }) => `${literal.value}: ${value}`))
+    : `v.record(${schemaFor(first, scope)}, ${value})`;
+}
+
+function unionFor({ types }, scope) {
+  const present = types.filter(({ type }) => type !== 'TSUndefinedKeyword');
+  if (present.length === 1) return schemaFor(present[0], scope);
+  if (present.every(({ literal }) => literal)) return picklistOf(present.map(({ literal }) => literal));
+  return `v.union([${present.map((each) => schemaFor(each, scope)).join(', ')}])`;
+}
+
+function schemaFor(node, scope) {
+  if (node.type in KEYWORDS) return KEYWORDS[node.type];
+  switch (node.type) {
+    case 'TSTypeOperator':
+      return schemaFor(node.typeAnnotation, scope);
+    case 'TSLiteralType':
+      return `v.literal(${node.literal.raw})`;
+    case 'TSArrayType':
+      return `list(${schemaFor(node.elementType, scope)})`;
+    case 'TSTupleType':
+      return `v.tuple([${node.elementTypes.map((each) => schemaFor(each.label ? each.elementType : each, scope)).join(', ')}])`;
+    case 'TSTypeLiteral':
+      return objectOf(node.members.map((field) => entryFor(field, scope)));
+    case 'TSIntersectionType':
+      return objectOf(node.types.map((each) => `...${schemaFor(each, scope)}.entries`));
+    case 'TSUnionType':
+      return unionFor(node, scope);
+    case 'TSTypeReference':
+      return referenceFor(node, scope);
+    default: {
+      // This is the form `(typeof WORDS)[number]`.
+      const words = node.objectType?.exprName?.name;
+      if (words === undefined) throw new Error(`a report in ${scope.file.pathname} has a ${node.type}; write a plainer type`);
+      return picklistOf(declarationOf(words, scope.file).node.init.expression.elements);
+    }
+  }
+}
+
+export function reportSchemas() {
+  const schemas = new Map();
+  for (const [name, path] of ROOTS) named(name, { file: new URL(path, RECOVERY), schemas });
+  return `${[HEAD, ...[...schemas].map(([name, schema]) => `export const ${constantOf(name)} = ${schema};`)].join('\n\n')}\n`;
+}
+
+if (import.meta.url === pathToFileURL(process.argv[1]).href) writeFileSync(REPORTS_FILE, reportSchemas());
