@@ -7,6 +7,7 @@ import { Lane } from '../src/examine/lanes.js';
 import { WaitingWork } from '../src/examine/waiting-work.js';
 import { LOG_DEFAULTS, type ProcessComponent } from '../src/index.js';
 import { callKind } from '../src/kinds/run-kind.js';
+import { askTcp } from '../src/probes/ask-tcp.js';
 import { tellingLine } from '../src/process/last-output.js';
 import { DriverBench, SUBJECT } from './support/driver-bench.js';
 
@@ -280,4 +281,19 @@ test('the calls of a proxy are read from the files that its configuration includ
   expect((await driver.examine(SUBJECT, { onset: 0 }))?.outlook?.calls).toMatchObject([
     { address: expect.stringContaining(':81@'), isKnown: true },
   ]);
+});
+
+async function listening() {
+  const server = createServer((socket) => socket.on('error', () => undefined)).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return { server, port: (server.address() as AddressInfo).port };
+}
+
+test('a peer is not called silent because the agent itself has stood still', async () => {
+  const { port } = await listening();
+  await new Promise(setImmediate);
+  const answer = askTcp(`127.0.0.1:${port}`, 5);
+  process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30));
+  expect((await answer).outcome).toBe('good');
 });

@@ -30,7 +30,8 @@ import type { SubjectView } from './subject-view.js';
 
 const PATHS_MAX = 10;
 const FILES_MAX = 40;
-const ACCESS_MS_MAX = 700;
+/** This is longer than an examination, so a check that is merely late leaves the path unexamined instead of denied. */
+const ACCESS_MS_MAX = 5000;
 const DEPTH_MAX = 24;
 /** A larger directory holds data, and listing it would take long. */
 const DIRECTORY_BYTES_MAX: number = 64 * 1024;

@@ -3,17 +3,18 @@
 import net from 'node:net';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
+import { answerTimeout } from '../answer-timeout.js';
 
 /** @param address `host:port`, `[ipv6]:port` */
 export function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer> {
   return new Promise((resolve) => {
     const socket = net.connect(endpointOf(address));
     const settle = (answer: ProbeAnswer): void => {
-      clearTimeout(timer);
+      timer.cancel();
       resolve(answer);
       socket.destroy();
     };
-    const timer = setTimeout(() => settle({ outcome: 'silent', detail: `no connection within ${timeoutMs} ms` }), timeoutMs);
+    const timer = answerTimeout(timeoutMs, () => settle({ outcome: 'silent', detail: `no connection within ${timeoutMs} ms` }));
     socket.once('connect', () => settle(isConnectedToItself(socket) ? REFUSED : { outcome: 'good', detail: 'accepted' }));
     socket.on('error', (error) => settle(outcomeOf(error)));
   });

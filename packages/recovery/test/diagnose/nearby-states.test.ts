@@ -1,6 +1,13 @@
 // What the catalogue must not claim, and what it reads from the host.
 import { expect, test } from 'vitest';
-import { type CauseFacts, errorBlocksIn, findRootCause, type LoggedError, noticesOf } from '../../src/diagnose/causes/index.js';
+import {
+  type CauseFacts,
+  ErrorHistory,
+  errorBlocksIn,
+  findRootCause,
+  type LoggedError,
+  noticesOf,
+} from '../../src/diagnose/causes/index.js';
 
 const NOW = 600_000;
 const FAILING: CauseFacts = {
@@ -88,4 +95,30 @@ test.each([
   const process = { runningShare: 0, runnableShare: 0, isThrottled: false, waits: { lock: 7 }, usualWaits: { lock: 2 } };
   const clients = { connections: 0, queued: 0, hasOverflow: false, retransmitting: 0, makesProgress: false, unanswered };
   expect(causeOf({ caller: 'waits', probe: { outcome: 'good', detail: '' }, process, clients })?.name).toBe(name);
+});
+
+test.each([
+  ['before its last good probe', [-15_000, -6000], 'new-error likely'],
+  ['after a long gap', [-20_000], 'dependency-down likely'],
+  ['with the failure', [-5000], 'dependency-down confirmed'],
+])(
+  'an error about a dead peer that is read %s, beside an unknown exception, is weighed by that time',
+  (_, [clean, ...reads], expected) => {
+    const refusal = errorBlocksIn(['Error: connect ECONNREFUSED 127.0.0.1:8125']);
+    const history = new ErrorHistory();
+    history.add([], NOW + clean!);
+    for (const at of reads) history.add(refusal, NOW + at);
+    history.add([...refusal, ...errorBlocksIn(['Error: the ledger is unbalanced', '    at add (/srv/ledger.js:3:9)'])], NOW);
+    const peers = [{ address: '127.0.0.1:8125', connections: 0, usualConnections: 0, connecting: 0, reach: 'refused' }] as const;
+    // The second is the start of the next process.
+    for (const since of [FAILING.since, NOW - 1000]) {
+      const cause = causeOf({ peers, errors: history.newSince(since) });
+      expect(`${cause?.name} ${cause?.confidence}`).toBe(expected);
+    }
+  },
+);
+
+test('a path that was not examined in time is not called forbidden', () => {
+  const errors = logged("Error: EACCES: permission denied, open '/srv/spool/job'");
+  expect(causeOf({ errors, isPartial: true })?.name).toBe('new-error');
 });

@@ -13,6 +13,8 @@ export interface LoggedError extends ErrorBlock {
   readonly countBefore: number;
   /** The program went on being well for a while after this error had begun. */
   readonly wasTolerated?: boolean;
+  /** The two readings of the log between which it began to recur, perhaps in an earlier process. */
+  readonly began?: { readonly from: number; readonly to: number };
   readonly firstAt: number;
   readonly lastAt: number;
 }

@@ -114,6 +114,8 @@ export const CAUSES: readonly (CauseEntry & { readonly nextStep: string })[] = E
 const RANKS: Readonly<Record<Finding['support'], number>> = { confirmed: 30, observed: 20, said: 10, guessed: 0 };
 /** An error of a callee may come this long before the last good probe of its caller. */
 const LEAD_MS = 3000;
+/** An agent that keeps up reads a log more often than this. */
+const READING_MS_MAX = 6000;
 const TEXT_CHARACTERS_MAX = 300;
 
 /** A server logs these about its clients. */
@@ -171,8 +173,26 @@ function isRelevant({ entry, finding: { support }, error }: Candidate, facts: Ca
 }
 
 /** The probe passed in spite of this error, so it probably fails for another reason. */
-export const wasTolerated = (error: LoggedError | undefined, { probe }: CauseFacts): boolean =>
-  error?.wasTolerated === true && probe !== undefined && probe.outcome !== 'good';
+export function wasTolerated(error: LoggedError | undefined, facts: CauseFacts): boolean {
+  const { probe, wellUntil = 0 } = facts;
+  if (error === undefined || probe === undefined || probe.outcome === 'good') return false;
+  return error.wasTolerated === true || (wellUntil > (error.began?.to ?? wellUntil) && hasRival(error, facts));
+}
+
+/** A busy agent reads the log late, and then cannot tell whether the probe passed in spite of this error. */
+function mayBeTolerated(error: LoggedError | undefined, facts: CauseFacts): boolean {
+  return error?.began !== undefined && (facts.wellUntil ?? 0) - error.began.from > READING_MS_MAX && hasRival(error, facts);
+}
+
+/** This error is about a peer, and an exception that no entry knows has come with the failure. */
+function hasRival(error: LoggedError, { errors, wellUntil = 0 }: CauseFacts): boolean {
+  const suggested = (each: LoggedError): readonly CauseEntry[] =>
+    ENTRIES.filter((entry) => entry !== newError && entry.clue !== undefined && says(each, entry.clue));
+  return (
+    suggested(error).some(({ location }) => location === 'dependency') &&
+    errors.some((each) => each.severity === 'trace' && (each.began?.to ?? 0) > wellUntil && suggested(each).length === 0)
+  );
+}
 
 /** That something outside is broken does not prove that the program fails because of it. */
 function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
@@ -186,7 +206,8 @@ function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseF
     all.some((each) => each.finding.support === 'said' && each.entry.location !== 'dependency' && each.entry !== poolExhausted);
   if (isCoincidence) return { ...candidate, finding: { ...finding, support: 'guessed' } };
   const hasBug = entry.location === 'dependency' && facts.errors.some((each) => each !== error && isBug(each));
-  return hangs || hasBug || wasTolerated(error, facts) ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
+  const isDoubtful = hangs || hasBug || wasTolerated(error, facts) || mayBeTolerated(error, facts);
+  return isDoubtful ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
 }
 
 /** An error counts for less if it is a warning, if it has ceased while others go on, or if the program ended with another one. */

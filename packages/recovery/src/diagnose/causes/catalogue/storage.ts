@@ -19,6 +19,7 @@ import {
   system,
 } from '../cause-entry.js';
 import type { CauseFacts, DiskFacts, LoggedError, PathFacts } from '../facts.js';
+import { pathsIn } from '../log/mentions.js';
 import { isBug, PARSING } from './deployment.js';
 import { pressureOn } from './host.js';
 
@@ -209,6 +210,8 @@ export const permissionDenied: CauseEntry = {
     const closed = paths.find(({ denied }) => denied !== undefined);
     const isCertain = isFatal(error, facts);
     if (closed?.denied === undefined) {
+      // A path that was not examined in time might have refuted the error.
+      if (facts.isPartial && !isCertain && paths.length < pathsIn(error).length) return undefined;
       if (paths.length > 0 && !isCertain && !paths.some(({ isOwn, isOpenedByList }) => isOwn && !isOpenedByList))
         return undefined;
       const summary = say('cause.permission-denied', { path: paths[0]?.path ?? say('term.something') });

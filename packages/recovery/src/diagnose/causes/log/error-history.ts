@@ -10,6 +10,8 @@ const REMEMBERED_MS: Millis = 30 * 60_000;
 /** An error is new if it has become this many times as frequent. */
 const RATE_FACTOR = 5;
 const REPEATS_MIN = 3;
+/** An error that comes back after a longer pause than a restart makes has begun anew. */
+const PAUSE_MS_MAX: Millis = 6000;
 const SURGE_COUNT_MIN = 10;
 /** A surge ends after this long without its error, and counts as the usual state after a day. */
 const SURGE_QUIET_MS: Millis = 60_000;
@@ -105,6 +107,9 @@ export class ErrorHistory {
       if (count < Math.max(REPEATS_MIN, RATE_FACTOR * expected)) return undefined;
     }
     const wasTolerated = recent.filter(({ period }) => period.wasWell).length > 1;
-    return { ...block, source: 'log', wasTolerated, count, countBefore, firstAt: first.to, lastAt };
+    const { from, to } = counts.findLast(
+      ({ period }, at) => at === 0 || period.from - counts[at - 1]!.period.to > PAUSE_MS_MAX,
+    )!.period;
+    return { ...block, source: 'log', wasTolerated, began: { from, to }, count, countBefore, firstAt: first.to, lastAt };
   }
 }
