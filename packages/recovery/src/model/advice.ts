@@ -33,7 +33,14 @@ export function commandByHand(incident: Incident, reason: Wording): string {
   if (diagnosis?.cause?.kind === 'incident') return `reknit incident ${diagnosis.cause.id}`;
   const verdict = diagnosis?.verdict;
   if (DAMAGED_DATA.has(verdict)) return 'reknit check';
-  return NOT_CURED_BY_RESTART.has(verdict) ? 'reknit status' : commandAfter(reason, subject);
+  if (NOT_CURED_BY_RESTART.has(verdict)) return 'reknit status';
+  return isRestartInVain(incident, reason) ? `reknit why ${subject}` : commandAfter(reason, subject);
+}
+
+/** The program still runs, and a restart has not helped or would not. One that was given up after its exits does need a start. */
+function isRestartInVain({ diagnosis, runs }: Incident, reason: Wording): boolean {
+  if (means(reason, 'restraint.next-trial', 'restraint.trial', 'restraint.outside-cause')) return true;
+  return diagnosis?.verdict === 'unhealthy' && runs.some(({ action, outcome }) => action === 'restart' && outcome === 'failed');
 }
 
 /** The most telling line that the subject logged before it was last diagnosed. */

@@ -332,14 +332,14 @@ function outsideCause(action: Intent, { subject, incident, view }: WhyNotQuestio
 }
 
 /** A process that hangs is replaced at once, unless many have failed together, or it waits for a dependency. */
-function trial(action: Intent, { subject, incident, view }: WhyNotQuestion): readonly Reason[] {
+function trial(action: Intent, { incident, view }: WhyNotQuestion): readonly Reason[] {
   if (view.trial?.kind !== 'unproven' || action === 'start' || !DISRUPTIVE.has(action)) return [];
   const cause = view.outsideCause?.rootCause;
   if (action === 'relocate' && cause?.location === 'host') return [];
   const isAlike = view.condition === 'serving' || (cause !== undefined && !hasFaultOfItsOwn(cause, incident));
   if (incident?.diagnosis?.verdict !== 'correlated' && (!isAlike || view.policy.ladder !== undefined)) return [];
   const why = say('restraint.trial', { subject: view.trial.subject });
-  return reasonIf('trial', why, `reknit restart ${subject}`);
+  return reasonIf('trial', why, `reknit why ${view.trial.subject}`);
 }
 
 const dependants = ({ runningDependants = [] }: HostView): readonly Reason[] =>

@@ -67,7 +67,7 @@ export function whyTrialWaits(step: Step): readonly Reason[] | undefined {
   const all = whyNot('restart', { subject, asker: 'engine', incident, view: { ...view, condition: 'serving' } });
   const reasons = policy.budget === undefined ? reasonsBut(all, 'restart-budget') : all;
   if (reasons.length > 0 || now >= dueAt) return reasons;
-  return [{ kind: 'back-off', ...say('restraint.next-trial'), until: dueAt, next: `reknit restart ${subject}` }];
+  return [{ kind: 'back-off', ...say('restraint.next-trial'), until: dueAt, next: `reknit why ${subject}` }];
 }
 
 function failedTrial(step: Step): FailedTrial | undefined {

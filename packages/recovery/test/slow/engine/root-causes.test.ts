@@ -1,6 +1,7 @@
 // What the engine does with a root cause: which repair it chooses, what it never delays, and what the pages say.
 import { describe, expect, it } from 'vitest';
 import type { Examination, Outlook, Page, Policy, RootCause, SubjectNotice } from '../../../src/index.js';
+import { nextCommand } from '../../../src/model/advice.js';
 import { components, failing } from '../../support/components.js';
 import { fleet, hostsOf, stored } from '../../support/fleet.js';
 
@@ -442,4 +443,19 @@ it('a program with a cause of its own is paged beside its failing dependency', a
   fail('n1', DISK);
   await pass(60);
   expect(pages.map(({ rootCause }) => rootCause?.name).sort()).toEqual(['disk-full', 'mount-lost']);
+});
+
+it.each([undefined, DISK, SLOW])('no restart is advised once one has not helped, or would not (%#)', async (cause) => {
+  const { fail, pass, pages, agent } = await site({
+    restartCures: false,
+    policy: (name) => (name === 'n3' ? {} : ONE_PROGRAM()),
+  });
+  fail('n1', cause);
+  fail('n2', cause);
+  for (const seconds of [25, 100, 300]) {
+    await pass(seconds);
+    const advised = [...pages, ...agent.engine.status().subjects, ...agent.engine.conditions()].map(({ next }) => next);
+    expect([...advised, ...agent.engine.incidents().map(nextCommand)].join()).not.toContain('restart');
+  }
+  expect(pages).not.toEqual([]);
 });
