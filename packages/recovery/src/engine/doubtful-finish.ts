@@ -11,7 +11,13 @@ export async function pageDoubtfulFinish(host: HostContext, reporter: Reporter, 
     const examination = await host.driver.examine(subject, { exit: { code: 0 }, onset });
     if (examination?.hidesCrash !== true || host.hasEnded || host.supervisors.get(subject)?.state.kind !== 'finished') return;
     const next = `reknit logs ${subject}`;
-    reporter.notify({ subject, key: `finished/${onset}`, ...say('page.doubtful-finish', { subject }), next });
+    reporter.notify({
+      subject,
+      key: `finished/${onset}`,
+      ...say('page.doubtful-finish', { subject }),
+      next,
+      lastsWhile: 'finished',
+    });
   } catch (error) {
     host.runtime.log.log('warn', `${subject}: its last output could not be examined (${String(error)})`);
   }

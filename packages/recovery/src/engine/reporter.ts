@@ -182,7 +182,7 @@ export class Reporter {
     this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, alertCode, host: this.#hostName, ...scope });
   }
 
-  notify({ subject, key, text, code = 'page.notice', next }: Notice): void {
+  notify({ subject, key, text, code = 'page.notice', next, lastsWhile }: Notice): void {
     this.tell(undefined, text);
     const at = this.#host.wall();
     this.pager.page({
@@ -194,6 +194,7 @@ export class Reporter {
       code,
       host: this.#hostName,
       next,
+      ...(lastsWhile && { lastsWhile }),
     });
   }
 
@@ -203,10 +204,9 @@ export class Reporter {
   }
 
   /** Another incident, such as an operator's restart, may have superseded the paged one. Then that one has to end well. */
-  #isOver({ incident, subject, code }: Page): boolean {
+  #isOver({ incident, subject, lastsWhile }: Page): boolean {
     const host = this.#host;
-    // A finished program counts as well, but this page is about its being finished.
-    if (code === 'page.doubtful-finish' && host.supervisors.get(subject)?.state.kind === 'finished') return false;
+    if (lastsWhile !== undefined && host.supervisors.get(subject)?.state.kind === lastsWhile) return false;
     const paged = host.journal.memory.incidents.get(incident);
     if (paged?.phase.kind === 'resolved') return true;
     if (paged !== undefined && !isFinal(paged)) return false;

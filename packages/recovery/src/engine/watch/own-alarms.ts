@@ -11,8 +11,8 @@ export type Scope = Pick<Alarm, 'conditions' | 'isOutage'>;
 export function ownAlarms(host: HostContext, pager: Pager, conditions: readonly HealthCondition[]): readonly Alarm[] {
   const { unresolvedPages } = host.journal.memory;
   const paged = [...unresolvedPages.values()]
-    // The condition of a finished program is ok, which would end that page at once.
-    .filter(({ held, code }) => held !== true && code !== 'page.doubtful-finish')
+    // An alarm ends with its condition, so a page that names its own end is none.
+    .filter(({ held, lastsWhile }) => held !== true && lastsWhile === undefined)
     .map((page): Alarm => {
       const { incident, subject, alertCode } = page;
       // A page of an earlier version names no conditions.

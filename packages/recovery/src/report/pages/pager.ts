@@ -25,7 +25,7 @@ export interface PageChannel {
 }
 
 /** Something that a human must act on although it is no incident, such as a certificate that will expire. */
-export interface Notice extends Said {
+export interface Notice extends Said, Pick<Page, 'lastsWhile'> {
   /** What it is about. A page carries it in place of an incident's id, too. */
   readonly subject: string;
   /** It tells this notice from others about the same subject. */
@@ -280,7 +280,7 @@ export class Pager {
     return all;
   }
 
-  async #sendTo(channel: PageChannel, page: Page): Promise<boolean> {
+  async #sendTo(channel: PageChannel, { lastsWhile: _, ...page }: Page): Promise<boolean> {
     const { onTold } = this.#options;
     if (this.#paused.has(channel)) return false;
     try {

@@ -80,6 +80,8 @@ export interface Page {
   readonly outage?: true;
   /** It is not sent while another page may cover its cause. No channel ever gets this field. */
   readonly held?: true;
+  /** It does not end while its subject is in this state, although that counts as well. No channel gets this field either. */
+  readonly lastsWhile?: 'finished';
 }
 
 export interface ClockMemory {
