@@ -1,5 +1,6 @@
 // The process driver's ability to find root causes: it samples all instances on one timer, and examines one on request.
 
+import { createHash } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, createRedactor, type KnownSecret, type Millis, messageOf } from '@reknit/base';
@@ -26,7 +27,7 @@ import {
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
-import { isLiving, readText } from '../process/proc-table.js';
+import { isLiving, machineBoot, readText } from '../process/proc-table.js';
 import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
 import { databaseBehind } from '../proxy/proxy-component.js';
@@ -61,6 +62,17 @@ export interface ExaminerOptions {
 function inDisk(cause: RootCause | undefined): CauseFacts['earlier'] {
   const mount = cause?.values?.mount;
   return cause?.confidence === 'confirmed' && typeof mount === 'string' ? { name: cause.name, mount } : undefined;
+}
+
+/** The path would not do: it may be redacted, and other hosts have the same. */
+function withSharedKey(cause: RootCause): RootCause {
+  const mount = cause.values?.mount;
+  if (typeof mount !== 'string') return cause;
+  const disk = readMounts().find(({ path }) => path === mount)?.device ?? mount;
+  return {
+    ...cause,
+    sharedKey: createHash('sha256').update(`${cause.name} ${machineBoot()} ${disk}`).digest('hex').slice(0, 12),
+  };
 }
 
 const isRelieved = ({ disks, earlier }: CauseFacts): boolean =>
@@ -146,7 +158,7 @@ export class Examiner {
       const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors() : [];
       return {
         at: facts.at,
-        ...(cause && { rootCause: presentable(cause, redact) }),
+        ...(cause && { rootCause: presentable(withSharedKey(cause), redact) }),
         ...(!isOwnEnd && { outlook: outlookOf(facts) }),
         ...(ruledOut && { ruledOut }),
         ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),

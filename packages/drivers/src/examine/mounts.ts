@@ -6,6 +6,8 @@ import { type Lane, LOCAL, REMOTE } from './lanes.js';
 
 export interface Mount {
   readonly path: string;
+  /** All mounts of one file system have the same. */
+  readonly device?: string | undefined;
   readonly isReadOnly: boolean;
   readonly lane: Lane;
 }
@@ -20,10 +22,12 @@ export const isKernelPath = (path: string): boolean => /^\/(?:proc|sys|dev(?!\/s
 export function readMounts(): readonly Mount[] {
   const mounts = new Map<string, Mount>();
   for (const line of readText('/proc/self/mountinfo').split('\n')) {
-    const [[, , , , point, options] = [], [type = '', , superOptions] = []] = line.split(' - ').map((part) => part.split(' '));
+    const [[, , device, , point, options] = [], [type = '', , superOptions] = []] = line
+      .split(' - ')
+      .map((part) => part.split(' '));
     const path = point?.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
     const isReadOnly = `${options},${superOptions}`.split(',').some((option) => option === 'ro' || option === 'emergency_ro');
-    if (path !== undefined) mounts.set(path, { path, isReadOnly, lane: NETWORKED.test(type) ? REMOTE : LOCAL });
+    if (path !== undefined) mounts.set(path, { path, device, isReadOnly, lane: NETWORKED.test(type) ? REMOTE : LOCAL });
   }
   return [...mounts.values()].sort((a, b) => b.path.length - a.path.length);
 }

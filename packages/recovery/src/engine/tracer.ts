@@ -114,7 +114,11 @@ export class Tracer implements Tracing {
     const shared = this.#answers.get(key);
     if (shared !== undefined) return shared.testimony;
     const testimony = new Promise<Testimony>((resolve) => {
-      const giveUp = (): void => resolve(fromReport(place, say('term.no-answer', { host: place.host })));
+      const giveUp = (): void => {
+        // Its host may have been found lost during the wait.
+        const latest = this.#places().find(({ subject, host }) => subject === place.subject && host === place.host);
+        resolve(fromReport(latest ?? place, say('term.no-answer', { host: place.host })));
+      };
       const timer = clock.after(ANSWER_MS_MAX, giveUp);
       void this.#fetch(place, question)
         .then((answer) => (answer ? resolve(answer) : giveUp()), giveUp)

@@ -30,6 +30,8 @@ export interface RootCause extends Coded {
   readonly location: CauseLocation;
   /** Who is at fault, if not the subject: a declared component, the address of another service, or a foreign process. */
   readonly blamed?: { readonly kind: 'component' | 'address' | 'process'; readonly name: string };
+  /** It is the same in all causes that lie in one disk, or in the refusals of one service. They share a page. */
+  readonly sharedKey?: string;
   /** Whether a restart of the subject is known to remove the cause, at least for a while. */
   readonly restartCures: boolean;
   readonly evidence: readonly CauseEvidence[];

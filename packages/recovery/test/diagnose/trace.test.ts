@@ -2,7 +2,7 @@
 import { say } from '@reknit/base/codes';
 import { expect, test } from 'vitest';
 import { explanationOf } from '../../src/diagnose/causes/cause-entry.js';
-import { type Lead, type Place, placesAt, type Testimony } from '../../src/diagnose/chain/testimony.js';
+import { type Lead, type Place, placesAt, type Testimony, testimonyOf } from '../../src/diagnose/chain/testimony.js';
 import { traceFailure } from '../../src/diagnose/chain/trace.js';
 import { withoutText } from '../../src/diagnose/chain/withhold.js';
 import type { RootCause, Signs } from '../../src/index.js';
@@ -134,4 +134,10 @@ test('the advice for an expired certificate names its owner, and not the caller 
     b: failing([], undefined, { state: 'passing' }),
   });
   expect(cause?.nextStep).toMatch(/^for b on b/);
+});
+
+test('a dependency that fails under an older agent is followed, although its address is unknown', async () => {
+  const places = [placeOf('a', { calls: ['b'] }), placeOf('b', { isServing: false })];
+  const outlook = { signs: failing([]).signs, calls: [{ ...calls('', 'named'), address: '10.0.0.2:80' }], words: [] };
+  expect((await trace({ a: testimonyOf({ outlook }, places[0]!, places)!, b: failing([], STALE) })).chain).toEqual(['a', 'b']);
 });

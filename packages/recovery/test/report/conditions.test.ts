@@ -275,3 +275,8 @@ it('nothing is healthy without fresh evidence for every host, instance and the s
   );
   expect(healthy).toBeGreaterThan(10);
 });
+
+it('the stop of a component that only a trace has led to excuses no failure', () => {
+  const subjects = [web(1, 'failing', { needs: ['db'], tracedNeeds: ['db'] }), member('db-1', 'stopped', { component: 'db' })];
+  expect(derive([host('a', { subjects })])['component/web']).not.toHaveProperty('expected');
+});

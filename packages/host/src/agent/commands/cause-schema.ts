@@ -14,6 +14,7 @@ export const ROOT_CAUSE = v.object({
   confidence: text('confirmed: the state of the system agrees; likely: the program says so, and nothing refutes it'),
   location: text('process, deployment, host or dependency'),
   blamed: v.optional(v.object({ kind: text('component, address or process'), name: text() })),
+  sharedKey: v.optional(text('opaque; causes with the same one, such as those in one disk, share a page')),
   restartCures: flag(),
   evidence: EVIDENCE,
   nextStep: text('what a person should do'),

@@ -90,7 +90,11 @@ export function testimonyOf(
     .sort((a, b) => SIGN_ORDER.indexOf(a.sign) - SIGN_ORDER.indexOf(b.sign) || b.connections - a.connections)
     .filter((lead, at, all) => all.findIndex(({ subject }) => subject === lead.subject) === at);
   const outside = found.flatMap(({ call, callees }) => (callees.length === 0 ? call : []));
-  const suspectsOutside = outside.some((call) => call.isKnown && isSuspicious(call));
+  // An older agent does not say where its instances listen, so the unknown address may be that of a dependency which fails there.
+  const mayBeInside = places.some(
+    ({ component, listens, isServing }) => own.calls.includes(component) && listens.length === 0 && !isServing,
+  );
+  const suspectsOutside = !mayBeInside && outside.some((call) => call.isKnown && isSuspicious(call));
   const callsOutside = outside.some((call) => call.connections > 0 || isSuspicious(call));
   return { signs, cause, leads: leads.slice(0, LEADS_MAX), suspectsOutside, callsOutside };
 }

@@ -27,7 +27,7 @@ export function withoutText({ cause, signs, ...testimony }: Testimony, { subject
     const text = render(coded);
     return text === undefined ? undefined : { ...coded, text };
   };
-  const { name, confidence, location, restartCures } = cause;
+  const { name, confidence, location, restartCures, sharedKey } = cause;
   const evidence = cause.evidence.flatMap(({ source, ...told }) => {
     const fact = source === 'log' || source === 'probe' ? undefined : mask(told);
     return fact === undefined ? [] : { source, ...fact };
@@ -36,5 +36,9 @@ export function withoutText({ cause, signs, ...testimony }: Testimony, { subject
     summary: mask(cause) ?? { text: name },
     nextStep: joined([generalFixOf(cause) ?? [], say('fix.chain.withheld', { subject, host })].flat()),
   });
-  return { ...testimony, signs: numbers, cause: { name, confidence, location, restartCures, evidence, ...told } };
+  return {
+    ...testimony,
+    signs: numbers,
+    cause: { name, confidence, location, restartCures, evidence, ...told, ...(sharedKey && { sharedKey }) },
+  };
 }

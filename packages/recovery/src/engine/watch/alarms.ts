@@ -11,13 +11,21 @@ import type { RootCause } from '../../model/root-cause.js';
 import { BACKUP_ID, describeState, type HealthCondition } from '../../report/health/condition.js';
 import { deriveConditions } from '../../report/health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../report/health/evidence.js';
-import { describeEffects, describeEnd, describeProblem, rootCauseOf, withChain } from '../../report/pages/page-text.js';
+import {
+  describeEffects,
+  describeEnd,
+  describeLosses,
+  describeProblem,
+  rootCauseOf,
+  withChain,
+} from '../../report/pages/page-text.js';
 import { type PageScope, withRootCause } from '../../report/pages/pager.js';
 import {
   AFTER_CAUSE_MS,
   covers,
   duePages,
   type Episodes,
+  effectsOf,
   episodeOf,
   followEpisodes,
   isCleared,
@@ -211,10 +219,11 @@ export class Alarms {
     const found = host.examinations?.explanationOf(subject) ?? host.journal.memory.incidents.get(incident)?.rootCause;
     const rootCause = withChain(found, own, conditions);
     const worded = withRootCause(withRefusal(page, own, conditions, this.#options.evidence()), rootCause);
-    const effects = conditions.filter(
-      (each) => own?.kind === 'component' && each.kind === 'component' && each.causedBy === own.id,
+    const losses = describeLosses(conditions.filter(({ id }) => scope.conditions.includes(id)));
+    reporter.pager.release(
+      { ...worded, text: `${worded.text}${describeEffects(effectsOf(own, conditions))}${losses}` },
+      pageScope(scope),
     );
-    reporter.pager.release({ ...worded, text: `${worded.text}${describeEffects(effects)}` }, pageScope(scope));
   }
 
   /** A page does not wait for its cause. One that is found later, or that corrects a guess, follows under the same incident. */

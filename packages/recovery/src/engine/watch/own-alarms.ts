@@ -1,7 +1,7 @@
 // Lists the pages that this host has open. The journal holds them, so the next agent neither repeats one nor forgets its end.
 
 import { BACKUP_SUBJECT, isAboutCondition, isAboutOutage, isClosed, isFinal } from '../../model/incident.js';
-import { BACKUP_ID, conditionId, type HealthCondition, STORE_ID } from '../../report/health/condition.js';
+import { BACKUP_ID, causeChain, conditionId, type HealthCondition, STORE_ID } from '../../report/health/condition.js';
 import type { Alarm } from '../../report/health/evidence.js';
 import type { Pager } from '../../report/pages/pager.js';
 import type { HostContext } from '../host-context.js';
@@ -48,12 +48,14 @@ export function scopeOf(host: HostContext, subject: string, conditions: readonly
   const own = conditionIdOf(host, subject);
   const condition = conditions.find(({ id }) => id === own);
   const isStoreLost = conditions.some(({ id, outage }) => id === STORE_ID && outage === true);
-  // The page speaks for the dependency that it blames, and so for that one's other callers.
+  // The page speaks for the dependency that it blames, and so for that one's other callers and for its lost host.
   if (
     condition?.rootCause?.blamed !== undefined &&
     condition.causedBy === conditionId('component', condition.rootCause.blamed.name)
-  )
-    return { conditions: [condition.id, condition.causedBy], isOutage: condition.outage === true };
+  ) {
+    const lost = causeChain(condition, conditions).flatMap(({ id, loss }) => (loss === undefined ? [] : id));
+    return { conditions: [condition.id, condition.causedBy, ...lost], isOutage: condition.outage === true };
+  }
   if (condition?.kind !== 'member' || !isStoreLost)
     return { conditions: own === undefined ? [] : [own], isOutage: condition?.outage === true };
   const members = conditions.filter(({ kind, state }) => kind === 'member' && state !== 'ok');

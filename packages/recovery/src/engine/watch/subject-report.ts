@@ -72,14 +72,20 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
   };
 }
 
-function examined(host: HostContext, subject: string, finding: Finding): Pick<SubjectReport, 'rootCause' | 'notices'> {
-  const { activity } = finding;
+function examined(
+  host: HostContext,
+  subject: string,
+  finding: Finding,
+): Pick<SubjectReport, 'rootCause' | 'notices' | 'needs' | 'tracedNeeds'> {
+  const { activity, needs = [] } = finding;
   const rootCause =
     finding.rootCause ??
     (activity === 'failing' || activity === 'impaired' ? host.examinations?.explanationOf(subject) : undefined);
   const notices = activity === 'serving' || activity === 'impaired' ? host.driver.notices(subject) : [];
+  const tracedNeeds = rootCause?.chain?.slice(1).flatMap(({ component }) => (needs.includes(component) ? [] : component));
   return {
     ...(rootCause && { rootCause }),
+    ...(tracedNeeds && { needs: [...needs, ...tracedNeeds], tracedNeeds }),
     ...(notices.length > 0 && { notices: notices.map((notice) => ({ ...notice, since: notice.since + host.skewMs() })) }),
   };
 }

@@ -71,7 +71,7 @@ function isScaledAway({ host, report: { component } }: Claim, { hosts }: HealthE
 }
 
 function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubject {
-  const { subject, component, isJob, refusesWrites, problem, needs = [] } = report;
+  const { subject, component, isJob, refusesWrites, problem, needs = [], tracedNeeds } = report;
   // The caller has left out the subjects that are elsewhere.
   const activity = report.activity as KnownSubject['activity'];
   return {
@@ -90,7 +90,8 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     evidenceAt: now - (host.ageMs ?? 0),
     next: problem?.next,
     nextOn: nameIfRemote(host),
-    needs,
+    // A learnt call must not make a failure expected, as a declared dependency that was stopped does.
+    needs: tracedNeeds === undefined ? needs : needs.filter((name) => !tracedNeeds.includes(name)),
     isExpected: activity === 'starting' || activity === 'stopped' || isInMaintenance(report, host),
     causedBy: undefined,
   };

@@ -54,7 +54,7 @@ export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly 
   return `resolved: ${nounOf(lead)} serves again${rest}${describeLosses(all.filter(({ id }) => ids.includes(id)))}`;
 }
 
-const describeLosses = (hosts: readonly HealthCondition[]): string =>
+export const describeLosses = (hosts: readonly HealthCondition[]): string =>
   hosts
     .flatMap(({ name, loss }) =>
       loss === undefined ? [] : describeHostLoss(loss).map(([label, text]) => sentence(name, label, text)),

@@ -89,6 +89,7 @@ export function covers(alarm: Alarm, condition: HealthCondition, all: readonly H
 /** The failure that the page is about was traced to this condition, or to its cause. */
 function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {
   const lead = all.find(({ id }) => id === alarm.conditions[0]);
+  if (lead?.rootCause?.sharedKey === causeOf(condition, all)) return true;
   if (lead && outsideServiceOf(lead) !== undefined) return causeOf(lead, all) === causeOf(condition, all);
   if (lead?.rootCause?.chain === undefined || lead.causedBy === undefined || condition.kind !== 'component') return false;
   return lead.rootCause.name === condition.rootCause?.name && causeOf(lead, all) === causeOf(condition, all);
@@ -136,7 +137,18 @@ function outsideServiceOf({ rootCause }: HealthCondition): string | undefined {
 /** Hosts that are lost together have one cause, such as a cut. So have certificates, proxies or agents that fail together. */
 function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): string {
   const root = causeChain(condition, all).at(-1) ?? condition;
-  return ['host', 'certificates', 'proxy', 'agent'].includes(root.kind) ? root.kind : (outsideServiceOf(root) ?? root.id);
+  if (['host', 'certificates', 'proxy', 'agent'].includes(root.kind)) return root.kind;
+  // The cause in a dependency that passes its probes is known only to its callers.
+  const found = root.rootCause ?? all.find(({ causedBy, rootCause }) => causedBy === root.id && rootCause?.chain)?.rootCause;
+  return found?.sharedKey ?? outsideServiceOf(root) ?? root.id;
+}
+
+/** Returns the other components that a page about this one speaks for. */
+export function effectsOf(own: HealthCondition | undefined, all: readonly HealthCondition[]): readonly HealthCondition[] {
+  if (own?.kind !== 'component') return [];
+  const isAlike = (each: HealthCondition): boolean =>
+    own.rootCause !== undefined && isPageable(each) && each.id !== own.causedBy && causeOf(each, all) === causeOf(own, all);
+  return all.filter((each) => each !== own && each.kind === 'component' && (each.causedBy === own.id || isAlike(each)));
 }
 
 /**

@@ -459,3 +459,23 @@ it.each([undefined, DISK, SLOW])('no restart is advised once one has not helped,
   }
   expect(pages).not.toEqual([]);
 });
+
+it.each([
+  ['one', 0, 1],
+  ['one', 60, 1],
+  ['two', 0, 2],
+])('programs on the full disks one and %s that fail %i s apart get %i pages, each time', async (sharedKey, apart, count) => {
+  const { fail, pass, pages, ill, causes } = await site();
+  for (const _ of [1, 2]) {
+    fail('n1', { ...DISK, sharedKey: 'one' });
+    await pass(apart);
+    fail('n2', { ...DISK, sharedKey });
+    await pass(60);
+    expect(pages).toHaveLength(count);
+    if (apart === 0) expect(pages.map(({ subject, text }) => subject + text).join()).toMatch(/n1.*n2|n2.*n1/);
+    causes.clear();
+    ill.clear();
+    await pass(60);
+    expect(pages.splice(0)).toHaveLength(2 * count);
+  }
+});
