@@ -297,3 +297,10 @@ test('a peer is not called silent because the agent itself has stood still', asy
   process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30));
   expect((await answer).outcome).toBe('good');
 });
+
+test('a connection that has just been opened is listed with its local port', async () => {
+  const { server, port } = await listening();
+  const { driver } = running({ command: [process.execPath, '-e', `require('net').connect(${port}, '127.0.0.1')`] });
+  const [{ remotePort }] = await once(server, 'connection');
+  expect(await driver.connections(SUBJECT)).toEqual([{ address: expect.stringContaining(`:${port}@`), port: remotePort }]);
+});

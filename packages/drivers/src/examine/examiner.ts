@@ -18,6 +18,7 @@ import {
   type DatabaseActivity,
   findRootCause,
   isNearLimit,
+  type OutgoingConnection,
   onMachine,
   outlookOf,
   presentable,
@@ -35,7 +36,7 @@ import { machineId, reachedAt } from './addresses.js';
 import { FactCollection } from './collect-facts.js';
 import { declaredAddresses } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
-import { readSockets } from './descriptors.js';
+import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
 import { recordingOf, secretsIn } from './finding-secrets.js';
 import { type Mount, readMounts } from './mounts.js';
@@ -91,6 +92,7 @@ export class Examiner {
   #timer: Timer | undefined;
   #state: 'waiting' | 'sampling' | 'ended' = 'waiting';
   #round = -1;
+  #turn: Promise<void> = Promise.resolve();
 
   constructor(options: ExaminerOptions) {
     this.#options = options;
@@ -126,6 +128,14 @@ export class Examiner {
       calls: calls.map((address) => onMachine(address, machineId())),
       standsFor: databaseBehind(managed.component),
     };
+  }
+
+  async connections(subject: string): Promise<readonly OutgoingConnection[]> {
+    const sockets = await readSockets();
+    // All instances are asked at once, so each takes a turn of its own.
+    await (this.#turn = this.#turn.then(() => nextTurn()));
+    const { outgoing } = ownSockets(sockets, descriptorsOf(this.#pidsOf(subject)));
+    return outgoing.map(({ remote, localPort }) => ({ address: onMachine(remote, machineId()), port: localPort }));
   }
 
   async examine(subject: string, request: ExaminationRequest): Promise<Examination> {

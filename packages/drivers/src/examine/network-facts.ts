@@ -19,10 +19,12 @@ import { askTcp } from '../probes/ask-tcp.js';
 import { isWildcard } from './addresses.js';
 import { descriptorsOf, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
 import { REMOTE, within } from './lanes.js';
+import { readTcpCounter } from './socket-facts.js';
 
 const CONTACTS_MAX = 4;
 const PORTS_MAX = 64;
-const CONNECT_MS: Millis = 800;
+/** The kernel repeats an unanswered SYN after a second, and counts it if that packet cannot leave the host. */
+const CONNECT_MS: Millis = 1150;
 
 export interface KnownPeers {
   readonly seen: readonly string[];
@@ -71,7 +73,7 @@ async function contact(
   address: string,
   wantsCertificate: boolean,
   now: number,
-): Promise<Pick<PeerFacts, 'reach' | 'certificate'>> {
+): Promise<Pick<PeerFacts, 'reach' | 'certificate' | 'isDroppedHere'>> {
   const [name, port] = [hostOf(address), portOf(address)];
   if (port > 65_535) return {};
   const host = isIP(name)
@@ -83,11 +85,13 @@ async function contact(
         ),
       );
   if (host === undefined || host === '') return host === '' ? { reach: 'unresolved' } : {};
+  const unsent = readTcpCounter('TCPRetransFail');
   const { outcome } = await askTcp(`${host.includes(':') ? `[${host}]` : host}:${port}`, CONNECT_MS);
   // Both loopback addresses go by one name here.
   if (outcome === 'refused' && host === '127.0.0.1' && (await askTcp(`[::1]:${port}`, CONNECT_MS)).outcome === 'good')
     return { reach: 'accepted' };
-  if (outcome !== 'good') return { reach: outcome === 'refused' ? 'refused' : 'silent' };
+  if (outcome === 'refused') return { reach: 'refused' };
+  if (outcome !== 'good') return { reach: 'silent', isDroppedHere: readTcpCounter('TCPRetransFail') > unsent };
   return { reach: 'accepted', certificate: wantsCertificate ? await certificateAt(host, port, name, now) : undefined };
 }
 

@@ -19,11 +19,12 @@ const queuedIn = ({ listening }: OwnSockets): number => Math.max(0, ...listening
 const writesOf = (pids: readonly number[]): string =>
   pids.map((pid) => /^syscw: (\d+)/m.exec(readProcFile(pid, 'io'))?.[1]).join();
 
-function readOverflows(): number {
+/** These count for the whole host, so only the difference of two close readings says something. */
+export function readTcpCounter(name: 'ListenOverflows' | 'TCPRetransFail'): number {
   const [names = [], values = []] = readText('/proc/self/net/netstat')
     .split('\n')
     .map((line) => line.split(' '));
-  return Number(values[names.indexOf('ListenOverflows')]);
+  return Number(values[names.indexOf(name)]);
 }
 
 function commonest<Item>(items: readonly Item[]): readonly [item: Item, count: number] | undefined {
@@ -57,7 +58,7 @@ export async function compareSockets(
     [...answering(all), ...first.outgoing].flatMap(({ retransmits, local, remote }) => (retransmits > 0 ? local + remote : [])),
   );
   const before = {
-    overflows: readOverflows(),
+    overflows: readTcpCounter('ListenOverflows'),
     writes: writesOf(pids),
     held: new Set(first.incoming.map(({ target }) => target)),
   };
@@ -69,7 +70,7 @@ export async function compareSockets(
     connections: second.incoming.filter(({ state }) => state === 'established').length,
     unanswered: second.incoming.filter(({ state }) => state === 'closing').length,
     queued: Math.min(queuedIn(first), queuedIn(second)),
-    hasOverflow: readOverflows() > before.overflows,
+    hasOverflow: readTcpCounter('ListenOverflows') > before.overflows,
     retransmitting: answering(later).filter(isStuck).length,
     makesProgress: writesOf(pids) !== before.writes || second.incoming.some(({ target }) => !before.held.has(target)),
     busiest: await busiestOf(first, all),

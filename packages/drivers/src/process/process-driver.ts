@@ -320,6 +320,10 @@ export class ProcessDriver implements Driver {
     return this.examiner?.traffic(subject);
   }
 
+  connections(subject: string): ReturnType<Examiner['connections']> | undefined {
+    return this.examiner?.connections(subject);
+  }
+
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined {
     return this.#stateJustRead(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
   }

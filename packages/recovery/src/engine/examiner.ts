@@ -2,7 +2,7 @@
 // start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
 import { type Millis, messageOf } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { isSpecific } from '../diagnose/chain/links.js';
+import { explainsLess } from '../diagnose/chain/links.js';
 import type { Question } from '../diagnose/chain/testimony.js';
 import { sameProcess } from '../model/incident.js';
 import type { Examination, ExaminationRequest, RootCause } from '../model/root-cause.js';
@@ -205,9 +205,6 @@ export class Examiner implements Examinations {
     });
   }
 }
-
-const explainsLess = (cause: RootCause | undefined, known: RootCause): boolean =>
-  (cause?.chain?.length ?? 0) < (known.chain?.length ?? 0) || (isSpecific(known) && !isSpecific(cause));
 
 /** A driver that throws must not disturb the repair. */
 function askDriver(host: HostContext, subject: string, request: ExaminationRequest): Promise<Examination> | undefined {

@@ -2,7 +2,16 @@
 // What it finds only explains. No supervisor waits for it, and no repair reads it.
 import type { Millis } from '@reknit/base';
 import { type Said, said, say } from '@reknit/base/codes';
-import { type Inquiries, type Place, placesAt, type Question, type Testimony, testimonyOf } from '../diagnose/chain/testimony.js';
+import {
+  type Inquiries,
+  LEADS_MAX,
+  type Lead,
+  type Place,
+  placesAt,
+  type Question,
+  type Testimony,
+  testimonyOf,
+} from '../diagnose/chain/testimony.js';
 import { traceFailure } from '../diagnose/chain/trace.js';
 import { withoutText } from '../diagnose/chain/withhold.js';
 import type { Examination, ExaminationRequest } from '../model/root-cause.js';
@@ -17,6 +26,9 @@ const TRACE_MS_MAX: Millis = 10_000;
 /** The edges change seldom, and an idle agent should not work them out again and again. */
 const EDGES_FRESH_MS: Millis = 30_000;
 const PLACES_FRESH_MS: Millis = 1000;
+/** These bound the search for the users of an instance. */
+const HOSTS_MAX = 16;
+const PORTS_MAX = 64;
 
 interface TracerOptions {
   readonly host: HostContext;
@@ -92,15 +104,24 @@ export class Tracer implements Tracing {
       isPartial ||= answer.signs.isPartial === true;
       return answer;
     };
-    const cause = await traceFailure({ ...own, place }, Math.max(0, host.stamp() - onset), { places, ask });
+    const usersOf = async (used: ReportedPlace): Promise<readonly Lead[]> => {
+      if (host.stamp() > deadline || host.hasEnded) return [];
+      const hosts = [...new Set(places.flatMap((each) => (each.isHeard ? each.host : [])))].slice(0, HOSTS_MAX);
+      const question: Question = { subject: used.subject, agoMs: 0, caller: 'fails', about: 'users' };
+      const answers = await Promise.all(hosts.map((each) => this.#ask({ ...used, host: each }, question)));
+      return answers.flatMap(({ leads }) => leads);
+    };
+    const cause = await traceFailure({ ...own, place }, Math.max(0, host.stamp() - onset), { places, ask, usersOf });
     return { cause, isPartial };
   }
 
   /** Answers another host. What an instance with an open incident logs is in the reports and the store anyway. */
   async answer(question: Question, detail: 'full' | 'codes'): Promise<Testimony> {
     const { host, name } = this.#options;
-    const place = this.#places().find((each) => each.subject === question.subject && each.host === name);
-    if (place === undefined) throw new Error(`${name} does not run that instance`);
+    const place = this.#places().find((each) => each.subject === question.subject);
+    if (place !== undefined && question.about === 'users')
+      return withoutText(await this.#ask({ ...place, host: name }, question), place);
+    if (place?.host !== name) throw new Error(`${name} does not run that instance`);
     const testimony = await this.#ask(place, question);
     const { incident, handedOver } = host.supervisors.get(place.subject) ?? {};
     const isOpen = (incident ?? handedOver ?? place.report.rootCause) !== undefined;
@@ -110,7 +131,7 @@ export class Tracer implements Tracing {
   #ask(place: ReportedPlace, question: Question): Promise<Testimony> {
     const { clock } = this.#options.host.runtime;
     for (const [key, { until }] of this.#answers) if (until <= clock.now()) this.#answers.delete(key);
-    const key = `${place.subject} ${place.host} ${question.caller}`;
+    const key = `${place.subject} ${place.host} ${question.about ?? question.caller}`;
     const shared = this.#answers.get(key);
     if (shared !== undefined) return shared.testimony;
     const testimony = new Promise<Testimony>((resolve) => {
@@ -131,9 +152,28 @@ export class Tracer implements Tracing {
   async #fetch(place: ReportedPlace, question: Question): Promise<Testimony | undefined> {
     const { name, inquiries, examine } = this.#options;
     if (place.host !== name) return place.isHeard ? await inquiries?.ask(place.host, question) : undefined;
+    if (question.about === 'users')
+      return { signs: { state: 'passing', clues: [], isWaiting: false }, leads: await this.#usersOf(place) };
     const examination = await examine(question);
     const { problem = say('term.link-failing') } = place.report;
     return (examination && testimonyOf(examination, place, this.#places())) ?? fromReport(place, said(problem));
+  }
+
+  /** Returns this host's instances that are connected to that one, the busiest first. */
+  async #usersOf(used: Place): Promise<readonly Lead[]> {
+    const { host, name } = this.#options;
+    const leadsThere = (address: string): boolean =>
+      placesAt(address, name, this.#places()).some(({ subject }) => subject === used.subject);
+    const users = host.driver.subjects.map(async (subject): Promise<Lead> => {
+      const all = (await host.driver.connections(subject)) ?? [];
+      const addresses = [...new Set(all.map(({ address }) => address))].filter(leadsThere);
+      const ports = all.flatMap(({ address, port }) => (addresses.includes(address) ? port : []));
+      return { subject, isKnown: true, connections: ports.length, usualConnections: 0, ports: ports.slice(0, PORTS_MAX) };
+    });
+    return (await Promise.all(users))
+      .filter(({ connections }) => connections > 0)
+      .sort((a, b) => b.connections - a.connections)
+      .slice(0, LEADS_MAX);
   }
 
   /** A lost host is known by its last report, unless its instance has moved since. */

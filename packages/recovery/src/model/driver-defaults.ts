@@ -16,6 +16,7 @@ const DEFAULTS: DriverAbilities = {
   examine: () => undefined,
   notices: () => [],
   traffic: () => undefined,
+  connections: () => undefined,
   follow: () => undefined,
   signals: () => [],
   inherited: () => [],

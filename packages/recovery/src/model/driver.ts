@@ -8,7 +8,7 @@ import type { Action, ActOutcome, DataLoss, Foresight, Hook, Order, Policy } fro
 import type { Answer, Check } from './check.js';
 import type { ConnectOutcome, ContextFacts, Effort, ExitMark, ExitStatus, HealthOutcome, Vitals } from './facts.js';
 import type { Boot, Incident } from './incident.js';
-import type { Examination, ExaminationRequest, SubjectNotice, Traffic } from './root-cause.js';
+import type { Examination, ExaminationRequest, OutgoingConnection, SubjectNotice, Traffic } from './root-cause.js';
 import type { Signal } from './signal.js';
 
 export interface Probe {
@@ -114,6 +114,8 @@ export interface Examines {
   notices(subject: string): readonly SubjectNotice[];
   /** Returns the connections that it was seen to have, without any I/O. */
   traffic(subject: string): Traffic | undefined;
+  /** Reads the connections that it has now. Calls for several subjects in one turn share the work. */
+  connections(subject: string): Promise<readonly OutgoingConnection[]> | undefined;
 }
 
 /** Has detectors of its own. */

@@ -106,12 +106,20 @@ export interface Traffic {
   readonly standsFor?: string | undefined;
 }
 
+/** An open connection of an instance: the address that it leads to, and its local port. */
+export interface OutgoingConnection {
+  readonly address: string;
+  readonly port: number;
+}
+
 /** What the calling end shows of its calls to one service. */
 export interface CallSigns {
   /** `named`: a new error names it. `lost`: packets get no answer. `tolerated`: the caller stayed well while it failed. */
   readonly sign?: OpenSet<'lost' | 'refused' | 'named' | 'waiting' | 'tolerated'> | undefined;
   /** It is declared or was seen. Otherwise only a log speaks of it. */
   readonly isKnown: boolean;
+  /** The lost packets do not even leave the caller's host. */
+  readonly isDroppedHere?: boolean | undefined;
   readonly connections: number;
   readonly usualConnections: number;
   /** The local ports of some of those connections. */

@@ -2,6 +2,7 @@
 import { say } from '@reknit/base/codes';
 import { expect, test } from 'vitest';
 import { explanationOf } from '../../src/diagnose/causes/cause-entry.js';
+import { explainsLess } from '../../src/diagnose/chain/links.js';
 import { type Lead, type Place, placesAt, type Testimony, testimonyOf } from '../../src/diagnose/chain/testimony.js';
 import { traceFailure } from '../../src/diagnose/chain/trace.js';
 import { withoutText } from '../../src/diagnose/chain/withhold.js';
@@ -43,14 +44,18 @@ const failing = (leads: Lead[], cause?: RootCause, signs: Partial<Signs> = {}): 
   signs: { state: 'failing', clues: [], isWaiting: false, ...signs },
 });
 
-async function trace(fleet: Record<string, Testimony>) {
+async function trace(fleet: Record<string, Testimony>, users: Lead[] = []) {
   const asked: string[] = [];
   const places = Object.keys(fleet).map((name) => placeOf(name));
   const ask = async ({ subject }: Place) => {
     asked.push(subject);
     return fleet[subject]!;
   };
-  const cause = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, { places, ask });
+  const cause = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, {
+    places,
+    ask,
+    usersOf: async () => users,
+  });
   return { asked, cause, chain: cause?.chain?.map(({ subject }) => subject) };
 }
 
@@ -140,4 +145,30 @@ test('a dependency that fails under an older agent is followed, although its add
   const places = [placeOf('a', { calls: ['b'] }), placeOf('b', { isServing: false })];
   const outlook = { signs: failing([]).signs, calls: [{ ...calls('', 'named'), address: '10.0.0.2:80' }], words: [] };
   expect((await trace({ a: testimonyOf({ outlook }, places[0]!, places)!, b: failing([], STALE) })).chain).toEqual(['a', 'b']);
+});
+
+test('the holder of the connections is found among many instances that are not known as callers', async () => {
+  const idle = Object.fromEntries(Array.from({ length: 30 }, (_, at) => [`idle${at}`, failing([])]));
+  const fleet = { a: failing([], { ...STALE, name: 'overloaded' }), ...idle, job: failing([{ ...calls('a'), connections: 50 }]) };
+  const { asked, cause } = await trace(fleet, [{ ...calls('job'), connections: 50 }]);
+  expect([asked, cause?.summary]).toEqual([['job'], expect.stringContaining('job on job holds 50')]);
+});
+
+test('a callee that refuses a wrong password is the root only while its caller says nothing', async () => {
+  const rejected: RootCause = { ...STALE, name: 'credentials-rejected', location: 'deployment' };
+  const c = failing([], { ...rejected, code: 'cause.refuses-callers' }, { state: 'passing' });
+  const told = await trace({ a: failing([calls('b')]), b: failing([calls('c')], rejected, { clues: [rejected.name] }), c });
+  const quiet = await trace({ a: failing([calls('b')]), b: failing([calls('c')]), c });
+  expect([told.chain?.at(-1), quiet.chain?.at(-1)]).toEqual(['b', 'c']);
+  expect([told.cause?.sharedKey, quiet.cause?.sharedKey]).toEqual(['credentials-rejected c', 'credentials-rejected c']);
+  expect([explainsLess(quiet.cause, told.cause!), explainsLess(told.cause, quiet.cause!)]).toEqual([true, false]);
+});
+
+test.each([
+  [true, 'b'],
+  [false, 'c'],
+])("with packets that the caller's host drops (%s), the chain ends at %s", async (isDroppedHere, root) => {
+  const b = failing([{ ...calls('c', 'lost'), isDroppedHere }]);
+  const { cause, chain } = await trace({ a: failing([calls('b')]), b, c: failing([], undefined, { state: 'passing' }) });
+  expect([cause?.name, chain?.at(-1)]).toEqual(['network-fault', root]);
 });

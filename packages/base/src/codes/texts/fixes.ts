@@ -45,6 +45,7 @@ export const FIXES = {
   'fix.mount-lost': 'check the device or the file server (dmesg, findmnt), and mount it again',
   'fix.native-crash': 'look at its core dump (coredumpctl), and at native modules that were changed lately',
   'fix.network-fault': 'check the firewall, the routes and the MTU between the two;  ss -ti  shows the retransmissions',
+  'fix.network-fault.outgoing': 'check the outgoing firewall rules and the routes of host {from}',
   'fix.new-error': 'read the whole error, and what came before it, with  reknit logs',
   'fix.new-error.after-change': 'check whether the change of {changed} explains it; read the whole error with  reknit logs',
   'fix.not-listening': 'make it listen on $PORT, or correct  ports:  and the probe',

@@ -45,6 +45,7 @@ export const FIXES = {
   'fix.mount-lost': '检查设备或文件服务器（dmesg、findmnt），然后重新挂载',
   'fix.native-crash': '查看核心转储（coredumpctl）和最近改动过的原生模块',
   'fix.network-fault': '检查两者之间的防火墙、路由和 MTU；  ss -ti  可显示重传',
+  'fix.network-fault.outgoing': '检查主机 {from} 的出站防火墙规则和路由',
   'fix.new-error': '用  reknit logs  阅读完整的错误及其之前的内容',
   'fix.new-error.after-change': '检查 {changed} 的变更能否解释该错误；用  reknit logs  阅读完整的错误',
   'fix.not-listening': '让它监听 $PORT，或修正  ports:  和探针',

@@ -154,6 +154,8 @@ export interface PeerFacts {
   /** The local ports of some of its connections. */
   readonly ports?: readonly number[];
   readonly reach?: 'accepted' | 'refused' | 'silent' | 'unresolved' | undefined;
+  /** This host failed to send packets while the peer was silent. */
+  readonly isDroppedHere?: boolean;
   readonly certificate?: { readonly validTo: string; readonly isExpired: boolean } | undefined;
 }
 

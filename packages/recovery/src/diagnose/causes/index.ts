@@ -1,5 +1,6 @@
 // What the collectors of a driver need to find a root cause.
 
+export type { OutgoingConnection } from '../../model/root-cause.js';
 export {
   type Inquiries,
   LEADS_MAX,

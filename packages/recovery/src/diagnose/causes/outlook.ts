@@ -74,7 +74,7 @@ function callsOf(facts: CauseFacts, errors: readonly LoggedError[], isWaiting: b
   const isCut = errors.some((error) => mentionsOf(error).length === 0 && says(error, /connect|time|unreachable/i));
   return [...new Set([...facts.peers.map(({ address }) => address), ...declared, ...logged])].map((address) => {
     const peer = facts.peers.find((each) => each.address === address);
-    const { connections = 0, usualConnections = 0, ports = [], retransmitting = 0, reach } = peer ?? {};
+    const { connections = 0, usualConnections = 0, ports = [], retransmitting = 0, reach, isDroppedHere } = peer ?? {};
     const isNamed = named.includes(address);
     const signs: readonly (readonly [CallSigns['sign'], boolean])[] = [
       ['tolerated', !isNamed && logged.includes(address)],
@@ -85,6 +85,14 @@ function callsOf(facts: CauseFacts, errors: readonly LoggedError[], isWaiting: b
     ];
     const sign = signs.find(([, holds]) => holds)?.[0];
     const isKnown = peer !== undefined || declared.includes(address);
-    return { address: onMachine(resolved[address] ?? address, machine), sign, isKnown, connections, usualConnections, ports };
+    return {
+      address: onMachine(resolved[address] ?? address, machine),
+      sign,
+      isKnown,
+      isDroppedHere,
+      connections,
+      usualConnections,
+      ports,
+    };
   });
 }

@@ -31,6 +31,16 @@ const BACKED_UP: ReadonlySet<string> = new Set(['descriptors-exhausted', 'thread
 
 export const isSpecific = (cause: RootCause | undefined): cause is RootCause => cause !== undefined && !VAGUE.has(cause.name);
 
+/** The chain ends at the callee only because nothing shows which of the two ends is at fault. */
+const isUndecided = ({ chain }: RootCause): boolean =>
+  ['cause.refuses-callers', 'cause.network-fault.between'].includes(chain?.at(-1)?.code ?? '');
+
+export function explainsLess(cause: RootCause | undefined, known: RootCause): boolean {
+  if (cause?.name === known.name && isUndecided(cause) !== isUndecided(known)) return isUndecided(cause);
+  if (isSpecific(known) !== isSpecific(cause)) return isSpecific(known);
+  return (cause?.chain?.length ?? 0) < (known.chain?.length ?? 0);
+}
+
 export const nameOf = ({ place: { subject, host } }: Pick<Witness, 'place'>): Message =>
   say('instance.on-host', { subject, host });
 
@@ -115,6 +125,10 @@ export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): Roo
     return likely('not-listening', say('cause.not-listening.loopback'), say('fix.not-listening.loopback'));
   // A callee that has just been started may have refused the connection itself.
   if (lead.sign !== 'lost' && (lead.sign !== 'refused' || upMs < agoMs)) return undefined;
+  if (lead.isDroppedHere) {
+    const unsent = say('cause.network-fault.outgoing', { from: ends.from, instance: nameOf(callee) });
+    return { ...likely('network-fault', unsent, say('fix.network-fault.outgoing', { from: ends.from })), location: 'host' };
+  }
   const summary = say(lead.sign === 'lost' ? 'cause.network-fault.between' : 'cause.network-fault.rejected', ends);
   return likely('network-fault', summary, say('fix.network-fault'));
 }

@@ -23,6 +23,8 @@ export interface Question {
   /** How long ago the caller's failure began. */
   readonly agoMs: Millis;
   readonly caller: 'fails' | 'waits';
+  /** The subject may run anywhere, and is not examined. The leads of the answer are the asked host's instances that use it. */
+  readonly about?: 'users' | undefined;
 }
 
 /** An instance that the examined one calls. */

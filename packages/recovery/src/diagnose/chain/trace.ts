@@ -16,9 +16,10 @@ import {
   nameOf,
   strengthOf,
   symptomOf,
+  usesAny,
   type Witness,
 } from './links.js';
-import type { Place, Question, Testimony } from './testimony.js';
+import type { Lead, Place, Question, Testimony } from './testimony.js';
 
 /** These bound what one failure costs the fleet. */
 const DEPTH_MAX = 6;
@@ -31,6 +32,8 @@ export interface Fleet {
   readonly places: readonly Place[];
   /** It never rejects: that a host does not answer is a testimony too. */
   ask(place: Place, question: Question): Promise<Testimony>;
+  /** Returns the instances that are connected to this one at the moment, as far as their hosts answer. */
+  usersOf?(place: Place): Promise<readonly Lead[]>;
 }
 
 interface Path {
@@ -122,9 +125,8 @@ class Trace {
     if (between !== undefined && caller.signs.ownCause === undefined)
       return [
         {
-          witnesses,
+          ...(between.location === 'host' ? { witnesses: trail, teller: caller } : { witnesses, teller: callee }),
           cause: { ...between, evidence: caller.cause?.evidence.filter(({ code }) => code !== 'evidence.ruled-out') ?? [] },
-          teller: callee,
           isFirm: true,
         },
       ];
@@ -157,13 +159,20 @@ class Trace {
     return heard.filter((each) => each.signs.state === 'passing' && (each.absence ?? each.cause) === undefined);
   }
 
-  /** A caller that has only just begun to call is not known as one yet, so other instances are asked after the known ones. */
+  /** A caller that has only just begun to call is not known as one yet, so the hosts count their connections first. */
   async #consumerOf(root: Witness, cause: RootCause): Promise<Said | undefined> {
     if (!OF_CALLERS.has(cause.name)) return undefined;
     const { component } = root.place;
+    const users = (await this.#fleet.usersOf?.(root.place)) ?? [];
+    const suspicionOf = ({ subject, calls }: Place): number => {
+      const use = users.find((each) => each.subject === subject);
+      if (use === undefined) return Number(calls.includes(component));
+      return usesAny(use, root.signs.sessions?.blocking) ? Number.MAX_SAFE_INTEGER : 1 + use.connections;
+    };
     const others = this.#fleet.places
       .filter((each) => each.component !== component && each.standsFor === undefined)
-      .sort((a, b) => Number(b.calls.includes(component)) - Number(a.calls.includes(component)));
+      .filter((each) => users.length === 0 || suspicionOf(each) > 0)
+      .sort((a, b) => suspicionOf(b) - suspicionOf(a));
     return consumerOf(root, cause, await this.#hearAll(others.slice(0, BRANCHES_MAX)));
   }
 }
@@ -171,11 +180,23 @@ class Trace {
 /** Where both ends tell of the same thing, the caller's words are kept if they are as certain: it knows which user or table it is about. */
 function inBestWords(path: Path, { caller, callee }: Link): Path {
   const { cause } = caller;
-  if (path.teller !== callee || cause?.name !== path.cause.name) return path;
+  if (path.teller !== callee) return path;
+  const isRefusal = path.cause.code === 'cause.refuses-callers';
+  const sharedKey = `${path.cause.name} ${callee.place.component}`;
+  if (cause?.name !== path.cause.name) return isRefusal ? { ...path, cause: { ...path.cause, sharedKey } } : path;
   const isAsCertain = cause.confidence === 'confirmed' && cause.blamed?.name === callee.place.component;
   if (isAsCertain && (isSpecific(cause) || callee.cause === undefined)) return { ...path, cause, teller: caller, isFirm: true };
-  if (path.cause.code !== 'cause.refuses-callers') return path;
-  return { ...path, teller: caller, cause: { ...cause, evidence: [...cause.evidence, ...path.cause.evidence] } };
+  if (!isRefusal) return path;
+  if (cause.location !== 'deployment')
+    return { ...path, teller: caller, cause: { ...cause, evidence: [...cause.evidence, ...path.cause.evidence] } };
+  // A callee that refuses a wrong password or query works as it should, so it is a witness and not the root.
+  const refusal = system(say('cause.chain', { instance: nameOf(callee), cause: summaryOf(path.cause) }));
+  return {
+    witnesses: path.witnesses.slice(0, path.witnesses.indexOf(callee)),
+    cause: { ...cause, sharedKey, evidence: [...cause.evidence, refusal, ...path.cause.evidence] },
+    teller: caller,
+    isFirm: true,
+  };
 }
 
 function isIndependent(other: Path, root: Witness, cause: RootCause): boolean {

@@ -203,7 +203,10 @@ function downCallee(callee: Callee, support: Finding['support']): Finding {
         : say('cause.dependency-down.unreachable', { service: words }),
     support,
     blamed,
-    evidence: [isUnreachable(callee) ? system(seen) : undefined],
+    evidence: [
+      isUnreachable(callee) ? system(seen) : undefined,
+      peer?.isDroppedHere ? system(say('evidence.send-failures')) : undefined,
+    ],
     ...(dependency && { nextStep: say('fix.dependency-down.component', { name: dependency.name }) }),
   };
 }
