@@ -69,7 +69,7 @@ async function declare(sites: readonly Site[], directory: string, remoteCommands
 export async function runFleet(
   scenarios: readonly Scenario[],
   directory: string,
-  remoteCommands: boolean,
+  { restricted, older }: { readonly restricted?: boolean; readonly older?: string },
 ): Promise<readonly Outcome[]> {
   const fakeClock = {
     LD_PRELOAD: '/usr/$LIB/faketime/libfaketimeMT.so.1',
@@ -80,7 +80,13 @@ export async function runFleet(
   const reknit = (host: string, ...args: string[]): Promise<{ stdout: string; stderr: string; code?: number }> => {
     const own = { REKNIT_RECORD_FACTS: join(directory, `facts-${host}.jsonl`), ...(scenarios[0]?.clockOf === host && fakeClock) };
     const env = { PATH: process.env.PATH, HOME: directory, NODE_PATH: join(ROOT, 'node_modules'), ...own };
-    const command = [process.execPath, join(ROOT, 'packages/cli/dist/main.js'), ...args, '--data', `host-${host}`];
+    const command = [
+      process.execPath,
+      join((host === 'c' && older) || ROOT, 'packages/cli/dist/main.js'),
+      ...args,
+      '--data',
+      `host-${host}`,
+    ];
     return promisify(execFile)('nsenter', [`--net=/run/netns/${host}`, ...command], {
       env,
       maxBuffer: 2 ** 26,
@@ -90,7 +96,7 @@ export async function runFleet(
   };
   execFileSync('sh', ['-ec', NETWORK]);
   const sites = scenarios.map((scenario, index) => new Site(scenario, index, directory));
-  await declare(sites, directory, remoteCommands);
+  await declare(sites, directory, !restricted);
   const deadline = Date.now() + START_MS_MAX;
   const ups = await Promise.all(Object.keys(HOSTS).map((host) => reknit(host, 'up', '-d', '-f', 'reknit.yaml', '--host', host)));
   for (let status = await reknit('a', 'status'); status.code !== undefined; status = await reknit('a', 'status')) {

@@ -1,5 +1,6 @@
 // Scores the tracing of failures through chains of services. ../README.md describes it.
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { RootCause } from '@reknit/recovery';
 import { finishInside, runIsolated } from '../isolation.js';
@@ -19,6 +20,7 @@ const { values, positionals } = parseArgs({
   options: {
     batch: { type: 'string', default: '4' },
     inside: { type: 'string' },
+    older: { type: 'string' },
     record: flag,
     verbose: flag,
     keep: flag,
@@ -72,7 +74,7 @@ async function record(scenario: Scenario, { recorded }: Outcome): Promise<void> 
   console.log('    not recorded: its facts alone do not lead to the right answer');
 }
 
-if (values.inside !== undefined) finishInside(await runFleet(chosen, values.inside, !values.restricted));
+if (values.inside !== undefined) finishInside(await runFleet(chosen, values.inside, values));
 const size = Number(values.batch);
 if (chosen.length === 0 || !(size >= 1))
   throw new Error(`name scenarios or sets (${[...sets.keys()].join(', ')}), and a --batch of at least 1`);
@@ -82,7 +84,11 @@ const batches = Array.from({ length: Math.ceil(shared.length / size) }, (_, at) 
 const scores: ReturnType<typeof judge>[] = [];
 for (const batch of [...batches, ...alone.map((each) => [each])]) {
   const outcomes = runIsolated<readonly Outcome[]>(
-    [...batch.map(({ name }) => name), ...(values.restricted ? ['--restricted'] : [])],
+    [
+      ...batch.map(({ name }) => name),
+      ...(values.restricted ? ['--restricted'] : []),
+      ...(values.older ? ['--older', resolve(values.older)] : []),
+    ],
     values,
   );
   for (const [at, scenario] of batch.entries()) {

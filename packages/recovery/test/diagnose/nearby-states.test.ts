@@ -122,3 +122,41 @@ test('a path that was not examined in time is not called forbidden', () => {
   const errors = logged("Error: EACCES: permission denied, open '/srv/spool/job'");
   expect(causeOf({ errors, isPartial: true })?.name).toBe('new-error');
 });
+
+const SILENT = { probe: { outcome: 'silent', detail: '' } } as const;
+const DATABASE = { name: 'db', relation: 'declared', addresses: [], state: 'up', errors: [], clientPorts: [4000] } as const;
+const ACTIVITY = { connections: { used: 1, limit: 100, setting: 'max_connections' }, sessions: [] };
+
+test.each([
+  [{}, SILENT, 'slow-query'],
+  [{}, {}, undefined],
+  [{ clientPort: 4001 }, SILENT, undefined],
+  [{ stateMs: 200 }, SILENT, undefined],
+  [{ state: 'idle' }, SILENT, undefined],
+])('a statement is slow only if it is long, runs, and the program waits for it: %j %j', (differences, facts, name) => {
+  const session = { id: 7, client: 'app', clientPort: 4000, state: 'active', stateMs: 9000, blockedBy: [], statement: 'select' };
+  const database = { ...ACTIVITY, sessions: [{ ...session, ...differences }] };
+  expect(causeOf({ ...facts, dependencies: [{ ...DATABASE, database }] })?.name).toBe(name);
+});
+
+test.each([
+  [8e8, true],
+  [1e7, false],
+])('a slot that holds %i bytes of a full disk of 1 GB is named: %s', (bytes, isNamed) => {
+  const dependencies = [{ ...DATABASE, relation: 'self', database: { ...ACTIVITY, slot: { name: 'reports', bytes } } }] as const;
+  const cause = causeOf({ dependencies, disks: [{ ...FULL, isWritten: true }] });
+  expect(cause?.evidence.some(({ text }) => text.includes('slot reports'))).toBe(isNamed);
+});
+
+test.each([
+  [0.05, false, 'cpu-starved', 'pid 7 (encoder)'],
+  [0.05, true, 'cpu-starved', undefined],
+  [0.4, false, 'busy-loop', undefined],
+])(
+  'beside a busy process, a program with a share of %f (throttled: %s) has %s, and blames %s',
+  (runningShare, isThrottled, name, blamed) => {
+    const host = { pressure: {}, cpuUser: { pid: 7, name: 'encoder', amount: 1.6 } };
+    const cause = causeOf({ ...SILENT, host, process: { runningShare, runnableShare: 1, isThrottled, waits: {} } });
+    expect([cause?.name, cause?.blamed?.name]).toEqual([name, blamed]);
+  },
+);
