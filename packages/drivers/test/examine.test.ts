@@ -1,6 +1,6 @@
 // Examines real processes. The benchmark of root causes covers the catalogue; these tests cover what a collector must not do.
 import { once } from 'node:events';
-import { appendFileSync, rmSync, truncateSync } from 'node:fs';
+import { appendFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { Lane } from '../src/examine/lanes.js';
@@ -303,4 +303,15 @@ test('a connection that has just been opened is listed with its local port', asy
   const { driver } = running({ command: [process.execPath, '-e', `require('net').connect(${port}, '127.0.0.1')`] });
   const [{ remotePort }] = await once(server, 'connection');
   expect(await driver.connections(SUBJECT)).toEqual([{ address: expect.stringContaining(`:${port}@`), port: remotePort }]);
+});
+
+test('a stale socket is not taken for one of the same name in another directory', async () => {
+  const bench = new DriverBench();
+  const [first, stale, other] = [bench.path('first'), bench.path('twin.sock'), new DriverBench().path('twin.sock')];
+  const servers = [first, other].map((path) => createServer().listen(path));
+  onTestFinished(() => void servers[1]!.close());
+  renameSync(first, stale);
+  await once(servers[0]!.close(), 'close');
+  const examination = await examineExit(bench, `echo "Error: listen EADDRINUSE: address already in use ${stale}"; exit 1`);
+  expect(examination?.rootCause?.name).toBe('stale-lock-file');
 });

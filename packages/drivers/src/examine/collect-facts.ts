@@ -18,6 +18,7 @@ import {
   says,
   variablesIn,
   wasKilled,
+  withEarlierFacts,
 } from '@reknit/recovery/causes';
 import { resolveAccount } from '../process/accounts.js';
 import { digestOf } from '../process/change-history.js';
@@ -121,7 +122,7 @@ export class FactCollection {
     ]);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
     for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
-    return this.#facts;
+    return withEarlierFacts(this.#facts, recorder.lastFiles);
   }
 
   #state(): CauseFacts['state'] {
@@ -256,6 +257,7 @@ export class FactCollection {
     const paths = await collectPaths(errors, scope);
     this.#add({ paths });
     this.#add({ disks: await collectDisks(paths, scope) });
+    recorder.lastFiles = { at, paths, disks: this.#facts.disks };
     if (errors.length === 0 && this.#facts.caller === undefined) return;
     const { startedAt, component } = this.run;
     const lastGood = failedAtStart || at - startedAt < CHANGE_MS ? this.run.lastGood : undefined;

@@ -1,5 +1,5 @@
 // What processes have open: files, TCP sockets and file locks. Reading a link in /proc does not touch the file behind it.
-import { createReadStream, statSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
@@ -12,6 +12,8 @@ const LINKS_MAX = 2048;
 const LISTED_MAX = 20_000;
 /** This holds about 14,000 sockets. The listeners come first. */
 const TABLE_BYTES_MAX: number = 2 * 2 ** 20;
+const PAGE_BYTES = 4096;
+const SLICE_MS: Millis = 5;
 const SEARCH_MS_MAX: Millis = 600;
 
 export interface Descriptor {
@@ -78,12 +80,26 @@ export function readSockets(): Promise<readonly TcpSocket[]> {
   return (reading ??= read().finally(() => (reading = undefined)));
 }
 
+/** The kernel gives one page for each call. A busy agent would not finish in time if each of them took a turn of its own. */
+async function readInSlices(path: string): Promise<string> {
+  const file = openSync(path, 'r');
+  const page = Buffer.allocUnsafe(PAGE_BYTES);
+  let text = '';
+  try {
+    for (let turnAt = 0, length = 1; length > 0 && text.length < TABLE_BYTES_MAX; ) {
+      if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
+      length = readSync(file, page);
+      text += page.toString('latin1', 0, length);
+    }
+    return text;
+  } finally {
+    closeSync(file);
+  }
+}
+
 async function readTable(name: string): Promise<readonly TcpSocket[]> {
-  const chunks = await createReadStream(`/proc/self/net/${name}`, { encoding: 'latin1', end: TABLE_BYTES_MAX })
-    .toArray()
-    .catch(() => []);
-  return chunks
-    .join('')
+  const table = await readInSlices(`/proc/self/net/${name}`).catch(() => '');
+  return table
     .split('\n')
     .slice(1, -1)
     .filter((line) => !TIME_WAIT.test(line))
@@ -138,11 +154,15 @@ export interface FileLock {
   readonly isAwaited: boolean;
 }
 
-/** The table has each path as its process spelled it, perhaps relative or through a link, so only the names are compared. */
-export const isBound = (socketName: string): boolean =>
-  readText('/proc/self/net/unix')
-    .split('\n')
-    .some((line) => line.endsWith(`/${socketName}`) || line.endsWith(` ${socketName}`));
+/** Returns the bound sockets of this name as their processes spelled them, perhaps relative or through a link. */
+export const boundAs = (socketName: string): readonly string[] => [
+  ...new Set(
+    readText('/proc/self/net/unix')
+      .split('\n')
+      .map((line) => line.replace(/^(?:\S+ +){7}/, ''))
+      .filter((path) => path === socketName || path.endsWith(`/${socketName}`)),
+  ),
+];
 
 let readingLocks: Promise<string> | undefined;
 

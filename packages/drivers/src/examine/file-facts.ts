@@ -21,7 +21,7 @@ import { withPinned } from '../files/pinned-path.js';
 import { entryOf } from '../process/proc-table.js';
 import { withAncestors } from '../process/start-obstacle.js';
 import { declaredPaths } from './declared.js';
-import { type FileLock, isBound, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
+import { boundAs, type FileLock, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
 import { largestOn } from './disk-usage.js';
 import type { Habits } from './habits.js';
 import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
@@ -88,29 +88,38 @@ export async function collectPaths(errors: readonly LoggedError[], scope: FileSc
       isOwn: ownPaths.some((own) => isBelow(path, own)),
       mount: mountOf(found.realPath, scope.mounts).path,
       ...(await denialIn(found, name, scope)),
-      ...useOf(found, lockFiles.get(path) || undefined, locks, scope),
+      ...(await useOf(found, lockFiles.get(path) || undefined, locks, scope)),
     });
   }
   return facts;
 }
 
 /** @param pid the one that the file names */
-function useOf(
+async function useOf(
   { entries, exists, realPath }: Walked,
   pid: number | undefined,
   locks: readonly FileLock[],
-  { view }: FileScope,
-): Partial<PathFacts> {
+  scope: FileScope,
+): Promise<Partial<PathFacts>> {
   if (!exists) return {};
   const { stats } = entries.at(-1)!;
   const locker = locks.find((lock) => !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256);
   const holder = locker !== undefined && locker.pid > 0 ? locker.pid : pid && entryOf(pid)?.pid;
   return {
-    holder: holder === undefined || view.pids().includes(holder) ? undefined : otherProcess(holder),
-    isInUse: locker !== undefined || (stats.isSocket() && isBound(basename(realPath))),
+    holder: holder === undefined || scope.view.pids().includes(holder) ? undefined : otherProcess(holder),
+    isInUse: locker !== undefined || (stats.isSocket() && (await mayBeBound(basename(realPath), stats, scope))),
     holdsData: stats.isFile() && stats.size > PID_FILE_BYTES_MAX,
     deadPid: pid !== undefined && isUnusedPid(pid) ? pid : undefined,
   };
+}
+
+/** A bound socket of the same name counts, unless its path is seen to lead to another file. */
+async function mayBeBound(name: string, { dev, ino }: Stats, scope: FileScope): Promise<boolean> {
+  for (const path of boundAs(name)) {
+    const other = path.startsWith('/') ? await statOf(path, scope) : undefined;
+    if (other === undefined || (other.dev === dev && other.ino === ino)) return true;
+  }
+  return false;
 }
 
 /** A restricted /proc hides living processes, so only the kernel's refusal counts. */

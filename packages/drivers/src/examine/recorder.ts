@@ -68,6 +68,8 @@ export class Recorder {
   wellUntil: number | undefined;
   /** The confirmed cause in a disk that may still hold. It is undefined until this agent has looked. */
   standing: CauseFacts['earlier'] | 'none';
+  /** The last examination that got as far as its disks. */
+  lastFiles: Pick<CauseFacts, 'at' | 'disks' | 'paths'> | undefined;
   readonly #instruments: Instruments;
   readonly #stamp: () => number;
   #trends = { memory: new Trend(), descriptors: new Trend() };

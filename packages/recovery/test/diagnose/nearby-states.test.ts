@@ -7,6 +7,7 @@ import {
   findRootCause,
   type LoggedError,
   noticesOf,
+  withEarlierFacts,
 } from '../../src/diagnose/causes/index.js';
 
 const NOW = 600_000;
@@ -160,3 +161,17 @@ test.each([
     expect([cause?.name, cause?.blamed?.name]).toEqual([name, blamed]);
   },
 );
+
+test.each([
+  [5000, 'disk-full'],
+  [60_000, 'new-error'],
+])('an examination that did not get to the disks, %i ms after one that did, finds %s', (agoMs, name) => {
+  const facts = { ...FAILING, isPartial: true, errors: logged('Error: no space left on device') };
+  expect(findRootCause(withEarlierFacts(facts, { at: NOW - agoMs, disks: [FULL], paths: [] }))?.name).toBe(name);
+});
+
+test('a single complaint at the start yields to an error that recurs', () => {
+  const recurring = logged('Error: no such table: prices').map((error) => ({ ...error, count: 9 }));
+  const errors = [...recurring, ...logged("Error: Cannot find module 'faster'")];
+  expect(causeOf({ state: 'starting', errors })?.name).toBe('schema-mismatch');
+});

@@ -145,6 +145,12 @@ export function findRootCause(facts: CauseFacts): RootCause | undefined {
   return best && describe(best, facts);
 }
 
+/** An examination that ran out of time refutes nothing, so its files and disks are taken to be as a recent one saw them. */
+export function withEarlierFacts(facts: CauseFacts, earlier: Pick<CauseFacts, 'at' | 'disks' | 'paths'> | undefined): CauseFacts {
+  if (!facts.isPartial || earlier === undefined || facts.at - earlier.at > CURRENT_MS || facts.disks.length > 0) return facts;
+  return { ...facts, disks: earlier.disks, paths: facts.paths.length > 0 ? facts.paths : earlier.paths };
+}
+
 function candidatesOf(entry: CauseEntry, facts: CauseFacts): readonly Candidate[] {
   const { clue } = entry;
   const errors = clue === undefined || wasKilled(facts) ? [] : facts.errors.filter((error) => says(error, clue));
@@ -221,7 +227,9 @@ function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number
       ? other.severity === 'trace' && other.linesAfter < error.linesAfter
       : other.source === 'log' && other.lastAt > error.lastAt + CURRENT_MS,
   );
-  return rank - (isOutlived ? 2 : 0) - (isWarning(error) ? 1 : 0);
+  // Many programs complain once at every start, and go on.
+  const isPassed = state === 'starting' && error.source === 'log' && error.count === 1 && errors.some(({ count }) => count >= 3);
+  return rank - (isOutlived ? 2 : 0) - (isWarning(error) || (isPassed && finding.support === 'said') ? 1 : 0);
 }
 
 function describe({ entry, finding, error }: Candidate, facts: CauseFacts): RootCause {

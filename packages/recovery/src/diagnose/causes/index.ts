@@ -18,7 +18,7 @@ export { certificateExpired, isSlowerThanUsual } from './catalogue/network.js';
 export { isFull, staleLockFile } from './catalogue/storage.js';
 export { CURRENT_MS, describeSpan, isNearLimit, says } from './cause-entry.js';
 export type * from './facts.js';
-export { CAUSES, findRootCause, presentable, presentableLine } from './find-root-cause.js';
+export { CAUSES, findRootCause, presentable, presentableLine, withEarlierFacts } from './find-root-cause.js';
 export { type ErrorBlock, errorBlocksIn, finalErrorsIn, looksLikeCrash, mayHoldErrors } from './log/error-blocks.js';
 export { ErrorHistory } from './log/error-history.js';
 export { addressesIn, canonicalAddress, hostNameIn, hostOf, pathsIn, portOf, portsIn, socketsIn } from './log/mentions.js';
