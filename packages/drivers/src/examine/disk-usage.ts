@@ -3,9 +3,13 @@ import { dirname, join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { DiskFacts } from '@reknit/recovery/causes';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { within } from './lanes.js';
 import { type Mount, mountOf } from './mounts.js';
 
 const SEARCH_MS_MAX: Millis = 500;
+/** A busy agent looks at this many in any case, and a later examination gets the result. */
+const ENTRIES_MIN = 100;
+const WAIT_MS_MAX: Millis = 800;
 const ENTRIES_MAX = 5000;
 const DIRECTORY_BYTES_MAX: number = 256 * 1024;
 /** A full disk is examined every few seconds, and for each program on it. */
@@ -16,17 +20,18 @@ const searches: Map<string, { readonly at: Millis; readonly found: Promise<DiskF
 /** Returns the file, or else the directory, that holds most. @param starts the directories to look at first */
 export function largestOn(mount: Mount, starts: readonly string[], mounts: readonly Mount[]): Promise<DiskFacts['largest']> {
   const last = searches.get(mount.path);
-  if (last !== undefined && performance.now() - last.at < FRESH_MS) return last.found;
+  if (last !== undefined && performance.now() - last.at < FRESH_MS) return within(WAIT_MS_MAX, last.found);
   const found = search(mount, new Set([...starts, mount.path]), mounts);
   searches.set(mount.path, { at: performance.now(), found });
-  return found;
+  return within(WAIT_MS_MAX, found);
 }
 
 async function search(mount: Mount, paths: Set<string>, mounts: readonly Mount[]): Promise<DiskFacts['largest']> {
   const deadline = performance.now() + SEARCH_MS_MAX;
   const sizes = new Map<string, number>();
+  let seen = 0;
   for (const path of paths) {
-    if (performance.now() > deadline) break;
+    if (seen++ >= ENTRIES_MIN && performance.now() > deadline) break;
     const stats = mountOf(path, mounts) === mount ? await mount.lane.run(mount.path, () => fs.promises.lstat(path)) : undefined;
     for (const each of stats?.isFile() ? [path, dirname(path)] : [])
       sizes.set(each, (sizes.get(each) ?? 0) + 512 * stats!.blocks);

@@ -40,7 +40,7 @@ export function commandByHand(incident: Incident, reason: Wording): string {
 /** The program still runs, and a restart has not helped or would not. One that was given up after its exits does need a start. */
 function isRestartInVain({ diagnosis, runs }: Incident, reason: Wording): boolean {
   if (means(reason, 'restraint.next-trial', 'restraint.trial', 'restraint.outside-cause')) return true;
-  return diagnosis?.verdict === 'unhealthy' && runs.some(({ action, outcome }) => action === 'restart' && outcome === 'failed');
+  return diagnosis?.verdict === 'unhealthy' && runs.some(({ action }) => action === 'restart');
 }
 
 /** The most telling line that the subject logged before it was last diagnosed. */

@@ -175,3 +175,9 @@ test('a single complaint at the start yields to an error that recurs', () => {
   const errors = [...recurring, ...logged("Error: Cannot find module 'faster'")];
   expect(causeOf({ state: 'starting', errors })?.name).toBe('schema-mismatch');
 });
+
+test("a server's error about its own file does not confirm a full disk in its client", () => {
+  const paths = [{ named: 'base/5', path: '/srv/base/5', isOwn: true, exists: false, mount: '/' }];
+  const errors = logged('Error: could not extend file "base/5": No space left on device');
+  expect(causeOf({ errors, paths, disks: [FULL] })?.confidence).toBe('likely');
+});

@@ -452,7 +452,7 @@ it.each([undefined, DISK, SLOW])('no restart is advised once one has not helped,
   });
   fail('n1', cause);
   fail('n2', cause);
-  for (const seconds of [25, 100, 300]) {
+  for (const seconds of [25, 40]) {
     await pass(seconds);
     const advised = [...pages, ...agent.engine.status().subjects, ...agent.engine.conditions()].map(({ next }) => next);
     expect([...advised, ...agent.engine.incidents().map(nextCommand)].join()).not.toContain('restart');

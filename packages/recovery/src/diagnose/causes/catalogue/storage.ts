@@ -46,7 +46,9 @@ function diskOf(
   const isElsewhere = paths.some(({ named }) => named.startsWith('/'));
   const disk = disks.find(({ isWritten }) => isWritten) ?? disks.find(() => !isElsewhere);
   if (disk === undefined) return undefined;
-  return [disk, confirmedIf(disk.use !== 'named' && !isElsewhere && (disk.isWritten !== false || !disk.wasFull))];
+  // A path that does not lead there may be that of a server whose error it repeats.
+  const isUsed = disk.isWritten !== false || !(disk.wasFull || paths.some(({ named }) => named.includes('/')));
+  return [disk, confirmedIf(disk.use !== 'named' && !isElsewhere && isUsed)];
 }
 
 /** A program may not say that its disk is full, for example because its log lies there. */
