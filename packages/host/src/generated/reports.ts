@@ -50,6 +50,7 @@ export const SUBJECT_REPORT = v.object({
   refusesWrites: v.optional(v.boolean()),
   fullKeyspaces: v.optional(list(v.string())),
   needs: v.optional(list(text)),
+  tracedNeeds: v.optional(list(text)),
   placedOn: v.optional(text),
   isStranded: v.optional(v.boolean()),
   maintenanceMs: v.optional(time),
@@ -389,6 +390,7 @@ export const SIGNS = v.object({
 export const CALL_SIGNS = v.object({
   sign: v.optional(text),
   isKnown: v.boolean(),
+  isDroppedHere: v.optional(v.boolean()),
   connections: time,
   usualConnections: time,
   ports: list(time),

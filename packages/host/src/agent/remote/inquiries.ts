@@ -12,7 +12,12 @@ import { type Dialler, openLink } from './run-on-host.js';
 
 const READY_WITHIN_MS = 3000;
 
-const QUESTION = v.object({ subject: text, agoMs: v.pipe(time, v.minValue(0)), caller: v.picklist(['fails', 'waits']) });
+const QUESTION = v.object({
+  subject: text,
+  agoMs: v.pipe(time, v.minValue(0)),
+  caller: v.picklist(['fails', 'waits']),
+  about: v.optional(v.literal('users')),
+});
 
 const ANSWER = v.pipe(
   TESTIMONY,

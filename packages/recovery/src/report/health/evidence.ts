@@ -62,7 +62,7 @@ export interface SubjectReport {
   /** The components, or `store`, whose failure would explain its own. */
   readonly needs?: readonly Name[] | undefined;
   /** Those of `needs` that only a trace has found. They are there for agents of 0.4.0, which would page for each link of a chain. */
-  readonly tracedNeeds?: readonly string[] | undefined;
+  readonly tracedNeeds?: readonly Name[] | undefined;
   /** The host that has it, if it is `elsewhere`. */
   readonly placedOn?: Name | undefined;
   /** It has stopped with its host, although nobody wanted it stopped. */
