@@ -32,7 +32,10 @@ export function layOutCalls(conditions: readonly HealthCondition[]): { nodes: re
     columns.set(own, Math.max(0, ...pairs.filter(({ to }) => to === own).map(({ from }) => columnOf(from) + 1)));
     return columns.get(own)!;
   };
-  const linked = components.filter((each) => pairs.some(({ from, to }) => from === each || to === each));
+  const endsOf = (some: typeof pairs): readonly HealthCondition[] =>
+    components.filter((each) => some.some(({ from, to }) => from === each || to === each));
+  // The failing path takes the top rows.
+  const linked = [...new Set([...endsOf(pairs.filter(({ from, to }) => fails(from, to))), ...endsOf(pairs)])];
   const nodes = linked.map((condition, at) => ({
     condition,
     column: columnOf(condition),
@@ -40,5 +43,7 @@ export function layOutCalls(conditions: readonly HealthCondition[]): { nodes: re
     isRoot: chains.some((chain) => chain.at(-1) === condition.name),
   }));
   const nodeOf = (condition: HealthCondition): CallNode => nodes[linked.indexOf(condition)]!;
-  return { nodes, edges: pairs.map(({ from, to }) => ({ from: nodeOf(from), to: nodeOf(to), isFailing: fails(from, to) })) };
+  const edges = pairs.map(({ from, to }) => ({ from: nodeOf(from), to: nodeOf(to), isFailing: fails(from, to) }));
+  // Arrows share parts of their way, and the last one covers the others.
+  return { nodes, edges: edges.sort((a, b) => Number(a.isFailing) - Number(b.isFailing)) };
 }

@@ -9,11 +9,11 @@ const component = (name: string, calls: string[], more = {}) => ({
   ...more,
 });
 
-test('callees stand to the right of their callers, and only the failing path is marked', () => {
+test('callees stand to the right of their callers, and the failing path is marked in the top row', () => {
   const rootCause = { chain: ['shop', 'orders', 'db'].map((name) => ({ component: name })) };
   const { nodes, edges } = layOutCalls([
     component('shop', ['orders', 'cache'], { rootCause }),
-    ...['db', 'orders', 'cache', 'cron'].map((name) => component(name, [])),
+    ...['cache', 'db', 'orders', 'cron'].map((name) => component(name, [])),
   ]);
   expect(nodes.map(({ condition, column, row }) => `${condition.name} ${column} ${row}`)).toEqual([
     'shop 0 0',

@@ -1,5 +1,6 @@
 // Who calls whom, with the path of each failure marked.
 import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import { type CallEdge, type CallNode, layOutCalls } from '../call-layout.js';
 import { useFleet } from '../fleet.js';
 import { Card } from '../parts/basics.js';
@@ -10,7 +11,11 @@ import { t } from '../text/translate.js';
 const BOX = { width: 160, height: 48 };
 const STEP = { x: 230, y: 68 };
 const MARGIN = 14;
-const NAME_CHARACTERS_MAX = 18;
+/** Names have a font of fixed width, so this many fit. */
+const NAME_CHARACTERS_MAX = 17;
+
+/** Related names often differ only at their end. */
+const shortened = (name: string): string => (name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, 8)}…${name.slice(-8)}` : name);
 
 const cornerOf = ({ column, row }: CallNode): { x: number; y: number } => ({
   x: MARGIN + column * STEP.x,
@@ -19,12 +24,19 @@ const cornerOf = ({ column, row }: CallNode): { x: number; y: number } => ({
 
 export function CallGraph(): JSX.Element | null {
   const { nodes, edges } = layOutCalls(useFleet().overview.conditions);
+  const frame = useRef<HTMLDivElement>(null);
+  const root = nodes.find(({ isRoot }) => isRoot);
+  const rootX = root && cornerOf(root).x;
+  // On a narrow screen the root would lie beyond the edge.
+  useEffect(() => {
+    if (rootX !== undefined) frame.current?.scrollTo({ left: rootX + STEP.x - frame.current.clientWidth });
+  }, [rootX]);
   if (edges.length === 0) return null;
   const width = Math.max(...nodes.map((node) => cornerOf(node).x)) + BOX.width + MARGIN;
   const height = Math.max(...nodes.map((node) => cornerOf(node).y)) + BOX.height + MARGIN;
   return (
     <Card title={t('Who calls whom')}>
-      <div class="body call-graph">
+      <div class="body call-graph" ref={frame}>
         <svg width={width} height={height}>
           <title>{t('Who calls whom')}</title>
           {edges.map((edge) => (
@@ -61,9 +73,10 @@ function Box(node: CallNode): JSX.Element {
   const { x, y } = cornerOf(node);
   return (
     <a href={componentLink(name)} data-state={node.isRoot ? 'root' : state}>
+      <title>{name}</title>
       <rect x={x} y={y} rx={8} {...BOX} />
       <text x={x + 12} y={y + 20}>
-        {name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, NAME_CHARACTERS_MAX - 1)}…` : name}
+        {shortened(name)}
       </text>
       <text x={x + 12} y={y + 38}>
         {t(node.isRoot ? 'Root cause' : CONDITIONS[state][1])}
