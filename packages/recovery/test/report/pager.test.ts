@@ -50,7 +50,7 @@ describe('a page', () => {
         verdict: 'unhealthy',
         text: expect.any(String),
         host: expect.any(String),
-        next: 'reknit restart n2',
+        next: 'reknit why n2',
       },
     ]);
     expect(b.got).toEqual(a.got);
