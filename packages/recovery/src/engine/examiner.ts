@@ -21,6 +21,8 @@ const SLOW_START_MS: Millis = 3000;
 export const EXAMINATION_MS_MAX: Millis = 4000;
 /** A restart somewhere along a chain hides its evidence for a moment. An instance that has just been repaired still explains its callers. */
 const REMEMBERED_MS: Millis = 15_000;
+/** Most programs stop, start and fail again within this time, even on a busy host. */
+const RESTART_MS: Millis = 30_000;
 /** A trace that could not look everywhere refutes nothing, and overloaded hosts are slow just when it matters. */
 const UNREFUTED_MS: Millis = 120_000;
 
@@ -34,6 +36,8 @@ interface Failure {
   /** What is being examined, and the number of its first examination. */
   topic: { readonly name: string; readonly first: number };
   latest?: Examination;
+  /** The one that traces use. It is `latest`, unless that has lost sight of a cause in the subject itself. */
+  telling?: Examination;
   /** When it was last well, which may be long before its probes are found to fail. */
   onset?: number;
   isTracing?: boolean;
@@ -107,7 +111,8 @@ export class Examiner implements Examinations {
     failure.process = processOf(state);
     failure.outside = outsideAfter(failure.outside, examination, processOf(state), this.#host.stamp());
     if (incident !== undefined) this.#send(subject, { kind: 'examined', incident: incident.id, examination });
-    this.#trace(supervisor, failure, examination);
+    failure.telling = moreTelling(failure.telling, examination);
+    this.#trace(supervisor, failure, failure.telling);
   }
 
   #trace(supervisor: Supervisor, failure: Failure, examination: Examination): void {
@@ -139,7 +144,7 @@ export class Examiner implements Examinations {
     const supervisor = this.#host.supervisors.get(subject);
     if (supervisor === undefined || supervisor.state.kind === 'parked') return undefined;
     const now = this.#host.stamp();
-    const { latest, onset = now } = this.#failures.get(supervisor) ?? {};
+    const { telling: latest, onset = now } = this.#failures.get(supervisor) ?? {};
     const isLiving = supervisor.state.kind === 'living';
     const isFailing = !isLiving || this.#hasFailingProcess(supervisor);
     if (latest?.outlook !== undefined && isFailing)
@@ -204,6 +209,12 @@ export class Examiner implements Examinations {
       void answer.then(resolve, () => giveUp('the examination has failed')).then(() => deadline.cancel());
     });
   }
+}
+
+/** A process that has just been restarted has not met its fault yet. That must not shift the blame to whatever it calls. */
+function moreTelling(before: Examination | undefined, latest: Examination): Examination {
+  const isHidden = latest.rootCause === undefined || latest.outlook === undefined;
+  return isHidden && before?.outlook?.signs.ownCause !== undefined && latest.at - before.at < RESTART_MS ? before : latest;
 }
 
 /** A driver that throws must not disturb the repair. */

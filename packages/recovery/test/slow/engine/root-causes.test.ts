@@ -43,7 +43,13 @@ async function site({ policy, restartCures = true, examinationMs = 300, hidesCra
   const notices: SubjectNotice[] = [];
   const pages: Page[] = [];
   const outlookOf = (subject: string): Outlook => ({
-    signs: { state: made.ill.has(subject) ? 'failing' : 'passing', clues: [], isWaiting: false, isPartial },
+    signs: {
+      state: made.ill.has(subject) ? 'failing' : 'passing',
+      clues: [],
+      isWaiting: false,
+      isPartial,
+      ownCause: causes.get(subject) === LEAK ? 'says' : undefined,
+    },
     calls: [{ address: callees?.[subject] ?? '', sign: 'named', isKnown: true, connections: 1, usualConnections: 1, ports: [] }],
     words: [],
   });
@@ -478,4 +484,14 @@ it.each([
     await pass(60);
     expect(pages.splice(0)).toHaveLength(2 * count);
   }
+});
+
+it("a restart that hides a program's own cause does not shift the blame to its callee", async () => {
+  const { fail, pass, causes, conditionOf } = await site({ callees: { n1: 'n2', n2: 'n3' }, restartCures: false });
+  await pass(10);
+  causes.set('n3', DISK);
+  fail('n2', LEAK);
+  fail('n1');
+  await pass(20);
+  expect([causes.get('n2'), conditionOf('n1')?.rootCause?.name]).toEqual([undefined, 'leak']);
 });

@@ -195,6 +195,13 @@ export const mountLost: CauseEntry = {
   },
 };
 
+/** A foreign path or an access control list refutes the error, and so might a path that was not examined in time. */
+function mayBeDenied(error: LoggedError, facts: CauseFacts): boolean {
+  const paths = pathsOf(error, facts);
+  if (facts.isPartial && paths.length < pathsIn(error).length) return false;
+  return paths.length === 0 || paths.some(({ isOwn, isOpenedByList }) => isOwn && !isOpenedByList);
+}
+
 export const permissionDenied: CauseEntry = {
   name: 'permission-denied',
   location: 'deployment',
@@ -212,10 +219,7 @@ export const permissionDenied: CauseEntry = {
     const closed = paths.find(({ denied }) => denied !== undefined);
     const isCertain = isFatal(error, facts);
     if (closed?.denied === undefined) {
-      // A path that was not examined in time might have refuted the error.
-      if (facts.isPartial && !isCertain && paths.length < pathsIn(error).length) return undefined;
-      if (paths.length > 0 && !isCertain && !paths.some(({ isOwn, isOpenedByList }) => isOwn && !isOpenedByList))
-        return undefined;
+      if (!isCertain && !mayBeDenied(error, facts)) return undefined;
       const summary = say('cause.permission-denied', { path: paths[0]?.path ?? say('term.something') });
       return { summary, support: paths.length === 0 || isCertain ? 'said' : 'guessed' };
     }
