@@ -14,6 +14,7 @@ const SECTIONS = [
   ['Restraints', /^(restraint|failover|promotion)\./],
   ['Repair plans', /^(step|plan)\./],
   ['Refused commands', /^command\./],
+  ['Errors of members, connections and drivers', /^error\./],
   ['Evidence, and parts of other texts', /./],
 ];
 

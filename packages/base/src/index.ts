@@ -64,7 +64,6 @@ export {
 } from './levels.js';
 export { lowerBound } from './lower-bound.js';
 export { ownValue } from './own-value.js';
-export { PHRASES } from './phrases.js';
 export { escapedJson, printable, printableJson } from './printable.js';
 export { readJson } from './read-json.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';

@@ -6,12 +6,20 @@ import { ROUTE_METADATA } from '@reknit/etcd-api';
 import { onAbort } from './abort.js';
 import { AuthToken, type Credentials, isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import { type Balance, Endpoints } from './endpoints.js';
-import { abortedError, Code, closedError, EtcdError, isIndefinite, isLearnersRefusal } from './errors.js';
+import { abortedError, Code, closedError, detailed, EtcdError, errorOf, isIndefinite, isLearnersRefusal } from './errors.js';
 import { SuspendDetector } from './lease/suspend-detector.js';
 import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
 import { type RetryEvent, RetryReports } from './retries.js';
 import { Routes } from './routes.js';
-import type { CallOutcome, OpenStream, StreamHandlers, StreamRequest, Timer, Transport } from './transport.js';
+import {
+  type CallOutcome,
+  type ConnectFailure,
+  type OpenStream,
+  type StreamHandlers,
+  type StreamRequest,
+  type Timer,
+  type Transport,
+} from './transport.js';
 import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
 export interface CallOptions {
@@ -77,7 +85,7 @@ export class Caller {
   /** All callers of one client share it. */
   readonly #life: { closed: boolean; readonly closing: Set<() => void> };
   /** Why a connection last failed, until a member answers again. A call whose time is up while it connects reports this. */
-  #connectFailure: string | undefined;
+  #connectFailure: ConnectFailure | undefined;
 
   constructor(options: CallerOptions, root?: Caller) {
     this.#options = options;
@@ -240,8 +248,9 @@ export class Caller {
         resolve(token);
       }, fail);
       const timer = this.after(remainingMs, () => {
-        const cause = this.#connectFailure === undefined ? '' : ` (${this.#connectFailure})`;
-        fail(new EtcdError(Code.deadlineExceeded, `the log-in got no answer in time${cause}`, 'refused', 'timeout'));
+        const cause = this.#connectFailure === undefined ? '' : ` (${this.#connectFailure.cause})`;
+        const message = `the log-in got no answer in time${cause}`;
+        fail(detailed(new EtcdError(Code.deadlineExceeded, message, 'refused', 'timeout'), this.#connectFailure));
       });
       const forgetAbort = onAbort(signal, () => fail(abortedError('refused')));
     });
@@ -294,7 +303,8 @@ export class Caller {
   }
 
   #learn(endpoint: string, attempt: Attempt, sentAt: number, { endpoint: pinned }: CallOptions): void {
-    if (attempt.kind !== 'ended') this.#connectFailure = attempt.kind === 'unsent' ? `${endpoint}: ${attempt.cause}` : undefined;
+    if (attempt.kind !== 'ended')
+      this.#connectFailure = attempt.kind === 'unsent' ? { ...attempt, cause: `${endpoint}: ${attempt.cause}` } : undefined;
     if (isEndpointFault(attempt)) {
       this.#endpoints.failed(endpoint, this.now(), this.now() - sentAt);
       if (pinned === undefined) this.#seekOtherMember(endpoint, sentAt);
@@ -363,7 +373,7 @@ const mayHaveReached = (attempt: Attempt): boolean =>
 /** However a call ends, a write may have taken effect if any of its attempts may have reached a member. */
 function withOutcome(error: unknown, { effect }: Operation, reached: boolean): unknown {
   if (!reached || effect === 'read' || !(error instanceof EtcdError)) return error;
-  return new EtcdError(error.code, error.message, 'unknown', error.reason);
+  return detailed(new EtcdError(error.code, error.message, 'unknown', error.reason), error);
 }
 
 /** A compaction is recognised by its text, because etcd has no separate code for it. */
@@ -372,7 +382,7 @@ const COMPACTED = 'required revision has been compacted';
 function failure(
   endpoint: string,
   attempt: Exclude<Attempt, { kind: 'response' }>,
-  connectFailure: string | undefined,
+  connectFailure: ConnectFailure | undefined,
 ): EtcdError {
   switch (attempt.kind) {
     case 'status': {
@@ -382,16 +392,19 @@ function failure(
         'refused',
         attempt.message.includes(COMPACTED) ? 'compacted' : 'status',
       );
-      if (attempt.detailCode !== undefined) error.detailCode = attempt.detailCode;
-      return error;
+      return detailed(error, attempt);
     }
     case 'unsent':
     case 'lost':
-      return new EtcdError(Code.unavailable, `${endpoint}: ${attempt.cause}`, 'refused', 'unreachable');
+      return errorOf(endpoint, attempt);
     case 'ended': {
       if (attempt.why === 'aborted') return abortedError('refused');
-      const cause = attempt.reached === 'unsent' && connectFailure !== undefined ? ` (${connectFailure})` : '';
-      return new EtcdError(Code.deadlineExceeded, `${endpoint}: no answer in time${cause}`, 'refused', 'timeout');
+      const origin = attempt.reached === 'unsent' ? connectFailure : undefined;
+      const cause = origin === undefined ? '' : ` (${origin.cause})`;
+      return detailed(
+        new EtcdError(Code.deadlineExceeded, `${endpoint}: no answer in time${cause}`, 'refused', 'timeout'),
+        origin,
+      );
     }
     default:
       return unreachable(attempt);

@@ -1,5 +1,5 @@
-// The errors with which a call can end.
-import { PHRASES } from '@reknit/base';
+import { failedWithCode } from '@reknit/base/codes';
+import { type StreamEnd } from './transport.js';
 
 /** The status codes of gRPC. */
 export const Code = {
@@ -36,7 +36,7 @@ export const isLearnersRefusal = ({ message }: { readonly message: string }): bo
   message.includes('rpc not supported for learner');
 
 /** A shard refuses calls while it is filled from a backup. A single call fails with that, and what has no time limit waits. */
-const isBeingRestored = ({ message }: { readonly message: string }): boolean => message.includes(PHRASES.isBeingRestored);
+const isBeingRestored = (error: EtcdError): boolean => failedWithCode(error, 'error.shard-restoring');
 
 /** The lease or the keyspace does not exist. */
 export const isNotFound = (error: unknown): error is EtcdError => error instanceof EtcdError && error.code === Code.notFound;
@@ -74,7 +74,7 @@ export class EtcdError extends Error {
   readonly outcome: FailedOutcome;
   /** Why the call has failed, as a stable value for programs. */
   readonly reason: FailureReason;
-  /** Some of Reknit's own refusals have one, such as `store.change-under-way`. */
+  /** Some of Reknit's own refusals and some failures to connect have one, such as `store.change-under-way`. */
   detailCode?: string;
 
   /** The default reason is `status`. */
@@ -84,6 +84,19 @@ export class EtcdError extends Error {
     this.outcome = outcome;
     this.reason = reason;
   }
+}
+
+/** Gives an error the `detailCode` of what has led to it. */
+export function detailed(error: EtcdError, origin: { readonly detailCode?: string | undefined } | undefined): EtcdError {
+  if (origin?.detailCode !== undefined) error.detailCode = origin.detailCode;
+  return error;
+}
+
+/** Describes a call or a stream that has ended without a response. */
+export function errorOf(endpoint: string, end: StreamEnd): EtcdError {
+  if (end.kind === 'status') return detailed(new EtcdError(end.code, end.message, 'refused'), end);
+  const error = new EtcdError(Code.unavailable, `${endpoint}: ${end.cause}`, 'refused', 'unreachable');
+  return end.kind === 'unsent' ? detailed(error, end) : error;
 }
 
 /** A watch cannot go on without a gap: read the state anew, and watch from the revision after that read. */

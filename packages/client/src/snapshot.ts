@@ -4,7 +4,7 @@ import { createSnapshotRequest, decodeSnapshotResponse, encodeSnapshotRequest } 
 import { onAbort } from './abort.js';
 import { isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import type { Caller, CallOptions } from './caller.js';
-import { abortedError, Code, closedError, EtcdError, isTransient } from './errors.js';
+import { abortedError, Code, closedError, EtcdError, errorOf, isTransient } from './errors.js';
 import type { StreamEnd } from './transport.js';
 import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
@@ -90,8 +90,7 @@ async function* attempt(
         await news();
       } else yield decodeSnapshotResponse(message).blob;
     }
-    if (end.kind !== 'status') throw new EtcdError(Code.unavailable, `${endpoint}: ${end.cause}`, 'refused', 'unreachable');
-    if (end.code !== 0) throw new EtcdError(end.code, end.message, 'refused');
+    if (end.kind !== 'status' || end.code !== 0) throw errorOf(endpoint, end);
   } finally {
     for (const remove of forget) remove();
     if (end === undefined) stream.cancel();

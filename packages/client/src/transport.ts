@@ -5,9 +5,11 @@ export type CallOutcome =
   /** The server answered with this status. */
   | { readonly kind: 'status'; readonly code: number; readonly message: string; readonly detailCode?: string }
   /** No server has seen the request, and none will. */
-  | { readonly kind: 'unsent'; readonly cause: string }
+  | { readonly kind: 'unsent'; readonly cause: string; readonly detailCode?: string }
   /** The request may have reached a server; nothing came back. */
   | { readonly kind: 'lost'; readonly cause: string };
+
+export type ConnectFailure = Omit<Extract<CallOutcome, { kind: 'unsent' }>, 'kind'>;
 
 export interface CallRequest {
   /** The endpoint as it was given to `createClient`. */

@@ -82,7 +82,7 @@ describe('a stream', () => {
   test('to nobody is unsent', async () => {
     const { stream, end } = talk(await deadEndpoint());
     stream.send(utf8Encode('x'));
-    expect(await end).toEqual({ kind: 'unsent', cause: 'connection refused' });
+    expect(await end).toEqual({ kind: 'unsent', cause: 'connection refused', detailCode: 'error.connection-refused' });
   });
 
   test('whose connection breaks is lost', async () => {

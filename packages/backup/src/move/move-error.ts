@@ -20,12 +20,15 @@ export class MoveError extends Error {
   readonly fault: MoveFault;
   readonly problem: string;
   readonly cure: string;
+  /** The cluster whose client has failed, if one has. */
+  readonly side: Side | undefined;
 
-  constructor(fault: MoveFault, problem: string, cure: string, options?: ErrorOptions) {
+  constructor(fault: MoveFault, problem: string, cure: string, options?: ErrorOptions & { readonly side?: Side }) {
     super(`${problem}; ${cure}`, options);
     this.fault = fault;
     this.problem = problem;
     this.cure = cure;
+    this.side = options?.side;
   }
 }
 
@@ -50,7 +53,8 @@ export function blame(side: Side, cause: unknown): unknown {
   if (!(cause instanceof EtcdError || cause instanceof FollowError)) return cause;
   const reason = cause instanceof FollowError ? cause.reason : isTransient(cause) ? 'unreachable' : cause.reason;
   const lost = side === 'source' ? 'source-lost' : 'wrong-target';
-  const fail = (fault: MoveFault, problem: string, cure: string): MoveError => new MoveError(fault, problem, cure, { cause });
+  const fail = (fault: MoveFault, problem: string, cure: string): MoveError =>
+    new MoveError(fault, problem, cure, { cause, side });
   switch (reason) {
     case 'unreachable':
       return fail(

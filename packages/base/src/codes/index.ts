@@ -5,13 +5,15 @@ export {
   codeAndValues,
   joined,
   type Message,
+  means,
   render,
   type Said,
   said,
+  saidBy,
   say,
   textOf,
   type Wording,
   withCode,
 } from './message.js';
-export { means, OLD_REFUSALS } from './old-texts.js';
+export { alarmsOf, endingOf, failedWithCode, handshakeReasonIn, OLD_REFUSALS, oldKillLine, problemKindOf } from './old-texts.js';
 export { type MessageCode, TEXTS } from './texts.js';

@@ -4,7 +4,10 @@
 //   → { code: 'cause.disk-full', values: { mount: '/srv' }, text: 'the disk of /srv is full: no space is left' }
 //
 // A record keeps the text in its own field, with `code` and `values` beside it. The codes of its other texts are in `coded`.
+
+import { messageOf } from '../errors.js';
 import { ownValue } from '../own-value.js';
+import { OLD_TEXTS } from './old-texts.js';
 import { type MessageCode, TEXTS, type Texts } from './texts.js';
 
 type Value = string | number | Coded | readonly Value[];
@@ -116,11 +119,26 @@ export function render(coded: Coded, texts: Readonly<Record<string, string>> = T
 }
 
 /** Tells whether this code is its own, or that of one of its parts. */
-export function mentions(value: Value | null, code: MessageCode): boolean {
+function mentions(value: Value | null, code: MessageCode): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (isList(value)) return value.some((each) => mentions(each, code));
   return value.code === code || mentions(Object.values(value.values ?? {}), code);
 }
+
+/** Tells whether a reason, or a part of it, has one of these codes. Its text counts only if it has no code. */
+export function means(wording: Wording | undefined, ...codes: readonly MessageCode[]): boolean {
+  if (wording === undefined) return false;
+  const reason = said(wording);
+  return codes.some((code) => (reason.code === undefined ? OLD_TEXTS[code]?.test(reason.text) : mentions(reason, code)));
+}
+
+function detailCodeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  return 'detailCode' in error && typeof error.detailCode === 'string' ? error.detailCode : detailCodeOf(error.cause);
+}
+
+/** Returns an error's message, with its own `detailCode` or that of its cause. */
+export const saidBy = (error: unknown): Said => said({ text: messageOf(error), code: detailCodeOf(error) });
 
 type Clean = (text: string) => string;
 

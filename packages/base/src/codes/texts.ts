@@ -3,11 +3,18 @@
 import { CAUSES } from './texts/causes.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
+import { ERRORS } from './texts/errors.js';
 import { FIXES } from './texts/fixes.js';
 import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
 
-export type Texts = typeof CONDITIONS & typeof DATABASES & typeof CAUSES & typeof FIXES & typeof REPAIRS & typeof REFUSALS;
+export type Texts = typeof CONDITIONS &
+  typeof DATABASES &
+  typeof CAUSES &
+  typeof FIXES &
+  typeof REPAIRS &
+  typeof REFUSALS &
+  typeof ERRORS;
 export type MessageCode = keyof Texts;
 
-export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS };
+export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS, ...ERRORS };

@@ -126,9 +126,9 @@ function requestIn(directory: WorkDirectory, output: MoveOutput): SwitchRequest 
 function explained(error: unknown, direction: Direction): Answer {
   if (error instanceof OperationError || error instanceof CliError || !(error instanceof Error)) throw error;
   if (error.name === 'MoveError') {
-    const { fault, problem, cure } = error as MoveError;
+    const { fault, problem, cure, side = 'target' } = error as MoveError;
     const exitCode = fault === 'unreachable' ? EXIT.unreachable : fault === 'bad-directory' ? EXIT.usage : EXIT.failed;
-    const prefix = PREFIXES[direction][problem.startsWith('the source') ? 'source' : 'target'];
+    const prefix = PREFIXES[direction][side];
     return { problem: withFlagNames(problem, prefix), cure, exitCode };
   }
   if (error.name === 'SnapshotFileError') return { problem: error.message, cure: 'run this again', exitCode: EXIT.failed };

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
+import { means, type Said } from '@reknit/base/codes';
 import type { AgentStatus } from '@reknit/host/agent';
 import {
   DATA_DEFAULT,
@@ -30,8 +31,8 @@ export interface Asked {
 export const whyUnreachable = ({ members, agent }: Asked): readonly string[] =>
   agent !== undefined
     ? []
-    : members.flatMap(({ name, reason }) =>
-        reason === undefined ? [] : [`${name}  ${MEANS.find(([sign]) => sign.test(reason))?.[1] ?? reason}`],
+    : members.flatMap(({ name, reason, code }) =>
+        reason === undefined ? [] : [`${name}  ${inPlainWords({ text: reason, code })}`],
       );
 
 /** Commands go to the cluster of the last `reknit up`, which after a trial is not the one in the current folder. */
@@ -40,11 +41,12 @@ export function noteOnOtherDirectory({ dataDir }: FoundCluster, nearby: string =
   return `this is the status of ${dataDir}; for the one in this folder, set  REKNIT_DATA=${nearby}`;
 }
 
-const MEANS: readonly (readonly [RegExp, string])[] = [
-  [/refused/, 'connection refused: nothing listens there'],
-  [/Protocol error/, 'something listens there, but it is not a member: is this a client URL?'],
-  [/ENOTFOUND|EAI_AGAIN/, 'the host name was not found'],
-];
+function inPlainWords(reason: Said): string {
+  if (means(reason, 'error.connection-refused')) return 'connection refused: nothing listens there';
+  // These are the words of Node.js.
+  if (reason.text.includes('Protocol error')) return 'something listens there, but it is not a member: is this a client URL?';
+  return /ENOTFOUND|EAI_AGAIN/.test(reason.text) ? 'the host name was not found' : reason.text;
+}
 
 const BEGINS: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['new', 'looking', 'launching', 'starting']);
 

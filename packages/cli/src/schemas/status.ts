@@ -27,6 +27,7 @@ const MEMBER = {
     replica: object(REPLICA, 'of the keyspace `default`, in the words of its protocol; absent if the member does not report it'),
     alarm: text('the alarm that is raised about it, such as NOSPACE'),
     reason: text('why it is unreachable'),
+    code: text('the code of that reason, if it has one'),
     process: object(
       { state: text(), pid: PID, restarts: RESTARTS, reason: v.optional(text('why it is left down')) },
       'as the agent knows it',

@@ -29,6 +29,8 @@ const SHARD = {
     }),
   ),
   error: v.optional(text('why the shard does not answer, or refuses writes')),
+  alarms: v.optional(texts('the alarms that make it refuse writes, such as NOSPACE')),
+  code: v.optional(text('the code of the error, if it has one')),
 };
 
 const MEMBER = {

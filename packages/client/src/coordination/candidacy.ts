@@ -1,5 +1,6 @@
 // Campaigns again whenever the leadership is lost. The work of one leadership has returned before the next campaign begins.
-import { deferred, nextBackOffMs, PHRASES } from '@reknit/base';
+import { deferred, nextBackOffMs } from '@reknit/base';
+import { failedWithCode } from '@reknit/base/codes';
 import { onAbort } from '../abort.js';
 import type { Caller } from '../caller.js';
 import { EtcdError, isOutage, RETRY_PAUSE_MS } from '../errors.js';
@@ -112,5 +113,6 @@ const mayPass = (error: unknown): boolean =>
   (error instanceof EtcdError &&
     (error.reason === 'lease-lost' ||
       error.outcome === 'unknown' ||
-      ['requested lease not found', PHRASES.wasRestored, PHRASES.byRestore].some((phrase) => error.message.includes(phrase)))) ||
+      error.message.includes('requested lease not found') ||
+      failedWithCode(error, 'error.keyspace-replaced'))) ||
   isOutage(error);

@@ -56,6 +56,10 @@ export interface ShardDescription {
   };
   /** Why the shard does not answer, or refuses writes. */
   readonly error?: string;
+  /** The alarms that make it refuse writes, such as `NOSPACE`. */
+  readonly alarms?: readonly string[];
+  /** The code of `error`, if it has one. */
+  readonly code?: string;
 }
 
 export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {

@@ -64,7 +64,7 @@ function secureSocket(address: ParsedEndpoint['address'], tls: TlsSettings): Soc
   socket.once('connect', () =>
     socket.prependOnceListener('error', (error: Error) => {
       tls.noteFailure(error);
-      if (socket.bytesRead === 0) error.message = describeHandshakeFailure(error);
+      if (socket.bytesRead === 0) Object.assign(error, describeHandshakeFailure(error));
     }),
   );
   // After a TLS alert Node.js leaves the socket open, and the session would never report that it has closed.

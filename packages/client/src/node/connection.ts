@@ -89,7 +89,7 @@ export class Connection {
     const waiting = this.#endDialling();
     for (const session of this.#sessions) session.destroy();
     queueMicrotask(() => {
-      for (const one of waiting) one.fail('the connection was closed');
+      for (const one of waiting) one.fail({ cause: 'the connection was closed' });
     });
   }
 
@@ -107,9 +107,9 @@ export class Connection {
     if (this.#current?.state === 'ready') return this.#proceedOn(this.#current);
     // The server may only be stalled: calls wait for it as long as they would have on the session.
     if (outcome.kind === 'timed-out' && this.#current?.state === 'silent' && this.#waiting.size > 0) return this.#dial();
-    const cause = outcome.kind === 'failed' ? outcome.cause : NOT_IN_TIME;
-    this.#report({ type: 'disconnected', cause });
-    for (const one of this.#endDialling()) one.fail(cause);
+    const failure = outcome.kind === 'failed' ? outcome.failure : NOT_IN_TIME;
+    this.#report({ type: 'disconnected', cause: failure.cause });
+    for (const one of this.#endDialling()) one.fail(failure);
   }
 
   #adopt(http2: ClientHttp2Session): void {

@@ -2,8 +2,8 @@
 // cut still hangs when a new one would get through.
 
 import type { ClientHttp2Session } from 'node:http2';
-import { PHRASES } from '@reknit/base';
-import type { Timer } from '../transport.js';
+import { type MessageCode } from '@reknit/base/codes';
+import { type ConnectFailure, type Timer } from '../transport.js';
 import { after } from './timer.js';
 
 /** A healed network goes unnoticed for at most this long. */
@@ -18,8 +18,14 @@ export const HANDSHAKE_BEGUN = 'handshakeBegun';
 
 export type DialOutcome =
   | { readonly kind: 'connected'; readonly session: ClientHttp2Session }
-  | { readonly kind: 'failed'; readonly cause: string }
+  | { readonly kind: 'failed'; readonly failure: ConnectFailure }
   | { readonly kind: 'timed-out' };
+
+function failureOf({ code, message, detailCode }: NodeJS.ErrnoException & { readonly detailCode?: string }): ConnectFailure {
+  if (code === 'ECONNREFUSED')
+    return { cause: 'connection refused', detailCode: 'error.connection-refused' satisfies MessageCode };
+  return detailCode === undefined ? { cause: message } : { cause: message, detailCode };
+}
 
 /** Calls back once, later, unless it is cancelled. */
 export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done: (outcome: DialOutcome) => void): Timer {
@@ -48,9 +54,9 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
     const session = connect();
     attempts.add(session);
     attemptAfter(DIAL_EVERY_MS);
-    let cause = 'the connection was closed';
-    session.on('error', (error: NodeJS.ErrnoException) => {
-      cause = error.code === 'ECONNREFUSED' ? PHRASES.connectionRefused : error.message;
+    let failure: ConnectFailure = { cause: 'the connection was closed' };
+    session.on('error', (error: Error) => {
+      failure = failureOf(error);
     });
     const onConnected = (): void => {
       if (!attempts.has(session)) return;
@@ -59,7 +65,11 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
     };
     session.once('connect', () => {
       // A server that refuses the client resets the connection, which can overtake its alert.
-      if (session.encrypted === true) cause += ' before any answer; check that the server accepts the client certificate';
+      if (session.encrypted === true)
+        failure = {
+          ...failure,
+          cause: `${failure.cause} before any answer; check that the server accepts the client certificate`,
+        };
       onConnected();
     });
     session.once(HANDSHAKE_BEGUN, onConnected);
@@ -69,7 +79,7 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
     });
     session.once('close', () => {
       connected.delete(session);
-      if (attempts.delete(session) && connected.size === 0) finish({ kind: 'failed', cause });
+      if (attempts.delete(session) && connected.size === 0) finish({ kind: 'failed', failure });
     });
   };
   attempt();

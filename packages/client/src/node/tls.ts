@@ -4,7 +4,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
-import { type CertificateSet, PHRASES, renewalDefect } from '@reknit/base';
+import { type CertificateSet, renewalDefect } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 
 /** Each of `ca`, `cert` and `key` is PEM as text or bytes, or the path of a file. */
 export interface TlsOptions {
@@ -142,16 +143,20 @@ function naming<T>(problem: string, make: () => T): T {
 /** OpenSSL's messages include addresses and source files, so its short `reason` is preferred. */
 const reasonOf = (error: Error & { readonly reason?: string }): string => error.reason ?? error.message.trim();
 
-const CURES: readonly (readonly [code: RegExp, cure: string])[] = [
-  [/ALTNAME/, 'connect by a name in the certificate, or set tls.servername'],
-  [UNKNOWN_AUTHORITY, "set tls.ca to the authority of the server's certificate"],
-  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, `${PHRASES.renewCertificate}, or correct this machine's clock`],
-  [/ALERT.*(CERTIFICATE|UNKNOWN_CA|DECRYPT)/, 'set tls.cert and tls.key to a valid certificate that the server trusts'],
+const CURES: readonly (readonly [code: RegExp, cure: string, detailCode?: MessageCode])[] = [
+  [/ALTNAME/, 'connect by a name in the certificate, or set tls.servername', 'error.tls-name'],
+  [UNKNOWN_AUTHORITY, "set tls.ca to the authority of the server's certificate", 'error.tls-authority'],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's certificate, or correct this machine's clock", 'error.tls-expired'],
+  [
+    /ALERT.*(CERTIFICATE|UNKNOWN_CA|DECRYPT)/,
+    'set tls.cert and tls.key to a valid certificate that the server trusts',
+    'error.tls-client-certificate',
+  ],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|ECONNRESET/, 'if the server does not use TLS, connect with http://'],
 ];
 
 /** Describes an error that came after the socket had connected and before the server's first HTTP/2 frame. */
-export function describeHandshakeFailure(error: NodeJS.ErrnoException): string {
-  const cure = CURES.find(([code]) => code.test(error.code ?? ''))?.[1];
-  return `${PHRASES.handshakeFailed}: ${reasonOf(error)}${cure === undefined ? '' : `; ${cure}`}`;
+export function describeHandshakeFailure(error: NodeJS.ErrnoException): { message: string; detailCode: MessageCode | undefined } {
+  const [, cure, detailCode] = CURES.find(([code]) => code.test(error.code ?? '')) ?? [];
+  return { message: `TLS handshake failed: ${reasonOf(error)}${cure === undefined ? '' : `; ${cure}`}`, detailCode };
 }

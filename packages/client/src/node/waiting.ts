@@ -1,13 +1,20 @@
 // Calls and streams that wait for their connection.
-import type { CallOutcome, OpenStream, PendingCall, StreamHandlers, Timer } from '../transport.js';
+import {
+  type CallOutcome,
+  type ConnectFailure,
+  type OpenStream,
+  type PendingCall,
+  type StreamHandlers,
+  type Timer,
+} from '../transport.js';
 import type { OpenSession } from './open-session.js';
 import { after } from './timer.js';
 
-export const NOT_IN_TIME = 'no connection in time';
+export const NOT_IN_TIME: ConnectFailure = { cause: 'no connection in time' };
 
 export interface Waiting {
   proceed(session: OpenSession): void;
-  fail(cause: string): void;
+  fail(failure: ConnectFailure): void;
 }
 
 export class WaitingCall implements PendingCall, Waiting {
@@ -38,9 +45,9 @@ export class WaitingCall implements PendingCall, Waiting {
     this.#sent = this.#send(session);
   }
 
-  fail(cause: string): void {
+  fail(failure: ConnectFailure): void {
     this.#timeout?.cancel();
-    this.#done({ kind: 'unsent', cause });
+    this.#done({ kind: 'unsent', ...failure });
   }
 
   get answering(): boolean {
@@ -80,8 +87,8 @@ export class WaitingStream implements OpenStream, Waiting {
     if (phase.paused) stream.pause();
   }
 
-  fail(cause: string): void {
-    this.#handlers.onEnd({ kind: 'unsent', cause });
+  fail(failure: ConnectFailure): void {
+    this.#handlers.onEnd({ kind: 'unsent', ...failure });
   }
 
   send(message: Uint8Array): void {

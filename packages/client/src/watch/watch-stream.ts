@@ -11,7 +11,7 @@ import {
 } from '@reknit/etcd-api';
 import { isStaleToken, TOKEN_RENEWALS_MAX } from '../auth-token.js';
 import type { Caller } from '../caller.js';
-import { Code, EtcdError, isOutage, RETRY_BACK_OFF_MS } from '../errors.js';
+import { Code, EtcdError, errorOf, isOutage, RETRY_BACK_OFF_MS } from '../errors.js';
 import type { OpenStream, StreamEnd, Timer } from '../transport.js';
 
 const PATH = '/etcdserverpb.Watch/Watch';
@@ -202,10 +202,7 @@ export class WatchStream {
   }
 
   #lost(open: OpenState, end: StreamEnd): void {
-    const error =
-      end.kind === 'status'
-        ? new EtcdError(end.code, end.message, 'refused')
-        : new EtcdError(Code.unavailable, `${open.endpoint}: ${end.cause}`, 'refused', 'unreachable');
+    const error = errorOf(open.endpoint, end);
     const { code, message } = error;
     if (TRANSIENT_CODES.has(code) || isOutage(error)) {
       this.#caller.failed(open.endpoint, open.openedAt);

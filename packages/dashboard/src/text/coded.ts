@@ -4,6 +4,7 @@ import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import { CAUSES } from './codes/causes.js';
 import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
+import { ERRORS } from './codes/errors.js';
 import { FIXES } from './codes/fixes.js';
 import { REFUSALS } from './codes/refusals.js';
 import { REPAIRS } from './codes/repairs.js';
@@ -16,6 +17,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...FIXES,
   ...REPAIRS,
   ...REFUSALS,
+  ...ERRORS,
 };
 
 /** The text stays as it is unless its code says just the same, because an agent of another version may have changed one of them. */

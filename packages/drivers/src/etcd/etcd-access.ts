@@ -2,7 +2,8 @@
 // created, so no configuration, argument or message holds it.
 
 import { readFileSync } from 'node:fs';
-import { PHRASES, shellWord } from '@reknit/base';
+import { shellWord } from '@reknit/base';
+import { handshakeReasonIn, type MessageCode, means, textOf, type Wording } from '@reknit/base/codes';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import type { TlsFiles } from '../node/cluster-tls.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
@@ -20,8 +21,6 @@ export interface ExistingEtcd {
   readonly mayFound?: boolean | undefined;
 }
 
-const UNUSABLE_FILE = 'a file for etcd cannot be used';
-
 /** Reads the files anew. The cluster's secret is never proven to an etcd. Throws an error that `explainRefusal` knows. */
 export function connectToEtcd(etcd: ExistingEtcd, options: Pick<ClientOptions, 'timeoutMs' | 'transport'> = {}): Client {
   const { endpoints, tls, user, passwordFile } = etcd;
@@ -29,7 +28,8 @@ export function connectToEtcd(etcd: ExistingEtcd, options: Pick<ClientOptions, '
     const auth = user === undefined || passwordFile === undefined ? undefined : { user, password: readPassword(passwordFile) };
     return createClient({ ...options, endpoints, auth, tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key } });
   } catch (cause) {
-    throw new Error(`${UNUSABLE_FILE}: ${(cause as Error).message}`, { cause });
+    const error = new Error(`a file for etcd cannot be used: ${(cause as Error).message}`, { cause });
+    throw Object.assign(error, { detailCode: 'error.unusable-file' satisfies MessageCode });
   }
 }
 
@@ -41,8 +41,9 @@ export function readPassword(file: string): string {
 }
 
 /** Returns the cause and its cure if the failure will not pass by itself, as an outage would. etcd's texts are stable, and its codes are not. */
-export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd, failure: string): string | undefined {
-  if (failure.startsWith(UNUSABLE_FILE)) return `${failure}; correct the file, or its path under fleet.store`;
+export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd, wording: Wording): string | undefined {
+  const failure = textOf(wording);
+  if (means(wording, 'error.unusable-file')) return `${failure}; correct the file, or its path under fleet.store`;
   if (failure.includes('authentication failed'))
     return `etcd refuses the password of user ${user} ${WHITE_SPACE_HINT}, or has no such user; write the right password into ${passwordFile}`;
   if (failure.includes('user name is empty')) return 'etcd requires a user; set user and passwordFile under fleet.store';
@@ -52,19 +53,17 @@ export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd
   }
   if (failure.includes('database space exceeded'))
     return 'etcd has exceeded its quota and refuses writes; compact and defragment it, and then disarm its alarm';
-  const handshake = new RegExp(`${PHRASES.handshakeFailed}: ([^;]*)(?:; (.*))?`).exec(failure);
-  if (handshake === null) return undefined;
-  const [, reason, hint = ''] = handshake;
-  if (hint.includes('tls.ca'))
+  const reason = handshakeReasonIn(failure);
+  if (means(wording, 'error.tls-authority'))
     return `etcd's certificate is not signed by ${tls?.ca ?? 'an authority that Node.js trusts'} (${reason}); set fleet.store.tls.ca to the authority that has signed it`;
-  if (hint.includes('tls.cert')) {
+  if (means(wording, 'error.tls-client-certificate')) {
     const what = tls?.cert === undefined ? 'requires a client certificate' : `refuses the client certificate ${tls.cert}`;
     return `etcd ${what} (${reason}); set fleet.store.tls.cert and key to a valid one that etcd trusts`;
   }
-  if (hint.includes('tls.servername'))
+  if (means(wording, 'error.tls-name'))
     return `etcd's certificate does not name its endpoint (${reason}); write a name from the certificate under fleet.store.endpoints`;
-  // A member that exits also resets a handshake, so the other hints prove no wrong setting.
-  return hint.includes(PHRASES.renewCertificate)
+  // A member that exits also resets a handshake, so the other failures prove no wrong setting.
+  return means(wording, 'error.tls-expired')
     ? `etcd's certificate is not valid now (${reason}); renew it, or correct this host's clock`
     : undefined;
 }

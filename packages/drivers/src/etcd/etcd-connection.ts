@@ -1,9 +1,10 @@
 // The agent's connection to an existing etcd. It is made anew after a refusal and after a change of the settings, so a corrected password,
 // a new certificate and other endpoints take effect while the agent runs.
-import { messageOf, newestLevel, PHRASES, utf8Encode } from '@reknit/base';
+import { messageOf, newestLevel, utf8Encode } from '@reknit/base';
+import { means, type Said, saidBy } from '@reknit/base/codes';
 import { type Client, type ClientOptions, compare } from '@reknit/client';
 import { LEVEL_KEY, StoreError } from '@reknit/recovery';
-import { connectToEtcd, type ExistingEtcd, explainRefusal } from './etcd-access.js';
+import { connectToEtcd, type ExistingEtcd } from './etcd-access.js';
 import { mapped } from './store-client.js';
 
 /** Each log-in costs etcd a bcrypt hash, and the agent makes several calls a second. */
@@ -16,11 +17,16 @@ interface Session {
   calls: number;
 }
 
+/** After a missing permission or a full quota the session goes on, because it still keeps the leases alive. */
+const needsOtherFiles = (failure: Said): boolean =>
+  failure.text.includes('authentication failed') ||
+  means(failure, 'error.tls-authority', 'error.tls-client-certificate', 'error.tls-name', 'error.tls-expired');
+
 export class EtcdConnection {
   readonly #over: Pick<ClientOptions, 'transport'>;
   #etcd: ExistingEtcd;
   #session: Session | undefined;
-  #refusal: { readonly message: string; readonly until: number } | undefined;
+  #refusal: { readonly cause: unknown; readonly until: number } | undefined;
   #isFounded = false;
   #isClosed = false;
 
@@ -52,7 +58,7 @@ export class EtcdConnection {
       if (this.#etcd.mayFound === true && !this.#isFounded) await this.#found(session.client, timeoutMs);
       return await call(session.client);
     } catch (error) {
-      if (session === this.#session && this.#needsOtherFiles(messageOf(error))) this.#refuse(messageOf(error));
+      if (session === this.#session && needsOtherFiles(saidBy(error))) this.#refuse(error);
       throw error;
     } finally {
       if (--session.calls === 0 && session !== this.#session) session.client.close();
@@ -62,26 +68,18 @@ export class EtcdConnection {
   #open(): Session {
     if (this.#isClosed) throw new StoreError('other', 'the client is closed');
     if (this.#refusal !== undefined && performance.now() < this.#refusal.until)
-      throw new StoreError('other', this.#refusal.message);
+      throw new StoreError('other', messageOf(this.#refusal.cause), { cause: this.#refusal.cause });
     try {
       this.#session ??= { client: connectToEtcd(this.#etcd, this.#over), calls: 0 };
       return this.#session;
     } catch (cause) {
-      this.#refuse(messageOf(cause));
+      this.#refuse(cause);
       throw new StoreError('other', messageOf(cause), { cause });
     }
   }
 
-  /** After a missing permission or a full quota the session goes on, because it still keeps the leases alive. */
-  #needsOtherFiles(failure: string): boolean {
-    return (
-      ['authentication failed', PHRASES.handshakeFailed].some((phrase) => failure.includes(phrase)) &&
-      explainRefusal(this.#etcd, failure) !== undefined
-    );
-  }
-
-  #refuse(message: string): void {
-    this.#refusal = { message, until: performance.now() + RETRY_AFTER_MS };
+  #refuse(cause: unknown): void {
+    this.#refusal = { cause, until: performance.now() + RETRY_AFTER_MS };
     this.#retire();
   }
 

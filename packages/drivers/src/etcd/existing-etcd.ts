@@ -31,7 +31,10 @@ export function createExistingEtcdClient(
     level: levelKeeper(records),
     external: {
       endpoints: () => connection.etcd.endpoints,
-      explain: (failure) => ({ refusal: explainRefusal(connection.etcd, failure), next: etcdctlCheck(connection.etcd) }),
+      explain: (text, code) => ({
+        refusal: explainRefusal(connection.etcd, { text, code }),
+        next: etcdctlCheck(connection.etcd),
+      }),
     },
     change: (next) => connection.change(withTls(next)),
     useEndpoints: (next) => memberClient?.useEndpoints(next),

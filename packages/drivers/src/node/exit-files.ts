@@ -15,7 +15,13 @@ const REFUSAL_MAX = 500;
 /** A member needs about half of this to start. */
 const START_BYTES = 8 << 20;
 
-const EXIT_MARK = v.object({ bootId: v.string(), pid: v.number(), at: v.number(), reason: v.string() });
+const EXIT_MARK = v.object({
+  bootId: v.string(),
+  pid: v.number(),
+  at: v.number(),
+  reason: v.string(),
+  ending: v.optional(v.string()),
+});
 const IDENTITY = v.object({ memberId: v.pipe(v.string(), v.regex(/^[0-9a-f]+$/)) });
 /** The log line by which a member says that it cannot start. */
 const REFUSAL = v.object({ level: v.literal('error'), code: v.string(), msg: v.string() });

@@ -1,6 +1,7 @@
 // The repairs for a lack of space, for `default` and the shards alike. A compaction costs clients their history, so a full quota
 // concerns only its own keyspace, and only a full disk concerns all.
 import type { Millis } from '@reknit/base';
+import { alarmsOf } from '@reknit/base/codes';
 import type { Client, ShardDescription } from '@reknit/client';
 import type { WithClient } from './clients.js';
 
@@ -16,9 +17,9 @@ export interface SpaceRepair {
 
 type ShardFilter = (shard: ShardDescription, at: number, all: readonly ShardDescription[]) => boolean;
 
-const isFull = ({ error }: ShardDescription): boolean => error?.includes('NOSPACE') === true;
-const takesCompaction = ({ error }: ShardDescription): boolean =>
-  error === undefined || (error.includes('NOSPACE') && !error.includes('CORRUPT'));
+const isFull = (shard: ShardDescription): boolean => alarmsOf(shard).includes('NOSPACE');
+const takesCompaction = (shard: ShardDescription): boolean =>
+  shard.error === undefined || (isFull(shard) && !alarmsOf(shard).includes('CORRUPT'));
 const isNearlyFull: ShardFilter = (shard, _at, all) =>
   takesCompaction(shard) && all.some((full) => isFull(full) && (shard.bytes ?? 0) >= (full.bytes ?? 0) * NEARLY_AS_FULL);
 

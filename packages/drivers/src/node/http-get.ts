@@ -1,7 +1,7 @@
 // Sends one GET to a member's status route. The result is the whole answer or none.
 
 import type { Millis } from '@reknit/base';
-import { PHRASES } from '@reknit/base';
+import { means } from '@reknit/base/codes';
 import { type HttpAnswer, httpAsk } from '../probes/http-request.js';
 import type { TlsOptions } from '../probes/tls.js';
 import type { ClusterTls } from './cluster-tls.js';
@@ -38,7 +38,10 @@ export async function httpGet(
 
 /** A member refuses our certificate with status 403 and the reason. We refuse the member's with an error of the connection. */
 function certificateFailure(answer: HttpAnswer): string | undefined {
-  if (answer.kind === 'broken') return /certificate/.test(answer.cause) ? answer.cause : undefined;
-  const isRefusal = answer.kind === 'answered' && answer.status === 403 && answer.body.startsWith(PHRASES.clientCertificate);
+  if (answer.kind === 'broken') return answer.isAboutCertificate ? answer.cause : undefined;
+  const isRefusal =
+    answer.kind === 'answered' &&
+    answer.status === 403 &&
+    means({ text: answer.body, code: answer.code }, 'error.certificate-refused');
   return isRefusal ? answer.body.trim() : undefined;
 }

@@ -1,5 +1,6 @@
 // What an instance asks of other servers, over TCP and with a password.
-import { type Millis, messageOf, PHRASES } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import { type Call, originOf, type Peer } from '@reknit/recovery';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { usesTls } from './configuration.js';
@@ -28,7 +29,9 @@ export async function openRemote(
 ): Promise<Session> {
   const options = { ...login, host: address, port, password: site.password(login.user), isEncrypted: usesTls(site) };
   return await Session.open(options, { signal: call.signal, withinMs }).catch((cause: unknown) => {
-    throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user), { cause }), { code: codeOf(cause) });
+    const code = codeOf(cause);
+    const detailCode: MessageCode | undefined = code === WRONG_PASSWORD ? 'error.password-refused' : undefined;
+    throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user), { cause }), { code, detailCode });
   });
 }
 
@@ -49,7 +52,7 @@ export async function withRemote<Result>(
 
 function explain(error: unknown, server: string, user: User): string {
   if (codeOf(error) === WRONG_PASSWORD)
-    return `${server} ${PHRASES.refusesPassword} of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file`;
+    return `${server} refuses the password of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file`;
   const cure = codeOf(error) === NOT_ADMITTED ? `: let  hba:  admit ${user} from this host to  postgres,replication` : '';
   return `cannot connect to ${server} (${messageOf(error)})${cure}`;
 }

@@ -1,5 +1,5 @@
 // A probe that calls the standard grpc.health.v1.Health/Check, each time over a new connection.
-import { type Millis, PHRASES, unreachable, utf8Encode } from '@reknit/base';
+import { type Millis, unreachable, utf8Encode } from '@reknit/base';
 import { type CallOutcome, createNodeTransport } from '@reknit/client';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 
@@ -36,7 +36,7 @@ function answerOf(outcome: CallOutcome): ProbeAnswer {
     case 'status':
       return { outcome: 'bad', detail: `gRPC status ${outcome.code}: ${outcome.message}` };
     case 'unsent':
-      return { outcome: outcome.cause === PHRASES.connectionRefused ? 'refused' : 'silent', detail: outcome.cause };
+      return { outcome: outcome.detailCode === 'error.connection-refused' ? 'refused' : 'silent', detail: outcome.cause };
     case 'lost':
       return { outcome: 'bad', detail: `the connection broke: ${outcome.cause}` };
     default:

@@ -4,7 +4,7 @@ import http from 'node:http';
 import https from 'node:https';
 import net from 'node:net';
 import type { Millis } from '@reknit/base';
-import { type TlsOptions, tlsFailure } from './tls.js';
+import { isAboutCertificate, type TlsOptions, tlsFailure } from './tls.js';
 
 export interface HttpQuestion {
   /** An `http:` or `https:` URL. */
@@ -22,6 +22,8 @@ export interface HttpPage {
   readonly status: number;
   readonly text: string;
   readonly body: string;
+  /** A member names some of its refusals in the header `Reknit-Code`. */
+  readonly code?: string | undefined;
 }
 
 export type HttpAnswer =
@@ -33,7 +35,7 @@ export type HttpAnswer =
   /** The connection was established, but the answer did not come or end in time. `begun` is the part that arrived. */
   | { readonly kind: 'silent'; readonly begun?: HttpPage }
   /** The connection was established, but it ended early or did not speak HTTP. */
-  | { readonly kind: 'broken'; readonly cause: string };
+  | { readonly kind: 'broken'; readonly cause: string; readonly isAboutCertificate?: true };
 
 /** `agent: false` would build a pool of connections for each request. */
 const createConnection = ({ host, port }: http.ClientRequestArgs): net.Socket => net.connect(Number(port), host ?? undefined);
@@ -73,6 +75,7 @@ function collect(response: http.IncomingMessage, bytesMax: number, settle: (answ
     status: response.statusCode ?? 0,
     text: response.statusMessage ?? '',
     body: Buffer.concat(chunks).subarray(0, bytesMax).toString(),
+    code: response.headers['reknit-code']?.toString(),
   });
   response.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
@@ -85,6 +88,11 @@ function collect(response: http.IncomingMessage, bytesMax: number, settle: (answ
 }
 
 function answerOf(error: Error, connected: boolean): HttpAnswer {
-  if (connected) return { kind: 'broken', cause: tlsFailure(error) ?? error.message.trim() };
+  if (connected)
+    return {
+      kind: 'broken',
+      cause: tlsFailure(error) ?? error.message.trim(),
+      ...(isAboutCertificate(error) && { isAboutCertificate: true }),
+    };
   return 'code' in error && error.code === 'ECONNREFUSED' ? { kind: 'refused' } : { kind: 'no-answer', cause: error.message };
 }

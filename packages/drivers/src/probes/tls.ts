@@ -41,14 +41,19 @@ function readAuthorities(path: string): string {
   }
 }
 
+const NOT_ACCEPTED = /^(?!ERR_SSL).*CERT|^UNABLE_TO_VERIFY/;
+
+/** Either side may have refused the other's. The code and the message are OpenSSL's. */
+export const isAboutCertificate = ({ code = '', message }: NodeJS.ErrnoException): boolean =>
+  NOT_ACCEPTED.test(code) || message.includes('certificate');
+
 /** Returns cause and cure in one line, or undefined if the error is not about TLS. */
 export function tlsFailure(error: Error): string | undefined {
   const code = 'code' in error ? String(error.code) : '';
   const refused = `its certificate is not accepted (${error.message.trim()})`;
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `${refused}: set tls.serverName to a name that it carries`;
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') return `${refused}: renew it, or check the clock`;
-  if (/^(?!ERR_SSL).*CERT|^UNABLE_TO_VERIFY/.test(code))
-    return `${refused}: set tls.ca to the file of its issuer, or tls.insecure`;
+  if (NOT_ACCEPTED.test(code)) return `${refused}: set tls.ca to the file of its issuer, or tls.insecure`;
   if (/wrong version number|packet length too long/.test(error.message)) return 'it does not speak TLS: use http:// in the URL';
   return undefined;
 }

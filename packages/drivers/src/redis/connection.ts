@@ -1,5 +1,6 @@
 // One connection to a server, which is opened when a command needs it. Nothing is queued or sent again.
-import { messageOf, PHRASES } from '@reknit/base';
+import { messageOf } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
@@ -17,10 +18,12 @@ export interface Login {
 /** It has no `cause`, because the client's errors carry the arguments of their command, which may be a password. */
 export class RedisError extends Error {
   readonly kind: 'unreachable' | 'closed' | 'password' | 'refused';
+  readonly detailCode: MessageCode | undefined;
 
-  constructor(kind: RedisError['kind'], message: string) {
+  constructor(kind: RedisError['kind'], message: string, detailCode?: MessageCode) {
     super(message);
     this.kind = kind;
+    this.detailCode = detailCode;
   }
 }
 
@@ -177,14 +180,15 @@ export class Connection {
     }
     throw new RedisError(
       'password',
-      `the server at ${textOfEndpoint(this.#endpoint)} ${PHRASES.refusesPassword} ${WHITE_SPACE_HINT}; put the one that it has into REDIS_PASSWORD`,
+      `the server at ${textOfEndpoint(this.#endpoint)} refuses the password ${WHITE_SPACE_HINT}; put the one that it has into REDIS_PASSWORD`,
+      'error.password-refused',
     );
   }
 
   #fail(command: string, error: unknown): never {
     const server = `the server at ${textOfEndpoint(this.#endpoint)}`;
     const cause = causeOf(messageOf(error)) ?? causeOf(messageOf(this.#reason ?? ''));
-    if (cause !== undefined) throw new RedisError('refused', `${server} ${cause}`);
+    if (cause !== undefined) throw new RedisError('refused', `${server} ${cause.text}`, cause.code);
     if (Object(error).name !== 'ReplyError') throw new RedisError('closed', `${server} closed the connection during ${command}`);
     // The answer to an unknown command repeats its arguments.
     throw new RedisError('refused', `${server} refuses ${command}: ${messageOf(error).replace(/, with args .*/s, '')}`);

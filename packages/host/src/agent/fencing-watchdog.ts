@@ -6,7 +6,8 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, type Millis, PHRASES } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
+import { oldKillLine } from '@reknit/base/codes';
 import { ownerTag } from '@reknit/drivers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
@@ -100,7 +101,9 @@ function isKilling(file: string, process: ProcessIdentity): boolean {
 /** A log from before the start of the process is about an earlier one with its pid. */
 function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolean {
   const startedAt = Date.now() - sinceBootMs() + startTime * TICK_MS;
-  return statSync(log).mtimeMs > startedAt && readFileSync(log, 'utf8').includes(`${PHRASES.killed} ${pid}\n`);
+  if (statSync(log).mtimeMs <= startedAt) return false;
+  const text = readFileSync(log, 'utf8');
+  return text.includes(`killed=${pid}\n`) || text.includes(oldKillLine(pid));
 }
 
 /** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */

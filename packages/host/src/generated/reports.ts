@@ -74,6 +74,7 @@ export const KEYSPACE_REPORT = v.object({
   moving: v.optional(list(time)),
   unavailable: v.optional(list(text)),
   error: v.optional(v.string()),
+  code: v.optional(v.string()),
 });
 
 export const SHARDS_REPORT = v.object({
@@ -277,7 +278,7 @@ export const ROLE_REPORT = v.object({
   problem: v.optional(v.string()),
   activity: v.optional(v.string()),
   whyNotPromoted: v.optional(v.string()),
-  coded: v.optional(v.object({ whyNotPromoted: v.optional(v.object(CODED)) })),
+  coded: v.optional(v.object({ whyNotPromoted: v.optional(v.object(CODED)), problem: v.optional(v.object(CODED)) })),
   restraint: v.optional(ROLE_RESTRAINT),
   rejectedEpoch: v.optional(time),
   promised: v.optional(ASK),

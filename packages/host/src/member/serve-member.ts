@@ -8,7 +8,7 @@ import { announceReady, notifySystemd } from './announce-ready.js';
 import { checkDirectory } from './check-directory.js';
 import { checkPorts } from './check-ports.js';
 import { claimDirectory } from './claim-directory.js';
-import { writeExitRecord } from './exit-journal.js';
+import { type ExitRecord, writeExitRecord } from './exit-journal.js';
 import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault-switches.js';
 import type { FlagWarning } from './flags/given-flags.js';
 import type { MemberSettings } from './flags/settings.js';
@@ -40,9 +40,13 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   }
   checkDirectory(dataDirectory);
   let member: StoreMember | undefined;
-  const recordExit = (reason: string): void =>
-    writeExitRecord(dataDirectory, { bootId: member?.bootId ?? '', at: member?.runtime.clock.wall() ?? Date.now(), reason });
-  const plain = { ...processHost(settings, log), release, onFatal: (reason: string) => recordExit(`fatal: ${reason}`) };
+  const recordExit = (why: Pick<ExitRecord, 'ending' | 'reason'>): void =>
+    writeExitRecord(dataDirectory, { bootId: member?.bootId ?? '', at: member?.runtime.clock.wall() ?? Date.now(), ...why });
+  const plain = {
+    ...processHost(settings, log),
+    release,
+    onFatal: (reason: string) => recordExit({ ending: 'fatal', reason: `fatal: ${reason}` }),
+  };
   const writes = new PendingWrites();
   const host = settings.membership.selfHeals ? selfHealingHost(plain, writes) : plain;
   let opened: OpenMember | undefined;
@@ -63,7 +67,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     }
     void systemd?.notify('STOPPING=1');
     await started.stop('graceful');
-    recordExit(`signal ${outcome}`);
+    recordExit({ ending: outcome, reason: `signal ${outcome}` });
     log.log('info', 'closed etcd server');
   };
   return withStopSignal(log, async (signalled) => {

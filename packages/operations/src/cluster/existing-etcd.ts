@@ -1,5 +1,6 @@
 // The existing etcd of a deployment, as commands reach it, and the checks before its settings change.
 import { isDeepStrictEqual } from 'node:util';
+import { saidBy } from '@reknit/base/codes';
 import type { Client } from '@reknit/client';
 import { connectToEtcd, type ExistingEtcd, explainRefusal } from '@reknit/drivers';
 import type { AgentConfig } from '@reknit/host/agent';
@@ -30,8 +31,7 @@ export async function askEtcd<Answer>(etcd: ExistingEtcd, ask: (client: Client) 
 }
 
 /** Says why a call has failed, with the cure if etcd has refused it. */
-export const etcdFailure = (etcd: ExistingEtcd, error: unknown): string =>
-  explainRefusal(etcd, reasonOf(error)) ?? reasonOf(error);
+export const etcdFailure = (etcd: ExistingEtcd, error: unknown): string => explainRefusal(etcd, saidBy(error)) ?? reasonOf(error);
 
 /** Reads the files and connects to nothing. @throws OperationError */
 export function requireEtcdFiles(layout: Layout): void {

@@ -1,9 +1,6 @@
-// Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
-// for which etcd's Status has no fields.
-import { PHRASES } from '@reknit/base';
+import { failedWithCode, saidBy } from '@reknit/base/codes';
 import { type Client, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
-import { reasonOf } from '../common/operation-error.js';
 import { type ClusterAccess, connectTo, getFrom } from './connections.js';
 
 export interface MemberView {
@@ -27,6 +24,8 @@ export interface MemberView {
   readonly alarm?: string;
   /** The reason why the member is unreachable. */
   readonly reason?: string;
+  /** The code of that reason, if it has one. */
+  readonly code?: string;
 }
 
 /** A 'learner' follows without a vote. 'no leader' answers but follows nobody. A 'removed' member no longer belongs to the cluster. */
@@ -104,7 +103,8 @@ export async function currentEndpoints(
 }
 
 /** A member that answers so may be healthy, and must not be shown as one without a leader. */
-const NOT_ADMITTED = new RegExp(`user name is empty|authentication failed|permission denied|${PHRASES.clusterSecret}`);
+const isNotAdmitted = (error: EtcdError): boolean =>
+  /user name is empty|authentication failed|permission denied/.test(error.message) || failedWithCode(error, 'error.needs-secret');
 
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   try {
@@ -133,7 +133,7 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string, t
     };
   } catch (error) {
     const unknown = { endpoint, name: endpoint, votes: true };
-    if (error instanceof EtcdError && NOT_ADMITTED.test(error.message))
+    if (error instanceof EtcdError && isNotAdmitted(error))
       return {
         ...unknown,
         role: 'unreachable',
@@ -141,7 +141,8 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string, t
       };
     // A member that has not yet reached a majority answers without a status.
     if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
-    return { ...unknown, role: 'unreachable', reason: reasonOf(error).replace(`${endpoint}: `, '') };
+    const { text, code } = saidBy(error);
+    return { ...unknown, role: 'unreachable', reason: text.replace(`${endpoint}: `, ''), ...(code !== undefined && { code }) };
   }
 }
 

@@ -1,5 +1,4 @@
-// Asks the members and the agent of a cluster, and derives its conditions.
-import { PHRASES } from '@reknit/base';
+import { means } from '@reknit/base/codes';
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import {
@@ -98,7 +97,7 @@ async function askMembersPatiently(cluster: FoundCluster, patience = 1): Promise
   const isMissing = (member: MemberView): boolean =>
     isLed(member)
       ? shards?.failure !== undefined || member.name === member.endpoint
-      : member.id === undefined && !member.reason?.includes(PHRASES.connectionRefused);
+      : member.id === undefined && !means({ text: member.reason ?? '', code: member.code }, 'error.connection-refused');
   if (!answers.some(isMissing) || patience * STATUS_TIMEOUT_MS - delayMs >= LISTENED_MS_MIN) return result;
   return patience < PATIENCE_MAX ? await askMembersPatiently(cluster, 2 * patience) : { ...result, isInconclusive: true };
 }

@@ -1,7 +1,7 @@
 // A host whose fencing watchdog does not work would leave its database without a failover, so an upgrade tests that first.
 import { parseReknitFile } from '@reknit/host/components';
-import { OperationError } from '../common/operation-error.js';
 import type { PlannedHost } from './check-network.js';
+import { HostError } from './host-error.js';
 import { failureOf } from './ssh.js';
 
 /** Needs the uploaded program on the hosts. @throws OperationError */
@@ -10,7 +10,7 @@ export async function checkFencing(hosts: readonly PlannedHost[], configDir: str
     if (plan.program !== 'upgrade' || !mayHaveToFence(host.name, host.machine.facts.yaml ?? '', configDir)) continue;
     const ended = await host.reknit(['upgrade', '--check'], { home: 'next' });
     // The tarball of an older version does not know the flag, and exits with 2.
-    if (ended.code === 1) throw new OperationError(`${host.name}: ${failureOf(ended)}`, 'nothing was changed');
+    if (ended.code === 1) throw new HostError(host.name, failureOf(ended), 'nothing was changed');
   }
 }
 

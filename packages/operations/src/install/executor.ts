@@ -12,6 +12,7 @@ import { sleep, uptimeMs } from '../common/sleep.js';
 import type { Rolled } from '../upgrade/roll.js';
 import type { PlannedHost } from './check-network.js';
 import { type FleetFolder, YAML } from './fleet-folder.js';
+import { HostError } from './host-error.js';
 import { peerUrlOf } from './plan.js';
 import type { RemoteHost, Swap } from './remote-host.js';
 import { type Ended, failureOf } from './ssh.js';
@@ -116,10 +117,7 @@ export class Executor {
         this.#onStep('done', `the data from before the upgrade are in ${snapshot.file} on ${snapshot.machine}`);
       const next = [...this.#outdated].find(({ host }) => host.name === name);
       if (next === undefined)
-        throw new OperationError(
-          `${name}: it still runs another version`,
-          'do not skip it, or run  systemctl restart reknit  there',
-        );
+        throw new HostError(name, 'it still runs another version', 'do not skip it, or run  systemctl restart reknit  there');
       await this.#restart(next, next.plan.program === 'upgrade' ? 'upgrade' : swapOf(next));
     }
   }
@@ -197,4 +195,4 @@ const swapOf = ({ plan: { program } }: PlannedHost): Swap | undefined => program
 const whyFailed = (ended: Ended): string | undefined => (ended.code === 0 ? undefined : failureOf(ended));
 
 const stopAt = ({ name }: RemoteHost, reason: string): OperationError =>
-  new OperationError(`${name}: ${reason}`, `see  reknit status  and  journalctl -u reknit  on ${name}, and run this again`);
+  new HostError(name, reason, `see  reknit status  and  journalctl -u reknit  on ${name}, and run this again`);

@@ -17,6 +17,7 @@ import {
   withDeclarationOf,
   YAML,
 } from './fleet-folder.js';
+import { HostError } from './host-error.js';
 import { isOfThisCluster } from './inspect.js';
 import { type Member, planHost, problemsOf, problemsOfFleet } from './plan.js';
 import { openRelease, type Release } from './release.js';
@@ -158,7 +159,7 @@ async function carryOut(
     return { outcome: 'installed', problems, next: [...advice, ...adviceOn(folder, hosts, options)] };
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
-    const name = hosts.find(({ host }) => error.message.startsWith(`${host.name}: `))?.host.name;
+    const name = hosts.find(({ host }) => error instanceof HostError && error.host === host.name)?.host.name;
     return { outcome, problems: [name === undefined ? { host: null, text: reasonOf(error) } : problemOf(name, error)], next: [] };
   } finally {
     for (const lock of locks) await lock[Symbol.asyncDispose]();

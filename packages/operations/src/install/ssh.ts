@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { shellWord } from '@reknit/base';
-import { invalidError, OperationError, systemReason, unreachableError } from '../common/operation-error.js';
+import { invalidError, systemReason } from '../common/operation-error.js';
 import type { Machine } from '../machines/settings.js';
+import { HostError } from './host-error.js';
 
 export interface Login {
   readonly user?: string | undefined;
@@ -108,8 +109,9 @@ export class Ssh implements Disposable {
       ended = await shell.attempt('true');
     }
     if (ended.code === 0) return shell;
-    throw new OperationError(
-      `${name}: ${user} cannot become root (${failureOf(ended)})`,
+    throw new HostError(
+      name,
+      `${user} cannot become root (${failureOf(ended)})`,
       'name root or a user who has sudo with  reknit install --user NAME ; a password for sudo needs a terminal',
     );
   }
@@ -170,7 +172,7 @@ export class RemoteShell {
 
   #outputOf(purpose: string, ended: Ended): string {
     if (ended.code === 0) return ended.output;
-    throw new OperationError(`${this.#name}: cannot ${purpose}: ${failureOf(ended)}`, 'run this again when that is resolved');
+    throw new HostError(this.#name, `cannot ${purpose}: ${failureOf(ended)}`, 'run this again when that is resolved');
   }
 
   #spawn(script: string): ChildProcessWithoutNullStreams {
@@ -201,9 +203,11 @@ export class RemoteShell {
     const code = await new Promise<number | null>((resolve, reject) => child.once('close', resolve).once('error', reject));
     const ended = { code: code ?? SSH_FAILED, output: lines.stdout.join('\n'), errors: lines.stderr.join('\n') };
     if (ended.code !== SSH_FAILED) return ended;
-    throw unreachableError(
-      `${this.#name}: ssh has failed (${failureOf({ ...ended, output: 'the connection was lost' }, 2)})`,
+    throw new HostError(
+      this.#name,
+      `ssh has failed (${failureOf({ ...ended, output: 'the connection was lost' }, 2)})`,
       `make  ${loginCommand(this.#words)}  work, and run this again`,
+      'unreachable',
     );
   }
 }

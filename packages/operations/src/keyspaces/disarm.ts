@@ -1,5 +1,6 @@
 // Lets the shards of a keyspace take writes again after the alarm NOSPACE.
-import { messageOf, PHRASES } from '@reknit/base';
+import { messageOf } from '@reknit/base';
+import { alarmsOf } from '@reknit/base/codes';
 import { compactHistory } from '@reknit/drivers';
 import { connectTo } from '../cluster/connections.js';
 import { findCluster } from '../cluster/find-cluster.js';
@@ -23,7 +24,7 @@ export async function disarmKeyspace(name: string, { compact, onDisarmed, ...acc
   const { id, shards } = await describeKeyspace(name, access);
   const troubled = shards.filter(({ error }) => error !== undefined);
   const disarmed = troubled
-    .filter(({ error = '' }) => new RegExp(`^${PHRASES.alarm} NOSPACE(, NOSPACE)*$`).test(error))
+    .filter((shard) => alarmsOf(shard).includes('NOSPACE') && !alarmsOf(shard).includes('CORRUPT'))
     .map(({ index }) => index);
   for (const index of disarmed) {
     await using shard = connectTo(findCluster(access.endpoints), { keyspace: `${name}#${id}/${index}` });

@@ -1,7 +1,7 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
 
-import { said, say } from '@reknit/base/codes';
+import { problemKindOf, said, say } from '@reknit/base/codes';
 import { describeRootCause } from '../model/advice.js';
 import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../model/incident.js';
 import { incidentId } from '../model/incident-id.js';
@@ -71,6 +71,7 @@ export class ProblemIncidents {
   #open(subject: string, { kind, text }: OngoingProblem, page: Partial<ConditionPage> & Pick<ConditionPage, 'text'>): void {
     const { observer, agentId } = this.#host;
     const at = this.#host.stamp();
+    const cause = { kind: 'root', evidence: `${kind}: ${text}`, problem: kind } as const;
     const detected = openIncident(
       {
         subject,
@@ -78,14 +79,14 @@ export class ProblemIncidents {
         owner: agentId,
         onset: at - (page.onsetAgoMs ?? 0),
         onsetSource: 'signal',
-        evidence: `${kind}: ${text}`,
+        evidence: cause.evidence,
         observers: [{ name: observer, vote: 'down', at }],
         patient: {},
       },
       incidentId(subject, `${agentId}/${kind}`, at),
     );
     const rootCause = page.scope?.rootCause;
-    const escalated = enter({ ...detected, ...(rootCause && { rootCause }) }, { kind: 'escalated', at, reason: text });
+    const escalated = enter({ ...detected, cause, ...(rootCause && { rootCause }) }, { kind: 'escalated', at, reason: text });
     this.#reporter.page(escalated, said(page), kind, page.next, page.scope);
     this.#reporter.publish(escalated, 'phase', page.text);
   }
@@ -105,4 +106,4 @@ export class ProblemIncidents {
   }
 }
 
-const kindOf = ({ cause }: Incident): string => (cause.kind === 'root' ? cause.evidence.split(':', 1)[0]! : '');
+const kindOf = ({ cause }: Incident): string => (cause.kind === 'root' ? problemKindOf(cause) : '');

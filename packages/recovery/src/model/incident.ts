@@ -5,7 +5,7 @@
 // `verifying → recovering` is progress, not a step back: a recurrence opens the next attempt.
 
 import { assert } from '@reknit/base';
-import { type Coded, codeAndValues, means, type Said, TEXTS, textOf, type Wording } from '@reknit/base/codes';
+import { type Coded, codeAndValues, means, problemKindOf, type Said, TEXTS, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Action } from './actions.js';
 import type { Check } from './check.js';
@@ -157,7 +157,8 @@ export interface Incident {
   /** The incident that led to this one, or the evidence at its root. */
   readonly cause:
     | { readonly kind: 'incident'; readonly id: string }
-    | ({ readonly kind: 'root'; readonly evidence: string } & Coded);
+    /** `problem` is the kind of a lasting problem, such as `outage`. */
+    | ({ readonly kind: 'root'; readonly evidence: string; readonly problem?: string } & Coded);
   /** The agent whose duty it is to finish it; absent in records of version 0.1. */
   readonly owner?: string;
   /** An action that an operator has asked for. Such an incident has no fault and no diagnosis. */
@@ -260,11 +261,11 @@ export function verdictOf(incident: Incident): string | undefined {
   return isFence(incident) ? 'fenced' : undefined;
 }
 
-/** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
+/** The subject of an incident about a condition is the condition's id, and its `problem` is one of these. */
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;
 
 const isOfKind = ({ subject, cause }: Incident, kind: string): boolean =>
-  (subject === 'store' || subject.includes('/')) && cause.kind === 'root' && cause.evidence.startsWith(`${kind}: `);
+  (subject === 'store' || subject.includes('/')) && cause.kind === 'root' && problemKindOf(cause) === kind;
 
 export const isAboutOutage = (incident: Incident): boolean => isOfKind(incident, CONDITION_KINDS.outage);
 

@@ -1,5 +1,4 @@
-// What the engine knows of the store's sharded keyspaces, and how it asks for that. Only Reknit's own members have any.
-import { PHRASES } from '@reknit/base';
+import { alarmsOf, means } from '@reknit/base/codes';
 import type { DataLoss } from '../model/actions.js';
 import type { CallOptions, StoreClient } from '../model/store-client.js';
 
@@ -12,8 +11,12 @@ export interface ShardState {
   readonly move?:
     | { readonly from?: string | undefined; readonly to?: string | undefined; readonly unreachable?: boolean | undefined }
     | undefined;
-  /** Why a linearizable read of the shard has failed. If it begins with `alarm`, the shard serves reads and refuses writes. */
+  /** Why a linearizable read of the shard has failed, or why it refuses writes. */
   readonly error?: string | undefined;
+  /** The alarms that make it refuse writes, such as `NOSPACE`. */
+  readonly alarms?: readonly string[] | undefined;
+  /** The code of `error`, if it has one. */
+  readonly code?: string | undefined;
 }
 
 export interface KeyspaceLayout {
@@ -63,10 +66,11 @@ export const shardsIn = ({ keyspaces }: Pick<ShardLayout, 'keyspaces'>): readonl
     shards.map((shard) => ({ ...shard, name: `${name}/${shard.index}`, address: `${name}#${id}/${shard.index}`, replicas })),
   );
 
-export const hasAlarm = ({ error }: ShardState): boolean => error?.startsWith(PHRASES.alarm) === true;
+export const hasAlarm = (shard: ShardState): boolean => alarmsOf(shard).length > 0;
 export const isDown = (shard: ShardState): boolean => shard.error !== undefined && !hasAlarm(shard);
-/** A shard refuses clients with this error while it is filled from a backup. */
-export const BEING_RESTORED: string = PHRASES.beingRestored;
+/** A shard refuses clients while it is filled from a backup. */
+export const isBeingRestored = ({ error = '', code }: Pick<ShardState, 'error' | 'code'>): boolean =>
+  means({ text: error, code }, 'error.shard-restoring');
 export const lacksMajority = ({ members, unavailable }: ShardState): boolean => unavailable.length * 2 >= members.length;
 export const isShort = ({ members, unavailable }: ShardState, replicas: number): boolean =>
   members.length - unavailable.length < replicas;

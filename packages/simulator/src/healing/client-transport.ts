@@ -77,7 +77,7 @@ const outcomeOf = (answer: Uint8Array | Failure): CallOutcome =>
     : { kind: 'status', code: answer.code, message: answer.message };
 
 const BROKEN: CallOutcome = { kind: 'lost', cause: 'the connection broke' };
-const REFUSED: CallOutcome = { kind: 'unsent', cause: 'connection refused' };
+const REFUSED: CallOutcome = { kind: 'unsent', cause: 'connection refused', detailCode: 'error.connection-refused' };
 
 function send(
   { world, prng, supervisedMembers }: AgentContext,

@@ -123,7 +123,13 @@ export const processTraces = (mayRefuse: () => boolean): Traces => ({
   },
   fatal: (runtime, { reason, bootId }) => {
     append(runtime, { level: 'error', ts: runtime.clock.wall(), msg: reason });
-    const record = { bootId, pid: runtime.processes.self.pid, at: runtime.clock.wall(), reason: `fatal: ${reason}` };
+    const record = {
+      bootId,
+      pid: runtime.processes.self.pid,
+      at: runtime.clock.wall(),
+      ending: 'fatal',
+      reason: `fatal: ${reason}`,
+    };
     write(runtime, EXIT_FILE, 'anew', record);
   },
 });

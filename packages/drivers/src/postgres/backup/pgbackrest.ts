@@ -3,7 +3,6 @@
 import { availableParallelism } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { BackupError, type BackupFault } from '@reknit/backup/files';
-import { PHRASES } from '@reknit/base';
 import { isInS3 } from '@reknit/config';
 import { NoAnswer } from '../session.js';
 import { asVariables } from './options.js';
@@ -30,7 +29,7 @@ export async function pgBackRest(job: PlaceJob, words: readonly string[], option
     try {
       return await runOnce({ ...job, place }, renewals > 0 && words[0] === 'restore' ? [...words, '--delta'] : words, options);
     } catch (error) {
-      if (error instanceof NoAnswer) throw explainFailure(place, error.message);
+      if (error instanceof NoAnswer) throw explainFailure(place, error.message, AWAY);
       if (!(error instanceof BackupError && error.fault === 'storage-denied') || renewals === RENEWALS_MAX) throw error;
       const refused = place;
       place = await withFreshCredentials(place);
@@ -68,8 +67,16 @@ export async function copyFiles(
   await pgBackRest(job, all, { ...options, silenceMs: LONG_SILENCE_MS, onOutput });
 }
 
+type Failure = readonly [pattern: RegExp, fault: BackupFault, cure: string];
+
+const AWAY: Failure = [
+  /\[0(39|4[129]|64|82)\]|\[10[13]\]|time(d )?out|unable to connect to '(?!dbname)/,
+  'storage-away',
+  'check that the destination can be reached',
+];
+
 /** The first match counts. The numbers in brackets are pgBackRest's error codes. */
-const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
+const FAILURES: readonly Failure[] = [
   [/No space left|quota exceeded|failed with 507/i, 'storage-full', 'free some space there, or shorten  keep:'],
   [/certificate/, 'bad-setting', "name the authority of the S3 service in  caFile:  and let the server's user read that file"],
   [/\[032\]/, 'bad-setting', 'correct that option under  pgbackrest:'],
@@ -100,14 +107,10 @@ const FAILURES: readonly (readonly [RegExp, BackupFault, string])[] = [
     'damaged',
     'put intact files back, or take a new backup, if necessary in a new destination',
   ],
-  [
-    new RegExp(String.raw`\[0(39|4[129]|64|82)\]|\[10[13]\]|${PHRASES.noAnswer}|time(d )?out|unable to connect to '(?!dbname)`),
-    'storage-away',
-    'check that the destination can be reached',
-  ],
+  AWAY,
 ];
 
-export function explainFailure({ to, options }: Place, errors: string): Error {
+export function explainFailure({ to, options }: Place, errors: string, known?: Failure): Error {
   const secrets = Object.entries(options).flatMap(([name, value]) =>
     /(pass|secret|token|customer-key)$/.test(name) ? [value] : [],
   );
@@ -119,7 +122,7 @@ export function explainFailure({ to, options }: Place, errors: string): Error {
     .replace(/( at line \d+: .*|:)$/s, '')
     .replace(/\p{Cc}/gu, '')
     .slice(0, CAUSE_CHARACTERS_MAX);
-  const [, fault, cure = "look at the server's log"] = FAILURES.find(([pattern]) => pattern.test(text)) ?? [];
+  const [, fault, cure = "look at the server's log"] = known ?? FAILURES.find(([pattern]) => pattern.test(text)) ?? [];
   const needsRoute = fault === 'storage-away' && isInS3(to) && Boolean(process.env.HTTPS_PROXY || process.env.https_proxy);
   const message = `pgBackRest fails at ${to} (${cause}): ${cure}${needsRoute ? '; pgBackRest ignores HTTPS_PROXY, and needs a direct route' : ''}`;
   return fault === undefined ? new Error(message) : new BackupError(fault, message);

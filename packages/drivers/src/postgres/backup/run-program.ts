@@ -1,7 +1,7 @@
 // Runs a program of the backup as the server's user. Unlike `Tools.run` it works beside other tools, and it ends with the agent.
 
 import { spawn } from 'node:child_process';
-import { attempt, formatDuration, type Millis, PHRASES } from '@reknit/base';
+import { attempt, formatDuration, type Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import { KILL_GRACE_MS } from '../../process/end-process.js';
 import { NoAnswer } from '../session.js';
@@ -58,8 +58,7 @@ export function runProgram({ site, call }: Job, words: readonly string[], option
     const watch = setInterval(() => {
       const at = performance.now();
       if (call.signal.aborted) stop ??= { at, error: new Error('the call was cancelled') };
-      if (at - heardAt > silenceMs)
-        stop ??= { at, error: new NoAnswer(`${PHRASES.noAnswer} within ${formatDuration(silenceMs)}`) };
+      if (at - heardAt > silenceMs) stop ??= { at, error: new NoAnswer(`no answer within ${formatDuration(silenceMs)}`) };
       if (stop === undefined) return;
       child.stdin.destroy();
       if (at - stop.at < KILL_GRACE_MS) return;

@@ -80,7 +80,12 @@ export const INCIDENT = objectOf<Incident>()({
   }),
   history: list(v.object({ phase: PHASE, at: number(), attempt: integer() })),
   cause: v.variant('kind', [
-    v.object({ kind: v.literal('root'), evidence: text(), ...CODED }),
+    v.object({
+      kind: v.literal('root'),
+      evidence: text(),
+      problem: v.optional(text('the kind of a lasting problem, such as outage')),
+      ...CODED,
+    }),
     v.object({ kind: v.literal('incident'), id: text() }),
   ]),
   owner: v.optional(text('the agent whose duty it is to finish it')),

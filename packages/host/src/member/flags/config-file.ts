@@ -51,15 +51,15 @@ export function flagsFromConfigFile(path: string, warnings: FlagWarning[]): Give
       const value = resolve(pair.value);
       const section = spellingOf === undefined ? SECTIONS.get(key) : undefined;
       if (section !== undefined) readMap(value, origin, section);
-      else readKey(spellingOf?.(key) ?? key, value, origin);
+      else readKey({ key, spelling: spellingOf?.(key) ?? key }, value, origin);
     }
   };
 
-  const readKey = (spelling: string, value: unknown, origin: string): void => {
+  const readKey = ({ key, spelling }: Key, value: unknown, origin: string): void => {
     const items = (isSeq(value) ? value.items.map(resolve) : [value]).map(textOf);
     if (items.every((item) => item === '')) return;
     const flag = COMMAND_LINE_ONLY.has(spelling) ? undefined : FLAGS.get(SPELLINGS.get(spelling) ?? '');
-    if (flag === undefined) return reportUnknownKey(spelling, origin, warnings);
+    if (flag === undefined) return reportUnknownKey({ key, spelling }, origin, warnings);
     if (items.includes(undefined))
       throw new FlagError(`${origin} must be a single value or a list; check the indentation below it`);
     given.push({ spelling, text: asFlagText(flag.type.kind, items.join(',')), origin });
@@ -70,9 +70,15 @@ export function flagsFromConfigFile(path: string, warnings: FlagWarning[]): Give
   return given;
 }
 
-function reportUnknownKey(spelling: string, origin: string, warnings: FlagWarning[]): void {
+/** A key as the file has it, and as the flag that it stands for. */
+interface Key {
+  readonly key: string;
+  readonly spelling: string;
+}
+
+function reportUnknownKey({ key, spelling }: Key, origin: string, warnings: FlagWarning[]): void {
   // etcd checks the common names of clients only through this key. Ignoring it would admit clients that were meant to stay out.
-  if (spelling === '' && origin.startsWith('key allowed-cn '))
+  if (spelling === '' && key === 'allowed-cn')
     throw new FlagError(`${origin} is refused: restrict clients with allowed-hostname, or with users and roles`);
   warnings.push(ignoredSetting(origin, `there is no such key${spelling === '' ? '' : suggestion(spelling)}`));
 }

@@ -108,7 +108,7 @@ export interface RoleReport {
   readonly activity?: string | undefined;
   /** Why it is not promoted while there is no primary. */
   readonly whyNotPromoted?: string | undefined;
-  readonly coded?: { readonly whyNotPromoted?: Coded | undefined } | undefined;
+  readonly coded?: { readonly whyNotPromoted?: Coded | undefined; readonly problem?: Coded | undefined } | undefined;
   readonly restraint?: RoleRestraint | undefined;
   readonly rejectedEpoch?: number | undefined;
   readonly promised?: Ask | undefined;
@@ -234,7 +234,9 @@ export type ResultOf<Kind> = Kind extends keyof Results ? Results[Kind] : unknow
 export type Lane = 'driver' | 'store' | 'lease' | 'watchdog' | 'client' | 'inspection' | 'disk' | 'kernel';
 
 /** A command that fails may still have had its effect. */
-export type Outcome<Result = unknown> = { readonly result: Result } | { readonly error: string };
+export type Outcome<Result = unknown> =
+  | { readonly result: Result }
+  | { readonly error: string; readonly code?: string | undefined };
 
 export type Input =
   /** Time has passed, or the view has changed. */

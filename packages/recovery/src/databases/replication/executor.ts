@@ -1,5 +1,6 @@
 // Feeds inputs to one role machine and carries out its effects. It decides nothing.
 import { createRedactor, FORMATS, type Millis, messageOf, unreachable } from '@reknit/base';
+import { codeAndValues, saidBy } from '@reknit/base/codes';
 import { type Clock, sleep, type Timer } from '@reknit/runtime';
 import type { FencingWatchdog } from '../../model/fencing-watchdog.js';
 import type { Call, Observation, ReplicationDriver } from '../../model/replication-driver.js';
@@ -220,7 +221,12 @@ export class RoleExecutor {
       case 'command':
         return void this.#carryOut(effect.command).then(
           (result) => this.#send({ kind: 'answer', lane: effect.lane, outcome: { result } }),
-          (error) => this.#send({ kind: 'answer', lane: effect.lane, outcome: { error: withoutSecrets(messageOf(error)) } }),
+          (error) =>
+            this.#send({
+              kind: 'answer',
+              lane: effect.lane,
+              outcome: { error: withoutSecrets(messageOf(error)), ...codeAndValues(saidBy(error)) },
+            }),
         );
       case 'abort':
         return this.#signals.get('driver')?.abort();

@@ -286,7 +286,10 @@ function noteCall(step: Step, { kind, outcome }: Answered): void {
   // One failure is usual while the primary changes.
   if ('error' in outcome && (count === 2 || (count > 2 && outcome.error !== self.failure?.text)))
     step.tell(`${kind} has failed: ${outcome.error}`);
-  self.failure = 'error' in outcome ? { text: outcome.error, count, retryAt: now + backOffMs(RETRY_MS, count) } : undefined;
+  self.failure =
+    'error' in outcome
+      ? { text: outcome.error, code: outcome.code, count, retryAt: now + backOffMs(RETRY_MS, count) }
+      : undefined;
 }
 
 function answered(step: Step, answer: Answered): void {
@@ -357,7 +360,7 @@ function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
   const { self, view } = step;
   self.lookedAt = step.now;
   if (view.process !== undefined && view.process === self.killed) return;
-  self.observeFailure = 'error' in outcome ? outcome.error : undefined;
+  self.observeFailure = 'error' in outcome ? { text: outcome.error, code: outcome.code } : undefined;
   if ('error' in outcome) {
     if (self.observed !== undefined) self.observed.isCurrent = false;
     return;

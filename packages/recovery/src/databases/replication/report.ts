@@ -1,7 +1,7 @@
 // Describes an instance for the other instances and for people.
 
 import type { Millis } from '@reknit/base';
-import { codeAndValues, type Said, say, withCode } from '@reknit/base/codes';
+import { codeAndValues, type Said, say, textOf, type Wording, withCode } from '@reknit/base/codes';
 import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { RoleReport, TermReport } from './contract.js';
@@ -83,6 +83,8 @@ export function reportOf(step: Step): RoleReport {
     (isReplacing(step) && self.progress !== undefined);
   const objection = self.known === undefined ? say('promotion.awaits-store') : self.whyNotPromoted;
   const notPromoted = objection === undefined ? undefined : withCode(objection, 'promotion.blocked');
+  const problem = problemOf(step) ?? (isWorking ? undefined : hangingCall(step));
+  const ofProblem = typeof problem === 'object' && problem.code !== undefined ? { problem: codeAndValues(problem) } : undefined;
   return {
     component: view.component,
     name,
@@ -108,10 +110,10 @@ export function reportOf(step: Step): RoleReport {
       undefined,
     kept: keptReport(step),
     choice: self.choice,
-    problem: problemOf(step) ?? (isWorking ? undefined : hangingCall(step)),
+    problem: problem && textOf(problem),
     activity: isWorking ? [self.hold, self.progress].filter(Boolean).join(': ') : undefined,
     whyNotPromoted: notPromoted?.text,
-    coded: notPromoted && { whyNotPromoted: codeAndValues(notPromoted) },
+    coded: notPromoted === undefined ? ofProblem : { whyNotPromoted: codeAndValues(notPromoted), ...ofProblem },
     restraint: view.restraint,
     rejectedEpoch: view.rejectedEpoch,
     promised: self.promised,
@@ -126,17 +128,18 @@ function hangingCall(step: Step): string | undefined {
   return hangs ? `the server has not completed the command "${call}": look at its log` : undefined;
 }
 
-function problemOfPrimary(step: Step, term: Term): string | undefined {
+function problemOfPrimary(step: Step, term: Term): Wording | undefined {
   if (!serves(step)) return undefined;
   const misplaced = `it is listed in replication.neverPromote: run  reknit switchover ${step.view.component}`;
   return whyWritesFail(step, term) ?? (mayBePrimary(step.view.settings, step.name) ? undefined : misplaced);
 }
 
-function failedCall({ self: { failure, term, observed }, view }: Step): string | undefined {
+function failedCall({ self: { failure, term, observed }, view }: Step): Wording | undefined {
   const current = observed?.observation;
   const isPending = term?.mayBePromoted === true && current?.role === 'replica' && current.staysReadOnly !== true;
-  if (failure === undefined || !isPending) return failure?.text;
-  return `${failure.text}; its promotion may still take effect, so no other instance is promoted before  reknit stop ${view.self.subject}`;
+  if (failure === undefined || !isPending) return failure;
+  const text = `${failure.text}; its promotion may still take effect, so no other instance is promoted before  reknit stop ${view.self.subject}`;
+  return { text, code: failure.code };
 }
 
 function problemOfData(step: Step, observation: Observation): string | undefined {
@@ -147,7 +150,7 @@ function problemOfData(step: Step, observation: Observation): string | undefined
   return restrained && `its data must make way for the restored ones, but ${restrained}`;
 }
 
-function problemOf(step: Step): string | undefined {
+function problemOf(step: Step): Wording | undefined {
   const { self, view } = step;
   const { term, observed, observeFailure, resync, known, storeFailure } = self;
   if (term?.ending?.how === 'unmanaged') return `it cannot be fenced, so no replica is promoted: ${self.hold}`;

@@ -1,7 +1,7 @@
 // The state of one instance's role machine. None of it is durable except `memory`: the next agent begins with the record.
 
 import type { Millis } from '@reknit/base';
-import type { Wording } from '@reknit/base/codes';
+import { type Said, type Wording } from '@reknit/base/codes';
 import type { Clearance, FileScan, Inspection, Observation, Position } from '../../model/replication-driver.js';
 import type { LeaseId } from '../../model/store-client.js';
 import type { Ask } from '../../state/promises.js';
@@ -47,7 +47,7 @@ export interface Term {
   /** When a write last passed, and when its position last rose. */
   verifiedAt: Millis;
   advancedAt: Millis;
-  verifyFailure: string | undefined;
+  verifyFailure: Said | undefined;
   /** The replicas as the driver has last set them. */
   configured: { readonly key: string; readonly at: Millis } | undefined;
   /** The replica that is to become synchronous, and the offset that it must reach. */
@@ -104,8 +104,8 @@ export interface RoleState {
     | undefined;
   /** When the last observation of the present process ended, well or not. */
   lookedAt: Millis;
-  observeFailure: string | undefined;
-  failure: { readonly text: string; readonly count: number; readonly retryAt: Millis } | undefined;
+  observeFailure: Wording | undefined;
+  failure: (Said & { readonly count: number; readonly retryAt: Millis }) | undefined;
   inspected:
     | { readonly target: string; readonly at: Millis; readonly inspection: Inspection | undefined; readonly failure?: string }
     | undefined;

@@ -1,5 +1,6 @@
 // Verifies a client's write every few seconds. A failure is reported and changes no role, because a replica would share most causes.
 import type { Millis } from '@reknit/base';
+import { type Wording } from '@reknit/base/codes';
 import type { Command, Outcome } from './contract.js';
 import { NEVER, type Term } from './state.js';
 import type { Step } from './step.js';
@@ -12,7 +13,7 @@ const VERIFIED_FOR_MS: Millis = 8000;
 export type WriteCheck = Extract<Command, { readonly kind: 'verify-write' }>;
 
 /** Returns why no write passes now. It is undefined before the first attempt has ended, too. */
-export function whyWritesFail(step: Step, { verifiedAt, verifyFailure }: Term): string | undefined {
+export function whyWritesFail(step: Step, { verifiedAt, verifyFailure }: Term): Wording | undefined {
   const { now } = step;
   if (step.isDiskStalled && now - verifiedAt > step.busyForMs('disk')) return 'its disk does not complete a write';
   const isOverdue = verifiedAt !== NEVER && now - verifiedAt > VERIFIED_FOR_MS;
@@ -34,11 +35,12 @@ export function verifyWrite(step: Step, term: Term, proves: WriteCheck['proves']
 export function verified(step: Step, term: Term, { through }: WriteCheck, outcome: Outcome): void {
   const { self, now } = step;
   const path = through.port === step.view.settings.proxyPort ? 'the proxy' : 'its port';
-  term.verifyFailure = 'error' in outcome ? `a write through ${path} fails: ${outcome.error}` : undefined;
+  term.verifyFailure =
+    'error' in outcome ? { text: `a write through ${path} fails: ${outcome.error}`, code: outcome.code } : undefined;
   if (term.verifyFailure === undefined) term.verifiedAt = now;
   if (self.failover?.stage !== 'verifying') return;
   self.failover =
     term.verifyFailure === undefined
       ? { ...self.failover, stage: 'verified', servedAt: now, detail: `a write through ${path} is acknowledged and read back` }
-      : { ...self.failover, detail: term.verifyFailure };
+      : { ...self.failover, detail: term.verifyFailure.text };
 }

@@ -22,7 +22,7 @@ export interface ShardOptions {
 export interface ExternalStore {
   endpoints(): readonly string[];
   /** Interprets the message of a failed call. */
-  explain?(failure: string): Pick<StoreReport, 'refusal' | 'next'>;
+  explain?(failure: string, code?: string): Pick<StoreReport, 'refusal' | 'next'>;
 }
 
 export interface HealthOptions {

@@ -1,6 +1,7 @@
 // Finds out whether the store serves, as a client would: by a linearizable read through any member, and by one through each member of
 // this host. It changes nothing.
-import { type Millis, messageOf } from '@reknit/base';
+import { type Millis } from '@reknit/base';
+import { type Said, saidBy } from '@reknit/base/codes';
 import type { StoreReport } from '../../report/health/evidence.js';
 import { NO_STORE } from '../../state/no-store.js';
 import type { HostContext } from '../host-context.js';
@@ -20,6 +21,7 @@ export interface ReadOutcome {
   readonly sentAt: Millis;
   readonly endedAt: Millis;
   readonly failure: string | undefined;
+  readonly code: string | undefined;
   /** The member's boot that was asked. */
   readonly bootId: string | undefined;
 }
@@ -73,7 +75,7 @@ export class StoreProbe {
     const outcomes = asked.flatMap((name) => this.#outcomes.get(name) ?? []);
     const recent = outcomes.filter(({ endedAt }) => now - endedAt <= READ_EVERY_MS + TIMEOUT_MS);
     const best = recent.find(({ failure }) => failure === undefined) ?? outcomes[0];
-    const explained = best?.failure === undefined ? undefined : this.#external?.explain?.(best.failure);
+    const explained = best?.failure === undefined ? undefined : this.#external?.explain?.(best.failure, best.code);
     const mayBeStarting = !this.#hasServed && explained?.refusal === undefined;
     return {
       ageMs: best === undefined ? undefined : Math.round(now - best.endedAt),
@@ -100,25 +102,27 @@ export class StoreProbe {
     const options = { timeoutMs: TIMEOUT_MS, ...(name === ANY_MEMBER ? {} : { endpoint: driver.endpoint(name) }) };
     const failure = await store
       .get('default', KEY, options)
-      .then(() => (name === ANY_MEMBER ? this.#tryWrite() : undefined), messageOf);
+      .then(() => (name === ANY_MEMBER ? this.#tryWrite() : undefined), saidBy);
     if (failure === undefined && (name === ANY_MEMBER || this.#external === undefined)) this.#hasServed = true;
     // A read that has hung for long must not replace the outcome of a later one.
     if (sentAt >= (this.#outcomes.get(name)?.sentAt ?? sentAt))
-      this.#outcomes.set(name, { sentAt, endedAt: runtime.clock.now(), failure, bootId });
+      this.#outcomes.set(name, { sentAt, endedAt: runtime.clock.now(), failure: failure?.text, code: failure?.code, bootId });
   }
 
   /**
    * An existing etcd may allow reads and refuse writes. It checks the permission and the quota before the condition, which is never true.
-   * @returns the message of a refusal
+   * @returns the refusal
    */
-  async #tryWrite(): Promise<string | undefined> {
+  async #tryWrite(): Promise<Said | undefined> {
     const { store, runtime } = this.#host;
     if (this.#external?.explain === undefined || runtime.clock.now() < this.#tryWriteAt) return undefined;
     const when = [0, 1].map((createRevision) => ({ key: KEY, createRevision }));
     const failure = await store
       .transact('default', { when, writes: [{ kind: 'put', key: KEY, value: '' }] }, { timeoutMs: TIMEOUT_MS / 2 })
-      .then(() => undefined, messageOf);
+      .then(() => undefined, saidBy);
     if (failure === undefined) this.#tryWriteAt = runtime.clock.now() + TRY_WRITE_EVERY_MS;
-    return failure !== undefined && this.#external.explain(failure).refusal !== undefined ? failure : undefined;
+    return failure !== undefined && this.#external.explain(failure.text, failure.code).refusal !== undefined
+      ? failure
+      : undefined;
   }
 }

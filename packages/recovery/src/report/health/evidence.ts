@@ -100,6 +100,8 @@ export interface KeyspaceReport {
   /** The members that are unreachable, or have a damaged replica. */
   readonly unavailable?: readonly Name[] | undefined;
   readonly error?: string | undefined;
+  /** The code of `error`, if it has one. */
+  readonly code?: string | undefined;
 }
 
 /** The outcome of the last look at the sharded keyspaces. */

@@ -3,8 +3,8 @@
 import { joined, type Message, say } from '@reknit/base/codes';
 import { FRESH_MS } from '../../model/freshness.js';
 import {
-  BEING_RESTORED,
   hasAlarm,
+  isBeingRestored,
   isDown,
   isShort,
   type KeyspaceLayout,
@@ -25,6 +25,7 @@ export const reportOfLayout = ({ keyspaces, held }: ShardLayout, ageMs: number):
 
 function reportOfKeyspace({ name, replicas, shards }: KeyspaceLayout): KeyspaceReport {
   const those = (test: (shard: ShardState) => boolean): readonly number[] => shards.filter(test).map(({ index }) => index);
+  const worst = shards.find((shard) => isDown(shard) && !isBeingRestored(shard)) ?? shards.find(isDown) ?? shards.find(hasAlarm);
   return {
     name,
     shards: shards.length,
@@ -33,11 +34,8 @@ function reportOfKeyspace({ name, replicas, shards }: KeyspaceLayout): KeyspaceR
     refusing: those(hasAlarm),
     moving: those(({ move }) => move !== undefined),
     unavailable: [...new Set(shards.flatMap(({ unavailable }) => unavailable))].sort(),
-    error: (
-      shards.find((shard) => isDown(shard) && shard.error !== BEING_RESTORED) ??
-      shards.find(isDown) ??
-      shards.find(hasAlarm)
-    )?.error,
+    error: worst?.error,
+    code: worst?.code,
   };
 }
 
@@ -91,7 +89,7 @@ interface Surroundings {
 }
 
 function judge(keyspace: KeyspaceReport, { known, differing, alarmed, held }: Surroundings): Omit<Judgement, 'evidenceAt'> {
-  const { name, shards = 0, down = [], short = [], refusing = [], moving = [], unavailable = [], error } = keyspace;
+  const { name, shards = 0, down = [], short = [], refusing = [], moving = [], unavailable = [], error, code } = keyspace;
   const next = `reknit keyspace describe ${name}`;
   const members = unavailable.map((member) => known.find((each) => each.kind === 'member' && each.name === member));
   const unwell = members.filter((member) => member !== undefined && member.state !== 'ok');
@@ -107,7 +105,7 @@ function judge(keyspace: KeyspaceReport, { known, differing, alarmed, held }: Su
   // Without an approval the command only shows its plan.
   const recover = `reknit keyspace recover ${name}`;
   // An operator has begun this, so it is paged only if it lasts.
-  if (error === BEING_RESTORED)
+  if (isBeingRestored({ error, code }))
     return { state: 'down', reason: say('keyspace.restoring', { shards: some(down) }), next: `${recover} --from backup` };
   if (down.length > 0) {
     const reason = joined([say('keyspace.no-majority', { shards: some(down) }), ...without]);

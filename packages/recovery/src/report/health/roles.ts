@@ -1,7 +1,6 @@
 // Adds the roles of a database to the condition of its component. Running instances are not enough: clients need a primary, and the
 // primary needs a successor.
 
-import { PHRASES } from '@reknit/base';
 import { joined, type Message, means, type Said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { lagBehind } from '../../databases/replication/record.js';
@@ -132,7 +131,7 @@ function withNotes(judgement: Judgement, all: readonly Known[], { report }: Know
 }
 
 function withPrimary(base: Judgement, all: readonly Known[], primary: Known, roles: readonly InstanceRole[]): Judgement {
-  const { term, component } = primary.report;
+  const { term, component, problem = '', coded } = primary.report;
   const whyNoFailover = whyNoFailoverIn(primary.report);
   const { isVerified = false, refusesWrites = false } = term ?? {};
   const kept = all.filter(({ report, host }) => isReporting(host) && report.kept !== undefined);
@@ -142,9 +141,7 @@ function withPrimary(base: Judgement, all: readonly Known[], primary: Known, rol
   const describeIdle = (each: InstanceRole): Message =>
     say(each.role === 'unknown' ? 'database.replica-unobserved' : 'database.replica-idle', { name: labelOf(each) });
   // Clients that are connected, or have the right password, may still write.
-  const isShutOut = [PHRASES.refusesPassword, PHRASES.refusesConnections].some((phrase) =>
-    primary.report.problem?.includes(phrase),
-  );
+  const isShutOut = means({ text: problem, ...coded?.problem }, 'error.password-refused', 'error.too-many-clients');
   const refusal = isShutOut ? say('database.shut-out') : say('database.no-writes');
   const problems = [
     ...(isVerified ? [] : [refusesWrites ? refusal : say('database.unverified')]),

@@ -5,7 +5,6 @@ import { X509Certificate } from 'node:crypto';
 import { lookupService } from 'node:dns/promises';
 import { isIP, SocketAddress } from 'node:net';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { PHRASES } from '@reknit/base';
 import { lookupLocalFirst } from '../lookup.js';
 import { type IssuerAndSerial, issuerAndSerialOf } from './revocation-list.js';
 import type { TlsSettings } from './settings.js';
@@ -38,7 +37,7 @@ export function judgeCertificate(socket: TLSSocket, { settings, revoked, serverN
   const { allowedCommonNames = [], allowedHostnames = [] } = settings;
   const refused = (why: string): Verdict => ({
     kind: 'refused',
-    reason: `${side === 'client' ? PHRASES.clientCertificate : `the ${side} certificate`}${commonName === undefined ? '' : ` of ${JSON.stringify(commonName)}`} ${why}`,
+    reason: `the ${side} certificate${commonName === undefined ? '' : ` of ${JSON.stringify(commonName)}`} ${why}`,
   });
   const chainError = verifyError(socket);
   if (chainError !== null) return refused(explain(chainError, certificate, side));

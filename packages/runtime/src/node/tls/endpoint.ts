@@ -5,7 +5,6 @@ import { isIP, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import type { CertificateUsage, Millis } from '@reknit/base';
-import { PHRASES } from '@reknit/base';
 import type { Logger } from '../../logger.js';
 import { remoteAddressOf } from '../session.js';
 import { coversAddress, judgeCertificate, UNVERIFIED, type Verdict } from './certificate-checks.js';
@@ -65,8 +64,11 @@ interface Protocol {
 
 const HTTP: Protocol = {
   alpn: ['h2', 'http/1.1'],
-  refuse: (socket, reason) =>
-    socket.alpnProtocol === 'h2' ? refuseHttp2(socket, reason) : endWith(socket, http1Refusal('403 Forbidden', reason)),
+  refuse(socket, reason) {
+    if (socket.alpnProtocol === 'h2') return refuseHttp2(socket, reason);
+    const code = socket.getPeerCertificate()?.raw === undefined ? undefined : 'error.certificate-refused';
+    endWith(socket, http1Refusal('403 Forbidden', reason, code));
+  },
   confirm: (_socket, done) => done(''),
 };
 
@@ -257,7 +259,7 @@ class TlsEndpoint implements Tls {
     const address = socket.remoteAddress;
     if (verdict.kind === 'refused' || this.#settings.checkClientAddress !== true || address === undefined)
       return conclude(verdict);
-    const reason = `${PHRASES.clientCertificate} is valid for ${verdict.hosts.join(', ')}, but the connection comes from ${address}`;
+    const reason = `the client certificate is valid for ${verdict.hosts.join(', ')}, but the connection comes from ${address}`;
     void coversAddress(verdict.hosts, address).then((covers) => conclude(covers ? verdict : { kind: 'refused', reason }));
   }
 }

@@ -3,6 +3,7 @@
 //
 // On a session each side begins with its verdict: two bytes of length and the reason, which is empty for an accepted certificate.
 import type { Socket } from 'node:net';
+import { type MessageCode } from '@reknit/base/codes';
 
 /** How long a refused connection is kept, so that the other side can read the reason. */
 const LINGER_MS = 4000;
@@ -64,10 +65,11 @@ export function refuseHttp2(socket: Socket, reason: string): void {
   destroyLater(socket);
 }
 
-export function http1Refusal(status: '400 Bad Request' | '403 Forbidden', reason: string): Buffer {
+export function http1Refusal(status: '400 Bad Request' | '403 Forbidden', reason: string, code?: MessageCode): Buffer {
   const body = bytesOf(`${reason}\n`);
   const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${body.length}\r\nConnection: close`;
-  return Buffer.concat([Buffer.from(`${head}\r\n\r\n`), body]);
+  const named = code === undefined ? '' : `\r\nReknit-Code: ${code}`;
+  return Buffer.concat([Buffer.from(`${head}${named}\r\n\r\n`), body]);
 }
 
 /** Input is discarded meanwhile, because closing a socket with unread input resets the connection and loses the reason. */

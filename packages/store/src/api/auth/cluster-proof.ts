@@ -1,6 +1,7 @@
 // Decides what the proof of the cluster's secret opens while authentication is on. No user is involved, so neither a lost quorum nor a
 // forgotten password locks the agents out. A secret that was derived from the cluster token opens only the routes that report state.
-import { challengeText, currentSecret, FEATURES, isDerivedSecret, PHRASES, PROOF_HEADER, speaks } from '@reknit/base';
+import { challengeText, currentSecret, FEATURES, isDerivedSecret, PROOF_HEADER, speaks } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import { type CallContext, type Failure, type HttpHead, Status } from '@reknit/grpc';
 import { agentsIn } from '../../cluster/agents.js';
 import { EtcdErrors } from '../../errors.js';
@@ -12,11 +13,15 @@ import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
 
 const REFUSALS = {
-  absent: `reknit: while authentication is enabled, this needs the proof of the ${PHRASES.clusterSecret}, whatever the user; use the reknit command`,
-  unsure: `reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the ${PHRASES.clusterSecret}; use the reknit command`,
-  wrong: `reknit: the proof of the ${PHRASES.clusterSecret} does not hold; compare the secret file with the member's --secret-file`,
+  absent:
+    'reknit: while authentication is enabled, this needs the proof of the cluster secret, whatever the user; use the reknit command',
+  unsure:
+    'reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
+  wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
   derived: `reknit: while authentication is enabled, a secret that was derived from the cluster token is not accepted; ${DERIVED_CURE}`,
 } as const;
+
+const NEEDS_SECRET: MessageCode = 'error.needs-secret';
 
 const checkers = new WeakMap<ApiMember, ProofChecker>();
 /** A proof is accepted only once, so the verdict is kept for the whole call, however long a stream lasts. */
@@ -33,8 +38,9 @@ export function admitProof(member: ApiMember, path: string, context: CallContext
   const proof = context.metadata(PROOF_HEADER);
   if (proof === undefined) return undefined;
   const verdict = check(member, proof, `${context.metadata(KEYSPACE_METADATA) ?? 'default'} ${path}`);
-  if (verdict.kind === 'challenged') return { code: Status.unauthenticated, message: challengeText(verdict.challenge) };
-  if (verdict.kind === 'wrong') return { code: Status.permissionDenied, message: REFUSALS.wrong };
+  if (verdict.kind === 'challenged')
+    return { code: Status.unauthenticated, message: challengeText(verdict.challenge), detailCode: NEEDS_SECRET };
+  if (verdict.kind === 'wrong') return { code: Status.permissionDenied, message: REFUSALS.wrong, detailCode: NEEDS_SECRET };
   verdicts.set(context, verdict);
   return undefined;
 }
@@ -48,12 +54,13 @@ export function passesInDoubt({ options }: ApiMember, context: CallContext): boo
   return isProven(context) || (mayBeAgent && verdicts.has(context));
 }
 
-export const UNSURE: Failure = { code: Status.unavailable, message: REFUSALS.unsure };
+export const UNSURE: Failure = { code: Status.unavailable, message: REFUSALS.unsure, detailCode: NEEDS_SECRET };
 
 /** Returns the reason why a call may not use `_system`, if any. */
 export function systemRefusal(context: CallContext): Failure | undefined {
   if (isProven(context)) return undefined;
-  return { code: Status.permissionDenied, message: verdicts.has(context) ? REFUSALS.derived : REFUSALS.absent };
+  if (verdicts.has(context)) return { code: Status.permissionDenied, message: REFUSALS.derived };
+  return { code: Status.permissionDenied, message: REFUSALS.absent, detailCode: NEEDS_SECRET };
 }
 
 /** Returns the reason why a request may not use a control route, if any. */

@@ -1,6 +1,7 @@
 // Finds the shard of a call from its metadata and its keys. The metadata is `orders`, or `orders/7` for one shard. With the
 // keyspace's id, as in `orders#16/7`, it does not fit a keyspace of that name that was created later.
-import { MalformedBytesError, PHRASES } from '@reknit/base';
+import { MalformedBytesError } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import {
   decodeCampaignRequest,
   decodeDeleteRangeRequest,
@@ -33,7 +34,8 @@ export function addressOf(table: ShardTable, metadata: string): Address | Failur
   if (id !== undefined && Number(id) !== keyspace.id)
     return {
       code: Status.notFound,
-      message: `reknit: no keyspace ${name}#${id}; ${name} ${PHRASES.wasRestored}, or deleted and created again`,
+      message: `reknit: no keyspace ${name}#${id}; ${name} was restored, or deleted and created again`,
+      detailCode: 'error.keyspace-replaced' satisfies MessageCode,
     };
   const count = keyspace.shards.length;
   if (index === undefined) return { keyspace, index: count === 1 ? 0 : undefined };

@@ -1,5 +1,6 @@
 // The answers of reknit.v1.Keyspaces. The table says where a shard is, and one of its replicas reports the rest.
-import { PHRASES, utf8Encode } from '@reknit/base';
+import { utf8Encode } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import type { NodeId } from '@reknit/consensus';
 import type { Method } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';
@@ -60,6 +61,10 @@ export interface ShardReport {
   readonly copiedBytes?: number | undefined;
   /** Says why the shard does not answer, or refuses writes. */
   readonly error?: string | undefined;
+  /** The alarms that make it refuse writes, such as `NOSPACE`. */
+  readonly alarms?: readonly string[] | undefined;
+  /** The code of `error`, if it has one. */
+  readonly code?: string | undefined;
 }
 
 export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {
@@ -113,6 +118,8 @@ export function mergeReports(reports: readonly ShardReport[]): ShardReport {
   return copied.length === 0 ? { ...report } : { ...report, copiedBytes: Math.min(Math.max(...copied), report?.bytes ?? 0) };
 }
 
+const BEING_RESTORED: ShardReport = { error: 'being restored', code: 'error.shard-restoring' satisfies MessageCode };
+
 export function describeShard(member: ApiMember, shard: ShardRecord, index: number, report: ShardReport): ShardDescription {
   const { id, epoch, protocol, replicas, move } = shard;
   const { copiedBytes, ...figures } = report;
@@ -128,7 +135,7 @@ export function describeShard(member: ApiMember, shard: ShardRecord, index: numb
       ...(move.to !== undefined && !member.shards.answers(move.to.member) && { unreachable: true }),
     },
     ...figures,
-    ...(shard.opensAt !== undefined && { filling: true, error: figures.error ?? PHRASES.beingRestored }),
+    ...(shard.opensAt !== undefined && { filling: true, ...(figures.error === undefined && BEING_RESTORED) }),
   };
 }
 
@@ -143,7 +150,7 @@ export const reportMethod = (member: ApiMember): Method => ({
     const answer = (failure?: string): void => {
       if (!context.open) return;
       const { status, space, size, alarms } = group;
-      const raised = alarms.raised.map(({ kind }) => kind.toUpperCase()).join(', ');
+      const raised = alarms.raised.map(({ kind }) => kind.toUpperCase());
       const share = member.shards.replicas.of(group.address)?.driver.copiedShare;
       const report: ShardReport = {
         leader: status.leader && nameOf(member, status.leader),
@@ -151,7 +158,9 @@ export const reportMethod = (member: ApiMember): Method => ({
         bytes: size.inUseBytes,
         revision: space.revision,
         copiedBytes: share && Math.round(share * size.inUseBytes),
-        error: failure ?? (raised === '' ? undefined : `${PHRASES.alarm} ${raised}`),
+        ...(failure === undefined && raised.length > 0
+          ? { error: `alarm ${raised.join(', ')}`, alarms: raised }
+          : { error: failure }),
       };
       reply.ok(utf8Encode(JSON.stringify(report)));
     };

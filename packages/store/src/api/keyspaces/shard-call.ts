@@ -1,6 +1,7 @@
 // Finds a replica for one call: this member's own, or else another's through the relay. It asks the next one only while the call
 // has certainly had no effect, so a write is applied at most once.
-import { copyOf, type Millis, PHRASES, sharedCopyOf } from '@reknit/base';
+import { copyOf, type Millis, sharedCopyOf } from '@reknit/base';
+import { type MessageCode } from '@reknit/base/codes';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, type Method, Status } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
@@ -26,12 +27,14 @@ const ABOUT_THE_REPLICA = /^\/etcdserverpb\.Maintenance\/(?:Status|Hash|HashKV)$
 
 const DELETED: Failure = {
   code: Status.notFound,
-  message: `reknit: no keyspace for this call any more; it was deleted, or replaced ${PHRASES.byRestore}`,
+  message: 'reknit: no keyspace for this call any more; it was deleted, or replaced by a restore',
+  detailCode: 'error.keyspace-replaced' satisfies MessageCode,
 };
 
 const stillFilling = ({ name, keyspace }: PlacedShard): Failure => ({
   code: Status.failedPrecondition,
-  message: `reknit: shard ${name} ${PHRASES.isBeingRestored}; wait for that, or repeat the interrupted  reknit keyspace restore  or  reknit keyspace recover ${keyspace.name} --from backup`,
+  message: `reknit: shard ${name} is being restored; wait for that, or repeat the interrupted  reknit keyspace restore  or  reknit keyspace recover ${keyspace.name} --from backup`,
+  detailCode: 'error.shard-restoring' satisfies MessageCode,
 });
 
 /** Returns this member's replica, if it may answer clients. That of a lost shard stays open for a moment after its recovery. */

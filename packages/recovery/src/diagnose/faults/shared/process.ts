@@ -1,4 +1,6 @@
 // The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
+
+import { endingOf } from '@reknit/base/codes';
 import { describeExit, endedInOrder, type Facts } from '../../../model/facts.js';
 import type { EvidenceRule } from '../fault-class.js';
 import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
@@ -61,7 +63,7 @@ export const FATAL_MARK: EvidenceRule = {
   from: 'exit journal',
   means: 'its exit journal names a fatal cause',
   weight: 2,
-  finding: (f) => (f.exitMark?.reason.startsWith('fatal') ? `its exit journal says "${f.exitMark.reason}"` : undefined),
+  finding: (f) => (endingOf(f.exitMark) === 'fatal' ? `its exit journal says "${f.exitMark?.reason}"` : undefined),
 };
 
 export const ORDERLY_EXIT: EvidenceRule = {
