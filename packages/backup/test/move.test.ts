@@ -1,9 +1,11 @@
 // Guards of a move that need only one cluster. Whole moves are in tests/peers.
-import { createClient } from '@reknit/client';
+import { Code, createClient, EtcdError } from '@reknit/client';
 import { expect, test } from 'vitest';
 import { moveCluster } from '../src/index.js';
 import { headOf, isEndOfLease, revisionsAfter } from '../src/move/history.js';
+import { ask } from '../src/move/move-error.js';
 import { leaseOfDeleted } from '../src/move/operations.js';
+import { systemClock } from '../src/time.js';
 import { Bench } from './support/bench.js';
 
 test('the source is refused as the target even if it does not tell its status', async () => {
@@ -25,7 +27,7 @@ test('the source is refused as the target even if it does not tell its status', 
 
 test("a client's deletion is not taken for the end of the lease of its first key", async () => {
   const { client } = await Bench.start();
-  const clusters = { source: client };
+  const clusters = { source: client, clock: systemClock };
   const lease = (await client.leases.grant({ ttl: 600 })).ID;
   for (const key of ['a/leased', 'b/1', 'b/2']) await client.kv.put({ key, value: '', lease });
   await client.kv.put({ key: 'a/plain', value: '' });
@@ -46,5 +48,22 @@ test('the lease of deleted keys is found at a target that leaves leases out of a
     return request.keysOnly ? { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, lease: 0n })) } : answer;
   };
   const deletion = { type: 'delete', kv: { key: Buffer.from('leased') } };
-  expect(await leaseOfDeleted({ ...client, kv: { ...client.kv, range } }, [deletion])).toBe(lease);
+  expect(await leaseOfDeleted({ target: { ...client, kv: { ...client.kv, range } }, clock: systemClock }, [deletion])).toBe(
+    lease,
+  );
+});
+
+test('a read is repeated for a minute of the given clock, and its error then names the side', async () => {
+  let now = 0;
+  const after = (delay: number, callback: () => void) => {
+    now += delay;
+    queueMicrotask(callback);
+    return { cancel: () => undefined };
+  };
+  const read = () => Promise.reject(new EtcdError(Code.unavailable, 'away', 'refused', 'unreachable'));
+  await expect(ask({ now: () => now, wall: () => now, after }, 'source', read)).rejects.toMatchObject({
+    fault: 'unreachable',
+    side: 'source',
+  });
+  expect(now).toBe(61_150);
 });

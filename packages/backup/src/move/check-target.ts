@@ -56,7 +56,7 @@ async function likelyPosition(clusters: Clusters, progress: Progress | undefined
 }
 
 const isReadable = (clusters: Clusters, side: Side, revision: number): Promise<boolean> =>
-  ask(side, () =>
+  ask(clusters.clock, side, () =>
     clusters[side].kv.range({ key: FIRST_KEY, revision, countOnly: true }).then(
       () => true,
       (error: unknown) => (error instanceof EtcdError && error.reason === 'compacted' ? false : Promise.reject(error)),

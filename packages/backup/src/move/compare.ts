@@ -25,7 +25,11 @@ export async function compareKeys(
 ): Promise<Comparison> {
   let [key, limit, keys, renumberedKeys] = [FIRST_KEY, PAGE_KEYS_MIN, 0, 0];
   const read = (side: Side): Promise<readonly KeyValue[]> =>
-    ask(side, async () => (await clusters[side].kv.range({ key, rangeEnd: FIRST_KEY, revision: position[side], limit })).kvs);
+    ask(
+      clusters.clock,
+      side,
+      async () => (await clusters[side].kv.range({ key, rangeEnd: FIRST_KEY, revision: position[side], limit })).kvs,
+    );
   for (;;) {
     signal.throwIfAborted();
     const [originals, copies] = await Promise.all([read('source'), read('target')]);

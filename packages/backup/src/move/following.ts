@@ -1,8 +1,7 @@
-// The middle of a move: the source's changes are written to the target until a switch-over succeeds.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { readHead } from '../follow/calls.js';
 import type { Change } from '../follow/changes.js';
 import { follow } from '../follow/follow.js';
+import { type BackupClock, pause } from '../time.js';
 import { headOf } from './history.js';
 import { blame, GIVE_UP_AFTER_MS, Misaligned, MoveError, retryPauseMs } from './move-error.js';
 import { realign } from './realign.js';
@@ -32,15 +31,18 @@ const LAG_INTERVAL_MS = 1000;
 
 export class Following {
   readonly #job: FollowingJob;
+  readonly #clock: BackupClock;
   readonly #writer: TargetWriter;
   #switch: { readonly request: SwitchRequest; readonly steps: SwitchOver } | undefined;
-  #caughtUpAt: number = Date.now();
+  #caughtUpAt: number;
   /** The time since which the target has failed without a single revision or mark in between. */
   #failingSince: number | undefined;
 
   constructor(job: FollowingJob, position: Position) {
     this.#job = job;
-    this.#writer = new TargetWriter(job.clusters.target, job.leases, position, job.report);
+    this.#clock = job.clusters.clock;
+    this.#caughtUpAt = this.#clock.wall();
+    this.#writer = new TargetWriter(job.clusters, job.leases, position, job.report);
   }
 
   async run(): Promise<MoveResult> {
@@ -52,15 +54,16 @@ export class Following {
           return await this.#follow();
         } catch (error) {
           if (!(error instanceof Misaligned)) throw blame('source', error);
-          if (this.#failingSince === undefined) [this.#failingSince, attempt] = [performance.now(), 0];
-          if (performance.now() - this.#failingSince > GIVE_UP_AFTER_MS) {
+          if (this.#failingSince === undefined) [this.#failingSince, attempt] = [this.#clock.now(), 0];
+          if (this.#clock.now() - this.#failingSince > GIVE_UP_AFTER_MS) {
             throw new MoveError(
               'unreachable',
               `the target takes no writes (${error.message})`,
               'look at its log, and run this again',
             );
           }
-          await sleep(retryPauseMs(attempt), undefined, { signal: this.#job.signal });
+          await pause(this.#clock, retryPauseMs(attempt), this.#job.signal);
+          this.#job.signal.throwIfAborted();
         }
       }
     } finally {
@@ -75,7 +78,7 @@ export class Following {
     const after = this.#writer.position.source;
     report({ event: 'following', revision: after });
     const options = { client: clusters.source, after, clusterId, leases: leases.ttls().keys(), signal };
-    for await (const change of follow({ ...options, markIntervalMs: MARK_INTERVAL_MS })) {
+    for await (const change of follow({ ...options, clock: this.#clock, markIntervalMs: MARK_INTERVAL_MS })) {
       await this.#lookForRequest();
       await this.#apply(change);
       const result = await this.#advanceSwitch(change);
@@ -128,11 +131,13 @@ export class Following {
   /** The follower reports a source that stays away. Until then the time behind grows. */
   async #reportLag(signal: AbortSignal): Promise<void> {
     let sourceRevision = 0;
-    while (await sleep(LAG_INTERVAL_MS, true, { signal }).catch(() => false)) {
+    for (;;) {
+      await pause(this.#clock, LAG_INTERVAL_MS, signal);
+      if (signal.aborted) return;
       const head = await readHead(this.#job.clusters.source).catch(() => undefined);
       const revision = this.#writer.position.source;
       sourceRevision = Math.max(sourceRevision, revision, head?.revision ?? 0);
-      const behindMs = head?.revision === revision ? 0 : Math.max(Date.now() - this.#caughtUpAt, 0);
+      const behindMs = head?.revision === revision ? 0 : Math.max(this.#clock.wall() - this.#caughtUpAt, 0);
       if (!signal.aborted) this.#job.report({ event: 'lag', revision, sourceRevision, behindMs });
     }
   }

@@ -4,12 +4,13 @@ import { callForEach, readGrantedTtl, readHead } from '../follow/calls.js';
 import type { Revision } from '../follow/changes.js';
 import { follow } from '../follow/follow.js';
 import { ask, blame, type Side } from './move-error.js';
+import type { Clusters } from './types.js';
 
 /** The clients by side. It needs only the side that is read. */
-type Having<S extends Side> = Readonly<Record<S, Client>>;
+type Having<S extends Side> = Readonly<Record<S, Client>> & Pick<Clusters, 'clock'>;
 
 export const headOf = async <S extends Side>(clusters: Having<S>, side: S): Promise<number> =>
-  (await ask(side, () => readHead(clusters[side]))).revision;
+  (await ask(clusters.clock, side, () => readHead(clusters[side]))).revision;
 
 /** Yields the revisions after `after` that exist when the first one is asked for. */
 export async function* revisionsAfter<S extends Side>(
@@ -20,7 +21,7 @@ export async function* revisionsAfter<S extends Side>(
   const head = await headOf(clusters, side);
   if (head === after) return;
   try {
-    for await (const change of follow({ client: clusters[side], after })) {
+    for await (const change of follow({ client: clusters[side], clock: clusters.clock, after })) {
       for (const revision of change.kind === 'revisions' ? change.revisions : []) {
         yield revision;
         if (revision.revision >= head) return;
@@ -36,7 +37,8 @@ export const readBefore = async <S extends Side>(
   side: S,
   key: Uint8Array,
   revision: number,
-): Promise<KeyValue | undefined> => (await ask(side, () => clusters[side].kv.range({ key, revision: revision - 1 }))).kvs[0];
+): Promise<KeyValue | undefined> =>
+  (await ask(clusters.clock, side, () => clusters[side].kv.range({ key, revision: revision - 1 }))).kvs[0];
 
 /** Whether the source's revision is the end of a lease. Leases go on expiring after all clients have stopped. */
 export async function isEndOfLease(clusters: Having<'source'>, { revision, events }: Revision): Promise<boolean> {
@@ -44,7 +46,8 @@ export async function isEndOfLease(clusters: Having<'source'>, { revision, event
   const leaseOf = async ({ kv }: WatchEvent): Promise<bigint> =>
     (await readBefore(clusters, 'source', kv.key, revision))?.lease ?? 0n;
   const lease = await leaseOf(events[0]!);
-  if (lease === 0n || (await ask('source', () => readGrantedTtl(clusters.source, lease))) !== undefined) return false;
+  if (lease === 0n || (await ask(clusters.clock, 'source', () => readGrantedTtl(clusters.source, lease))) !== undefined)
+    return false;
   // A client's deletion of several keys may begin with one whose lease has ended since.
   return (await callForEach(events.slice(1), leaseOf)).every((other) => other === lease);
 }

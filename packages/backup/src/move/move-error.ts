@@ -1,9 +1,8 @@
-// The errors of a move, and the repetition of reads that fail for a while.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { backOffMs, printable, utf8Decode } from '@reknit/base';
 import { EtcdError } from '@reknit/client';
 import { isTransient } from '../follow/calls.js';
 import { FollowError } from '../follow/changes.js';
+import { type BackupClock, pause } from '../time.js';
 
 export type MoveFault =
   | 'unreachable'
@@ -84,14 +83,14 @@ export const GIVE_UP_AFTER_MS = 60_000;
 export const retryPauseMs = (attempt: number): number => backOffMs({ first: 50, max: 2000 }, attempt);
 
 /** Repeats calls that do no harm when they are repeated. Throws a MoveError that names the side. */
-export async function ask<Result>(side: Side, calls: (attempt: number) => Promise<Result>): Promise<Result> {
-  const giveUpAt = performance.now() + GIVE_UP_AFTER_MS;
+export async function ask<Result>(clock: BackupClock, side: Side, calls: (attempt: number) => Promise<Result>): Promise<Result> {
+  const giveUpAt = clock.now() + GIVE_UP_AFTER_MS;
   for (let attempt = 0; ; attempt++) {
     try {
       return await calls(attempt);
     } catch (error) {
-      if (!isTransient(error) || performance.now() > giveUpAt) throw blame(side, error);
-      await sleep(retryPauseMs(attempt));
+      if (!isTransient(error) || clock.now() > giveUpAt) throw blame(side, error);
+      await pause(clock, retryPauseMs(attempt));
     }
   }
 }

@@ -5,9 +5,9 @@
 // 3. Every later revision is written to the target, whose leases are kept alive (following.ts).
 // 4. On request the source is seen to be quiet, both sides are compared, and users and alarms are copied (switch-over.ts).
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@reknit/client';
 import { isTransient, readHead } from '../follow/calls.js';
+import { type BackupClock, pause, systemClock } from '../time.js';
 import { checkTarget, refuseSourceAsTarget } from './check-target.js';
 import { Following, type SwitchRequest } from './following.js';
 import { isEndOfLease, revisionsAfter } from './history.js';
@@ -36,6 +36,7 @@ export interface MoveOptions extends ProgressFile {
   takeSwitchRequest(): SwitchRequest | undefined;
   readonly report: Report;
   readonly signal: AbortSignal;
+  readonly clock?: BackupClock | undefined;
 }
 
 /** A restored lease runs from the target's first election, so the move must notice the target well within the shortest TTL. */
@@ -53,7 +54,7 @@ export async function moveCluster(options: MoveOptions): Promise<MoveResult> {
       'remove it, or choose another directory',
     );
   }
-  if (progress?.result !== undefined) return await confirmFinished(source, progress.result);
+  if (progress?.result !== undefined) return await confirmFinished(options, progress.result);
   let target = await reachTarget(options, clusterId);
   if (typeof target === 'string') {
     const file = join(directory, 'snapshot.db');
@@ -72,8 +73,8 @@ export async function moveCluster(options: MoveOptions): Promise<MoveResult> {
 }
 
 async function begin(options: MoveOptions, file: string, clusterId: bigint): Promise<Progress> {
-  const { source, report, signal } = options;
-  const { revision, auth } = await saveSnapshot({ side: 'source', client: source, file, report, signal });
+  const { source, report, signal, clock = systemClock } = options;
+  const { revision, auth } = await saveSnapshot({ side: 'source', client: source, clock, file, report, signal });
   const progress: Progress = {
     format: 1,
     sourceCluster: clusterId.toString(16),
@@ -107,11 +108,12 @@ async function reachTarget(options: MoveOptions, sourceCluster: bigint): Promise
 }
 
 async function waitForTarget(options: MoveOptions, sourceCluster: bigint): Promise<MoveTarget> {
-  const giveUpAt = performance.now() + options.waitMs;
+  const { signal, clock = systemClock } = options;
+  const giveUpAt = clock.now() + options.waitMs;
   for (;;) {
     const target = await reachTarget(options, sourceCluster);
     if (typeof target !== 'string') return target;
-    if (performance.now() > giveUpAt) {
+    if (clock.now() > giveUpAt) {
       throw new MoveError(
         'unreachable',
         `the target does not answer (${target})`,
@@ -119,7 +121,8 @@ async function waitForTarget(options: MoveOptions, sourceCluster: bigint): Promi
       );
     }
     options.report({ event: 'waiting', cause: target });
-    await sleep(TARGET_POLL_MS, undefined, { signal: options.signal });
+    await pause(clock, TARGET_POLL_MS, signal);
+    signal.throwIfAborted();
   }
 }
 
@@ -129,9 +132,9 @@ async function moveTo(
   sourceCluster: bigint,
   earlier: Progress | undefined,
 ): Promise<MoveResult> {
-  const { report, signal } = options;
-  const clusters = { source: options.source, target: target.client };
-  const leases = new TargetLeases(target.client);
+  const { report, signal, clock = systemClock } = options;
+  const clusters = { source: options.source, target: target.client, clock };
+  const leases = new TargetLeases(clusters);
   const ended = new AbortController();
   try {
     // The comparison may take longer than a lease lasts.
@@ -146,7 +149,7 @@ async function moveTo(
     };
     savePosition(position);
     // An alarm from the snapshot would refuse the writes. A target that is full raises it again, and the switch-over copies the source's.
-    await ask('target', () => target.client.maintenance.disarmNoSpace());
+    await ask(clock, 'target', () => target.client.maintenance.disarmNoSpace());
     const users = { firstAuthRevision: earlier?.snapshot?.authRevision, targetUser: target.user };
     const result = await new Following({ ...options, ...users, clusters, leases, sourceCluster, savePosition }, position).run();
     writeProgress(options, { ...base, position: saved, result });
@@ -157,8 +160,8 @@ async function moveTo(
 }
 
 /** A client that was forgotten may have written to the source after the switch-over. */
-async function confirmFinished(source: Client, result: MoveResult): Promise<MoveResult> {
-  const clusters = { source };
+async function confirmFinished({ source, clock = systemClock }: MoveOptions, result: MoveResult): Promise<MoveResult> {
+  const clusters = { source, clock };
   for await (const revision of revisionsAfter(clusters, 'source', result.sourceRevision)) {
     if (await isEndOfLease(clusters, revision)) continue;
     const problem = `the source was written to after the switch-over (key ${showKey(revision.events[0]!.kv.key)}), and the target lacks that write`;

@@ -1,8 +1,9 @@
 // Turns the events of one revision into the operations of one transaction, however many they are.
 import { compareBytes, toBinaryString } from '@reknit/base';
-import type { Client, KeyValue, OperationInput, WatchEvent } from '@reknit/client';
+import type { KeyValue, OperationInput, WatchEvent } from '@reknit/client';
 import { keyAfter } from './compare.js';
 import { ask } from './move-error.js';
+import type { Clusters } from './types.js';
 
 /** The limit of operations counts only the longest list of each level. Five levels of sixteen hold a million, and count as 80. */
 const OPERATIONS_PER_LEVEL = 16;
@@ -25,9 +26,9 @@ export const repeatsKey = (events: readonly WatchEvent[]): boolean =>
   new Set(events.map(({ kv }) => toBinaryString(kv.key))).size < events.length;
 
 /** Replaces the deletions of keys that are neighbours at the target by deletions of ranges. No range covers a key that is put. */
-export async function withRanges(target: Client, events: readonly WatchEvent[]): Promise<readonly OperationInput[]> {
+export async function withRanges(clusters: Clusters, events: readonly WatchEvent[]): Promise<readonly OperationInput[]> {
   const sorted = events.toSorted((a, b) => compareBytes(a.kv.key, b.kv.key));
-  const scan = new KeyScan(target, keyAfter(sorted.at(-1)!.kv.key));
+  const scan = new KeyScan(clusters, keyAfter(sorted.at(-1)!.kv.key));
   const operations: OperationInput[] = [];
   let open: { key: Uint8Array; rangeEnd: Uint8Array } | undefined;
   for (const event of sorted) {
@@ -43,13 +44,13 @@ export async function withRanges(target: Client, events: readonly WatchEvent[]):
 
 /** Reads the target's keys page by page. It must be asked in ascending order. */
 class KeyScan {
-  readonly #target: Client;
+  readonly #clusters: Clusters;
   readonly #rangeEnd: Uint8Array;
   #page: readonly KeyValue[] = [];
   #next = 0;
 
-  constructor(target: Client, rangeEnd: Uint8Array) {
-    this.#target = target;
+  constructor(clusters: Clusters, rangeEnd: Uint8Array) {
+    this.#clusters = clusters;
     this.#rangeEnd = rangeEnd;
   }
 
@@ -58,7 +59,7 @@ class KeyScan {
     while (this.#next < this.#page.length && compareBytes(this.#page[this.#next]!.key, first) < 0) this.#next++;
     if (this.#next === this.#page.length) {
       const range = { key: first, rangeEnd: this.#rangeEnd, keysOnly: true, limit: SCAN_KEYS };
-      this.#page = (await ask('target', () => this.#target.kv.range(range))).kvs;
+      this.#page = (await ask(this.#clusters.clock, 'target', () => this.#clusters.target.kv.range(range))).kvs;
       this.#next = 0;
     }
     const found = this.#page[this.#next];
@@ -67,12 +68,14 @@ class KeyScan {
 }
 
 /** Returns the lease at the target whose revocation deletes exactly these keys. */
-export async function leaseOfDeleted(target: Client, events: readonly WatchEvent[]): Promise<bigint | undefined> {
+export async function leaseOfDeleted({ target, clock }: Clusters, events: readonly WatchEvent[]): Promise<bigint | undefined> {
   if (events.some(({ type }) => type === 'put')) return undefined;
   // Since etcd 3.7, a read of keys alone does not tell their leases.
-  const { kvs } = await ask('target', () => target.kv.range({ key: events[0]!.kv.key }));
+  const { kvs } = await ask(clock, 'target', () => target.kv.range({ key: events[0]!.kv.key }));
   const lease = kvs[0]?.lease ?? 0n;
   if (lease === 0n) return undefined;
-  const attached = new Set((await ask('target', () => target.leases.timeToLive(lease, { keys: true }))).keys.map(toBinaryString));
+  const attached = new Set(
+    (await ask(clock, 'target', () => target.leases.timeToLive(lease, { keys: true }))).keys.map(toBinaryString),
+  );
   return attached.size === events.length && events.every(({ kv }) => attached.has(toBinaryString(kv.key))) ? lease : undefined;
 }

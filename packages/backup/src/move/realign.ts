@@ -34,7 +34,8 @@ export async function realign(clusters: Clusters, writer: TargetWriter, leases: 
     if (missing === undefined || missing.size === 0) continue;
     const events = [...missing.values()];
     const ids = new Set(events.map(({ kv }) => kv.lease).filter((id) => id !== 0n));
-    const ttlOf = (id: bigint): Promise<number | undefined> => ask('source', () => readGrantedTtl(clusters.source, id));
+    const ttlOf = (id: bigint): Promise<number | undefined> =>
+      ask(clusters.clock, 'source', () => readGrantedTtl(clusters.source, id));
     await leases.grant(await callForEach(ids, async (id) => ({ id, ttl: (await ttlOf(id)) ?? UNKNOWN_TTL })));
     target = await writer.write(events, target);
   }

@@ -33,7 +33,7 @@ export class SwitchOver {
 
   constructor(job: SwitchJob) {
     this.#job = job;
-    this.#notBefore = Date.now() + job.quietMs;
+    this.#notBefore = job.clusters.clock.wall() + job.quietMs;
   }
 
   /** Throws a MoveError 'source-written' if a client has made one of these revisions after the request. */
@@ -59,7 +59,7 @@ export class SwitchOver {
     if (comparison.kind === 'different')
       throw new MoveError('wrong-target', `the two sides differ: ${comparison.difference}`, BEGIN_AGAIN);
     this.#compared = { ...comparison, users: await copyUsers(this.#job) };
-    this.#notBefore = Date.now();
+    this.#notBefore = this.#job.clusters.clock.wall();
     return undefined;
   }
 
@@ -94,10 +94,13 @@ export class SwitchOver {
   }
 }
 
-async function compareLeases({ source }: Clusters, leases: TargetLeases): Promise<readonly string[]> {
+async function compareLeases({ source, clock }: Clusters, leases: TargetLeases): Promise<readonly string[]> {
   const copies = leases.ttls();
-  const ids = await ask('source', () => readLeaseIds(source));
-  const originals = await callForEach(ids, async (id) => ({ id, ttl: await ask('source', () => readGrantedTtl(source, id)) }));
+  const ids = await ask(clock, 'source', () => readLeaseIds(source));
+  const originals = await callForEach(ids, async (id) => ({
+    id,
+    ttl: await ask(clock, 'source', () => readGrantedTtl(source, id)),
+  }));
   const living = originals.filter(({ ttl }) => ttl !== undefined);
   if (living.some(({ id }) => !copies.has(id)))
     throw new MoveError('source-written', 'the source still grants leases', STOP_CLIENTS);
@@ -108,15 +111,15 @@ async function compareLeases({ source }: Clusters, leases: TargetLeases): Promis
 }
 
 /** An alarm names a member, and the target has other members. Each kind is raised for the one that answers. */
-async function copyAlarms({ source, target }: Clusters, warnings: string[]): Promise<number> {
-  const wanted = new Set((await ask('source', () => readAlarms(source))).map(({ alarm }) => alarm));
-  const present = new Set((await ask('target', () => readAlarms(target))).map(({ alarm }) => alarm));
+async function copyAlarms({ source, target, clock }: Clusters, warnings: string[]): Promise<number> {
+  const wanted = new Set((await ask(clock, 'source', () => readAlarms(source))).map(({ alarm }) => alarm));
+  const present = new Set((await ask(clock, 'target', () => readAlarms(target))).map(({ alarm }) => alarm));
   for (const alarm of new Set([...wanted, ...present])) {
     const name = alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT';
     const origin = wanted.has(alarm) ? 'as the source has' : 'which the source has not';
     warnings.push(`the target has the alarm ${name}, ${origin}, and refuses writes until  etcdctl alarm disarm`);
     if (present.has(alarm)) continue;
-    await ask('target', async () => {
+    await ask(clock, 'target', async () => {
       const memberID = (await target.maintenance.status()).header?.memberId ?? 0n;
       const request = encodeAlarmRequest({ action: AlarmAction.ACTIVATE, memberID, alarm });
       await target.call({ path: '/etcdserverpb.Maintenance/Alarm', effect: 'idempotent-write' }, request);

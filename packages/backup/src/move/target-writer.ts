@@ -4,13 +4,13 @@
 // Waiting for one sync for each revision could not keep up with a busy source. So many transactions are sent at once, each on the
 // condition that the one before it has been applied. Those that overtake fail without effect, and are sent again.
 import { equalBytes } from '@reknit/base';
-import { type Client, Code, type CompareInput, compare, EtcdError, type OperationInput, type WatchEvent } from '@reknit/client';
+import { Code, type CompareInput, compare, EtcdError, type OperationInput, type WatchEvent } from '@reknit/client';
 import { isTransient } from '../follow/calls.js';
 import type { Revision } from '../follow/changes.js';
 import { blame, Misaligned, MoveError, showKey } from './move-error.js';
 import { leaseOfDeleted, nest, operationOf, repeatsKey, withRanges } from './operations.js';
 import type { TargetLeases } from './target-leases.js';
-import type { Position, Report } from './types.js';
+import type { Clusters, Position, Report } from './types.js';
 
 /** This stays below a server's limit of streams on a connection, beside the refreshes of leases. */
 const IN_FLIGHT_MAX = 256;
@@ -26,13 +26,13 @@ type Outcome = 'applied' | 'not-applied' | 'too-large';
 export class TargetWriter {
   /** It names only whole revisions of the source. */
   position: Position;
-  readonly #target: Client;
+  readonly #clusters: Clusters;
   readonly #leases: TargetLeases;
   readonly #report: Report;
   #inFlight = 4;
 
-  constructor(target: Client, leases: TargetLeases, position: Position, report: Report) {
-    this.#target = target;
+  constructor(clusters: Clusters, leases: TargetLeases, position: Position, report: Report) {
+    this.#clusters = clusters;
     this.#leases = leases;
     this.position = position;
     this.#report = report;
@@ -52,11 +52,11 @@ export class TargetWriter {
   /** Writes the events after the target's revision `after`, in as few revisions as it accepts. Returns the last of them. */
   async write(events: Events, after: number): Promise<number> {
     if (events.length <= PLAIN_EVENTS_MAX) return await this.#writeOrSplit(events.map(operationOf), after);
-    const lease = await leaseOfDeleted(this.#target, events);
+    const lease = await leaseOfDeleted(this.#clusters, events);
     const ttl = lease === undefined ? undefined : this.#leases.ttls().get(lease);
     if (lease === undefined || ttl === undefined) {
       return await this.#writeOrSplit(
-        repeatsKey(events) ? events.map(operationOf) : await withRanges(this.#target, events),
+        repeatsKey(events) ? events.map(operationOf) : await withRanges(this.#clusters, events),
         after,
       );
     }
@@ -113,7 +113,7 @@ export class TargetWriter {
     const options =
       operations.length > PLAIN_EVENTS_MAX || first.deleteRange?.rangeEnd ? { timeoutMs: LARGE_WRITE_TIMEOUT_MS } : {};
     try {
-      const { succeeded, header } = await this.#target.kv.txn(
+      const { succeeded, header } = await this.#clusters.target.kv.txn(
         { compare: [...order, ...once], success: nest(operations) },
         options,
       );

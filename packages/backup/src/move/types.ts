@@ -1,10 +1,12 @@
 // What the parts of a move share, and what it reports.
 import type { Client } from '@reknit/client';
+import type { BackupClock } from '../time.js';
 
 export interface Clusters {
   /** A move only reads from it. */
   readonly source: Client;
   readonly target: Client;
+  readonly clock: BackupClock;
 }
 
 /** The target at its revision holds what the source held at its own. The target's is never lower, and usually they are equal. */

@@ -61,7 +61,7 @@ interface Survey {
 }
 
 const survey = (clusters: Clusters, side: Side): Promise<Survey> =>
-  ask(side, async () => {
+  ask(clusters.clock, side, async () => {
     const list = (method: string): Promise<Uint8Array> =>
       clusters[side].call({ path: `/etcdserverpb.Auth/${method}`, effect: 'read' }, new Uint8Array());
     const status = await readAuthStatus(clusters[side]);
@@ -75,7 +75,7 @@ const survey = (clusters: Clusters, side: Side): Promise<Survey> =>
 async function readUsers({ clusters, directory, report, signal }: UsersJob, side: Side): Promise<SnapshotAuth> {
   const file = join(directory, 'users.db');
   try {
-    return (await saveSnapshot({ side, client: clusters[side], file, report, signal })).auth;
+    return (await saveSnapshot({ side, client: clusters[side], clock: clusters.clock, file, report, signal })).auth;
   } finally {
     rmSync(file, { force: true });
   }
