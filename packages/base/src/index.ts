@@ -64,6 +64,7 @@ export {
 } from './levels.js';
 export { lowerBound } from './lower-bound.js';
 export { ownValue } from './own-value.js';
+export { pollFor } from './poll.js';
 export { escapedJson, printable, printableJson } from './printable.js';
 export { readJson } from './read-json.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';

@@ -1,6 +1,6 @@
 // One connection to a server. Every statement has a time limit, after which the connection is closed.
 import { Socket } from 'node:net';
-import type { Millis } from '@reknit/base';
+import { type Millis, pollFor } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import type Client from 'pg/lib/client.js';
 import { answerTimeout } from '../answer-timeout.js';
@@ -155,9 +155,9 @@ const POLL_MS_MAX: Millis = 50;
 /** Asks again and again, at first quickly. @returns whether the answer became true in time */
 export async function until(isTrue: () => boolean | Promise<boolean>, { signal, withinMs }: Limit): Promise<boolean> {
   const deadline = performance.now() + withinMs;
-  for (let pauseMs = 1; !(await isTrue()); pauseMs = Math.min(pauseMs + 1, POLL_MS_MAX)) {
-    if (signal.aborted || performance.now() > deadline) return false;
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
-  }
-  return true;
+  const found = await pollFor(isTrue, {
+    pause: (looks) => new Promise((resolve) => setTimeout(resolve, Math.min(looks, POLL_MS_MAX))),
+    isOver: () => signal.aborted || performance.now() > deadline,
+  });
+  return found === true;
 }

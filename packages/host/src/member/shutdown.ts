@@ -1,5 +1,6 @@
 // How a member process reacts to signals, and how it stops in order.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pollFor } from '@reknit/base';
 import type { GrpcServer } from '@reknit/grpc';
 import type { Logger } from '@reknit/runtime';
 import type { Group, StoreMember } from '@reknit/store';
@@ -33,7 +34,7 @@ export async function stopMember(member: StoreMember, server: GrpcServer): Promi
   const groups = [...member.groups, ...member.replicas];
   await Promise.all(groups.map((group) => handOver(member, group)));
   const closed = server.close(GRACE_MS);
-  await waitUntil(() => groups.every((group) => group.waitingWrites === 0 || !group.hasLeader), DRAIN_MS);
+  await pollFor(() => groups.every((group) => group.waitingWrites === 0 || !group.hasLeader), within(DRAIN_MS));
   if (!member.closed) member.close();
   await closed;
 }
@@ -50,9 +51,8 @@ async function handOver(member: StoreMember, group: Group): Promise<void> {
   if (successor === undefined) return;
   group.transfer(successor.id);
   // If the whole cluster is being stopped, the successor goes away too.
-  await waitUntil(() => (group.hasLeader && group.status.role !== 'leader') || !member.reaches(successor.id), HAND_OVER_MS);
+  await pollFor(() => (group.hasLeader && group.status.role !== 'leader') || !member.reaches(successor.id), within(HAND_OVER_MS));
 }
 
-async function waitUntil(condition: () => boolean, withinMs: number): Promise<void> {
-  for (let left = withinMs / POLL_MS; left > 0 && !condition(); left--) await sleep(POLL_MS);
-}
+/** Only the pauses count, so a busy member does not give up sooner. */
+const within = (ms: number) => ({ pause: () => sleep(POLL_MS), isOver: (looks: number) => looks > ms / POLL_MS });

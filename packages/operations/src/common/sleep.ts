@@ -1,3 +1,4 @@
+import { pollFor } from '@reknit/base';
 import { givenPlatform } from './platform.js';
 
 /** The time since the start of this process. */
@@ -6,15 +7,12 @@ export const uptimeMs = (): number => (givenPlatform()?.clock ?? performance).no
 export const sleep = (ms: number): Promise<void> =>
   new Promise((resolve) => givenPlatform()?.clock.after(ms, resolve) ?? setTimeout(resolve, ms));
 
-/** Repeats `look` until it returns a truthy value. @returns that value, or undefined once the time is over */
-export async function poll<Found>(
+/** `pollFor` on the platform's clock. */
+export function poll<Found>(
   withinMs: number,
   look: () => Found | Promise<Found>,
   everyMs: number = 50,
 ): Promise<Found | undefined> {
-  for (const deadline = uptimeMs() + withinMs; ; await sleep(everyMs)) {
-    const found = await look();
-    if (found) return found;
-    if (uptimeMs() > deadline) return undefined;
-  }
+  const deadline = uptimeMs() + withinMs;
+  return pollFor(look, { pause: () => sleep(everyMs), isOver: () => uptimeMs() > deadline });
 }
