@@ -5,6 +5,7 @@
 // without asking it: the kernel proves its identity, and a probe only its health.
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
+import { type Coded, cleanedValues } from '@reknit/base/codes';
 import type {
   Action,
   ActOutcome,
@@ -33,7 +34,6 @@ import type {
   SubjectNotice,
   Traffic,
 } from '@reknit/recovery';
-import { sameProcess } from '@reknit/recovery';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
 import { Examiner } from '../examine/examiner.js';
@@ -45,25 +45,23 @@ import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process
 import { Heartbeat, heartbeatProbe, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
+import { lastLinesOf, lastWordsOf } from './instance-output.js';
 import { checksOf, endpointOf, inTurn, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
 import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
-import { shownLines, tellingLine } from './last-output.js';
 import { Logs } from './logs.js';
 import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { MemoryLimits } from './memory-limits.js';
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
+import { ProcessStates } from './process-states.js';
 import { noteRollBackTarget } from './roll-back-target.js';
 import { Secrets } from './secrets.js';
-import { Servers } from './socket-holders.js';
 import { type Spawner, spawnInstance } from './spawn-instance.js';
 import { verifyDeclared } from './verify.js';
 
 type Ended = Pick<Incarnation, 'process' | 'bootId'> & { readonly code?: number | undefined };
-
-const DAEMONISED = 'reknit: it exited and left processes in the background, which were ended; make it stay in the foreground';
 
 export class ProcessDriver implements Driver {
   readonly examiner: Examiner | undefined;
@@ -81,14 +79,13 @@ export class ProcessDriver implements Driver {
   readonly #secrets: Secrets = new Secrets();
   readonly #logs: Logs;
   readonly #memory: MemoryLimits;
-  /** The listening processes, keyed by the pid of an incarnation that has been ready. */
-  readonly #servers: Map<number, Servers> = new Map();
+  readonly #states: ProcessStates;
   /** Subjects that were asked to end, and have not all ended yet. */
   readonly #stopping: Map<string, Promise<StopOutcome>> = new Map();
-  #lastRead: { readonly process: ProcessIdentity; readonly state: ProcessState; readonly at: Millis } | undefined;
 
   constructor({ runtime, components, surplus = [], directory, instruments, detectors, platform }: ProcessDriverOptions) {
     this.#runtime = runtime;
+    this.#states = new ProcessStates(runtime);
     this.#platform = platform ?? createProcessPlatform(runtime.processes);
     this.#instruments = instruments;
     this.#detectors = detectors;
@@ -174,20 +171,8 @@ export class ProcessDriver implements Driver {
     return endpointOf(this.#managed(subject));
   }
 
-  /** A wrapper counts as stopped while all that serves behind it is stopped. */
   state(process: ProcessIdentity): ProcessState {
-    const own = this.#runtime.processes.state(process);
-    const state = own === 'running' && this.#servers.get(process.pid)?.areStopped() ? 'stopped' : own;
-    this.#lastRead = { process, state, at: this.#runtime.clock.now() };
-    return state;
-  }
-
-  /** The engine asks for a process's state, and then at once for a probe or its effort. /proc is read once for both. */
-  #stateJustRead(process: ProcessIdentity): ProcessState {
-    const last = this.#lastRead;
-    this.#lastRead = undefined;
-    const isFresh = last !== undefined && sameProcess(last.process, process) && this.#runtime.clock.now() - last.at < 1;
-    return isFresh ? last.state : this.state(process);
+    return this.#states.read(process);
   }
 
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
@@ -248,8 +233,7 @@ export class ProcessDriver implements Driver {
       managed.isAnsweringBadly = heartbeat.probe.kind === 'http' && (outcome === 'bad' || outcome === 'silent');
       if (managed.notReady !== undefined) return undefined;
     }
-    if (!this.#servers.has(incarnation.process.pid))
-      this.#servers.set(incarnation.process.pid, new Servers(this.#runtime, () => this.#serversOf(subject, incarnation.process)));
+    this.#states.noteReady(incarnation.process, () => this.#serversOf(subject, incarnation.process));
     this.#detect(subject, incarnation);
     noteRollBackTarget(this.#runtime.log, this.#managed(subject), incarnation);
     return { process: incarnation.process, bootId: incarnation.bootId, incarnation: subject };
@@ -285,7 +269,7 @@ export class ProcessDriver implements Driver {
 
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
     const incarnation = this.#incarnations.last(subject);
-    const state = incarnation === undefined ? 'gone' : this.#stateJustRead(incarnation.process);
+    const state = incarnation === undefined ? 'gone' : this.#states.justRead(incarnation.process);
     const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (state === 'gone' || heartbeat === undefined) return Promise.resolve(withoutProbe(state));
     if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
@@ -296,16 +280,11 @@ export class ProcessDriver implements Driver {
   }
 
   lastWords(subject: string): string | undefined {
-    const { instance, earlierOutputFrom, outputFrom = earlierOutputFrom, hasDaemonised } = this.#managed(subject);
-    return hasDaemonised
-      ? DAEMONISED
-      : tellingLine(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
+    return lastWordsOf(this.#spawner, this.#managed(subject));
   }
 
   lastLines(subject: string): readonly string[] {
-    const { instance, earlierOutputFrom, outputFrom = earlierOutputFrom, hasDaemonised } = this.#managed(subject);
-    const lines = shownLines(this.#logs.lastLines(instance, outputFrom, this.#secrets.redactorOf(instance)));
-    return hasDaemonised === true ? [...lines, DAEMONISED] : lines;
+    return lastLinesOf(this.#spawner, this.#managed(subject));
   }
 
   examine(subject: string, request: ExaminationRequest): Promise<Examination> | undefined {
@@ -325,7 +304,7 @@ export class ProcessDriver implements Driver {
   }
 
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined {
-    return this.#stateJustRead(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
+    return this.#states.justRead(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
   }
 
   look(process: ProcessIdentity): readonly Seen[] {
@@ -441,8 +420,9 @@ export class ProcessDriver implements Driver {
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */
-  #redacted<Said extends { readonly detail: string }>(subject: string, said: Said): Said {
-    return { ...said, detail: this.#secrets.redactorOf(this.#managed(subject).instance)(said.detail) };
+  #redacted<Outcome extends Coded & { readonly detail: string }>(subject: string, outcome: Outcome): Outcome {
+    const redact = this.#secrets.redactorOf(this.#managed(subject).instance);
+    return { ...outcome, detail: redact(outcome.detail), ...(outcome.values && { values: cleanedValues(outcome, redact) }) };
   }
 
   #observe(subject: string, { observe }: ProcessComponent): void {
@@ -483,7 +463,7 @@ export class ProcessDriver implements Driver {
    * its data.
    */
   #ended(subject: string, incarnation: Ended, tell: () => void): void {
-    this.#servers.delete(incarnation.process.pid);
+    this.#states.forget(incarnation.process);
     const stopping = this.#stopping.get(subject);
     const clear = (): void =>
       inTurn(this.#runtime, this.#registry.bySubject.get(subject), () => this.#cleared(subject, incarnation, tell));
