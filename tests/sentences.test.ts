@@ -21,13 +21,13 @@ const FOREIGN: readonly string[] = [
   ],
   ...['space exceeded', 'database space exceeded', 'has been compacted', 'required revision has been compacted'],
   ...['user name', 'user name is empty', 'authentication failed', 'authentication is not enabled', 'permission denied'],
-  ...['invalid auth token', 'revision of auth store is old'],
+  ...['invalid auth token', 'revision of auth store is old', 'requested lease not found'],
   ...['no space left', 'no space left on device', 'output error', 'invalid value', 'bad port', 'Protocol error'],
 ];
 /** Fixed formats: a challenge, the default name of an agent, and the prefix of a member's error. */
 const FORMATS: readonly string[] = ['prove the cluster secret over the challenge', 'agent of', 'reknit node'];
 /** These only adapt the words of an error to the command that prints it. */
-const REWORDED: readonly string[] = ['the source', 'Choose among'];
+const REWORDED: readonly string[] = ['Choose among'];
 const ALLOWED: readonly string[] = [...FOREIGN, ...FORMATS, ...REWORDED];
 
 const SEARCH =

@@ -1,5 +1,19 @@
 import { expect, test } from 'vitest';
-import { cleaned, joined, type MessageCode, means, render, say, TEXTS, withCode } from '../src/codes/index.js';
+import {
+  alarmsOf,
+  cleaned,
+  endingOf,
+  failedWithCode,
+  joined,
+  type MessageCode,
+  means,
+  problemKindOf,
+  render,
+  saidBy,
+  say,
+  TEXTS,
+  withCode,
+} from '../src/codes/index.js';
 import { OLD_TEXTS } from '../src/codes/old-texts.js';
 import { createRedactor } from '../src/index.js';
 
@@ -45,4 +59,21 @@ test('values are left out if only the whole text shows the secret, or if it is c
 test('malformed values of another host give no text', () => {
   for (const reason of [null, true, {}, { code: 'constructor' }, [null]])
     expect(render({ code: 'host.down', values: { reason } } as never)).toBeUndefined();
+});
+
+test('an error keeps the code of its cause, and its message counts only without one', () => {
+  const cause = Object.assign(new Error('connection refused'), { detailCode: 'error.tls-name' });
+  expect(saidBy(new Error('outer', { cause }))).toEqual({ text: 'outer', code: 'error.tls-name' });
+  expect(failedWithCode(cause, 'error.tls-name')).toBe(true);
+  expect(failedWithCode(cause, 'error.connection-refused')).toBe(false);
+  expect(failedWithCode(new Error(cause.message), 'error.connection-refused')).toBe(true);
+});
+
+test('a field decides, and the text of a released version stands in for it', () => {
+  expect(
+    [{ alarms: ['CORRUPT'], error: 'x' }, { error: 'alarm NOSPACE, CORRUPT' }, { error: 'no leader' }].map(alarmsOf),
+  ).toEqual([['CORRUPT'], ['NOSPACE', 'CORRUPT'], []]);
+  const marks = [{ ending: 'SIGINT', reason: 'x' }, { reason: 'signal SIGTERM' }, { reason: 'fatal: signal lost' }, undefined];
+  expect(marks.map(endingOf)).toEqual(['SIGINT', 'SIGTERM', 'fatal', undefined]);
+  expect([{ problem: 'outage', evidence: 'x' }, { evidence: 'outage: a: b' }].map(problemKindOf)).toEqual(['outage', 'outage']);
 });

@@ -11,15 +11,7 @@ import { SuspendDetector } from './lease/suspend-detector.js';
 import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
 import { type RetryEvent, RetryReports } from './retries.js';
 import { Routes } from './routes.js';
-import {
-  type CallOutcome,
-  type ConnectFailure,
-  type OpenStream,
-  type StreamHandlers,
-  type StreamRequest,
-  type Timer,
-  type Transport,
-} from './transport.js';
+import type { CallOutcome, ConnectFailure, OpenStream, StreamHandlers, StreamRequest, Timer, Transport } from './transport.js';
 import { CALL_OPTIONS, warnOfUnknown } from './unknown-options.js';
 
 export interface CallOptions {

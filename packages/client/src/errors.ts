@@ -1,5 +1,5 @@
 import { failedWithCode } from '@reknit/base/codes';
-import { type StreamEnd } from './transport.js';
+import type { StreamEnd } from './transport.js';
 
 /** The status codes of gRPC. */
 export const Code = {

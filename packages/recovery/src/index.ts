@@ -61,6 +61,7 @@ export type {
 } from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
 export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold } from './detect/threshold.js';
+export { withCodedFindings } from './diagnose/coded-findings.js';
 export { diagnose } from './diagnose/diagnose.js';
 export { explain } from './diagnose/explain.js';
 export { CATALOGUE, classOf } from './diagnose/faults/catalogue.js';

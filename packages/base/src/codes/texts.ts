@@ -3,6 +3,7 @@
 import { CAUSES } from './texts/causes.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
+import { DETAILS } from './texts/details.js';
 import { ERRORS } from './texts/errors.js';
 import { FIXES } from './texts/fixes.js';
 import { REFUSALS } from './texts/refusals.js';
@@ -14,7 +15,8 @@ export type Texts = typeof CONDITIONS &
   typeof FIXES &
   typeof REPAIRS &
   typeof REFUSALS &
+  typeof DETAILS &
   typeof ERRORS;
 export type MessageCode = keyof Texts;
 
-export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS, ...ERRORS };
+export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS, ...DETAILS, ...ERRORS };

@@ -2,8 +2,8 @@
 // cut still hangs when a new one would get through.
 
 import type { ClientHttp2Session } from 'node:http2';
-import { type MessageCode } from '@reknit/base/codes';
-import { type ConnectFailure, type Timer } from '../transport.js';
+import type { MessageCode } from '@reknit/base/codes';
+import type { ConnectFailure, Timer } from '../transport.js';
 import { after } from './timer.js';
 
 /** A healed network goes unnoticed for at most this long. */

@@ -5,7 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
 import { type CertificateSet, renewalDefect } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 
 /** Each of `ca`, `cert` and `key` is PEM as text or bytes, or the path of a file. */
 export interface TlsOptions {

@@ -1,12 +1,5 @@
 // Calls and streams that wait for their connection.
-import {
-  type CallOutcome,
-  type ConnectFailure,
-  type OpenStream,
-  type PendingCall,
-  type StreamHandlers,
-  type Timer,
-} from '../transport.js';
+import type { CallOutcome, ConnectFailure, OpenStream, PendingCall, StreamHandlers, Timer } from '../transport.js';
 import type { OpenSession } from './open-session.js';
 import { after } from './timer.js';
 

@@ -3,7 +3,7 @@
 import type { IncidentRow } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { incidentLink } from '../route.js';
-import { summaryOf } from '../text/coded.js';
+import { summaryOf, translated } from '../text/coded.js';
 import { duration } from '../text/format.js';
 import { PHASES } from '../text/states.js';
 import { t } from '../text/translate.js';
@@ -12,11 +12,13 @@ import { Ago, Badge, Command } from './basics.js';
 export function IncidentList({ incidents }: { incidents: readonly IncidentRow[] }): JSX.Element {
   return (
     <ul class="rows incidents">
-      {incidents.map(({ id, subject, phase, verdict, request, evidence, onset, times, next, rootCause }) => (
+      {incidents.map(({ id, subject, phase, verdict, request, evidence, coded, onset, times, next, rootCause }) => (
         <li key={id}>
           <div class="grow">
             <a href={incidentLink(id)}>{[subject, verdict ?? request?.action].filter(Boolean).join(' · ')}</a>
-            <p class="muted clamped">{rootCause ? summaryOf(rootCause) : evidence.replace(`${subject}: `, '')}</p>
+            <p class="muted clamped">
+              {rootCause ? summaryOf(rootCause) : translated(evidence, coded?.evidence).replace(`${subject}: `, '')}
+            </p>
           </div>
           <div class="when muted">
             <Ago at={onset} />

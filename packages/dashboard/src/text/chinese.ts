@@ -1,4 +1,4 @@
-// Every text of the page, with its Chinese translation. What the agent reports, such as evidence and log lines, stays English.
+// Every text of the page, with its Chinese translation. What the agent reports is translated by its code, in coded.ts.
 
 export const CHINESE = {
   // Units

@@ -4,6 +4,7 @@ import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import { CAUSES } from './codes/causes.js';
 import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
+import { DETAILS } from './codes/details.js';
 import { ERRORS } from './codes/errors.js';
 import { FIXES } from './codes/fixes.js';
 import { REFUSALS } from './codes/refusals.js';
@@ -17,6 +18,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...FIXES,
   ...REPAIRS,
   ...REFUSALS,
+  ...DETAILS,
   ...ERRORS,
 };
 

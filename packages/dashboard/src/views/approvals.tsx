@@ -6,6 +6,7 @@ import { useFleet } from '../fleet.js';
 import { Ago, Card, Command, Empty, Heading, Loaded } from '../parts/basics.js';
 import { Decision, Plan } from '../parts/plan.js';
 import { incidentLink } from '../route.js';
+import { translated } from '../text/coded.js';
 import { t } from '../text/translate.js';
 import { approvalsOf } from '../verdict.js';
 
@@ -29,13 +30,13 @@ export function Approvals(): JSX.Element {
   );
 }
 
-function Approval({ row: { id, change, subject, verdict, evidence, onset } }: { row: IncidentRow }): JSX.Element {
+function Approval({ row: { id, change, subject, verdict, evidence, coded, onset } }: { row: IncidentRow }): JSX.Element {
   const answer = useAnswer('GET /api/incident', { id }, { version: change });
   return (
     <Card title={[subject, verdict].filter(Boolean).join(' · ')} aside={<a href={incidentLink(id)}>{t('Show the evidence')}</a>}>
       <div class="body stack">
         <p class="muted">
-          {evidence} · <Ago at={onset} />
+          {translated(evidence, coded?.evidence)} · <Ago at={onset} />
         </p>
         <Loaded answer={answer}>
           {({ incident }) => (

@@ -2,6 +2,7 @@
 import type { Incident } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { Card } from '../parts/basics.js';
+import { translated } from '../text/coded.js';
 import { t } from '../text/translate.js';
 
 type Hypothesis = NonNullable<Incident['diagnosis']>['hypotheses'][number];
@@ -54,10 +55,10 @@ export function Evidence({ incident: { diagnosis, kept = [] } }: { incident: Inc
 function Findings({ for: supports, against }: Hypothesis): JSX.Element {
   return (
     <ul class="findings">
-      {[...supports, ...against].map(({ id, text, weight }, index) => (
+      {[...supports, ...against].map(({ id, text, weight, ...coded }, index) => (
         <li key={id}>
           <span class={index < supports.length ? 'tag busy' : 'tag plain'}>{t(index < supports.length ? 'For' : 'Against')}</span>
-          <span class="grow">{text}</span>
+          <span class="grow">{translated(text, coded)}</span>
           <span class="muted">{weight === 'rules-out' ? t('rules it out') : `${weight > 0 ? '+' : ''}${weight}`}</span>
         </li>
       ))}

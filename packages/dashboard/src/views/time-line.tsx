@@ -153,9 +153,9 @@ function Verification({ readings, phase }: Incident): JSX.Element {
   const latest = new Map(readings.map((reading) => [reading.check, reading]));
   return (
     <>
-      {[...latest.values()].map(({ check, ok, detail }) => (
+      {[...latest.values()].map(({ check, ok, detail, ...coded }) => (
         <Result key={check} name={check} tone={ok ? 'ok' : 'warn'}>
-          {detail}
+          {translated(detail, coded)}
         </Result>
       ))}
       {phase.kind === 'resolved' && phase.by !== 'engine' && (

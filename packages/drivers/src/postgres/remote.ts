@@ -1,6 +1,6 @@
 // What an instance asks of other servers, over TCP and with a password.
 import { type Millis, messageOf } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import { type Call, originOf, type Peer } from '@reknit/recovery';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { usesTls } from './configuration.js';

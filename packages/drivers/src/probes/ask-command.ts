@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { resolveAccount } from '../process/accounts.js';
+import { timedOut } from './no-answer.js';
 
 type CommandProbe = Extract<ProbeSpec, { readonly kind: 'command' }>;
 
@@ -35,7 +36,7 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
       child.stderr?.destroy();
       resolve(answer);
     };
-    const timer = setTimeout(() => settle({ outcome: 'silent', detail: `still running after ${timeoutMs} ms` }), timeoutMs);
+    const timer = setTimeout(() => settle(timedOut('probe.still-running', timeoutMs)), timeoutMs);
     child.stdout?.on('data', keep);
     child.stderr?.on('data', keep);
     child.on('error', (error) => settle({ outcome: 'refused', detail: `cannot be started: ${error.message}` }));

@@ -2,6 +2,7 @@
 import { type Millis, unreachable, utf8Encode } from '@reknit/base';
 import { type CallOutcome, createNodeTransport } from '@reknit/client';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import { timedOut } from './no-answer.js';
 
 const PATH = '/grpc.health.v1.Health/Check';
 /** The values of `HealthCheckResponse.ServingStatus`. */
@@ -22,7 +23,7 @@ export function askGrpc({ address, service }: GrpcProbe, timeoutMs: Millis): Pro
     const call = transport.call(request, (outcome) => settle(answerOf(outcome)));
     const timer = setTimeout(() => {
       call.cancel('expired');
-      settle({ outcome: 'silent', detail: `no answer within ${timeoutMs} ms` });
+      settle(timedOut('probe.no-answer', timeoutMs));
     }, timeoutMs);
   });
 }

@@ -3,6 +3,7 @@ import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { tryOn } from '../expressions/expression-host.js';
 import { type HttpAnswer, type HttpPage, httpAsk } from './http-request.js';
+import { REFUSED, timedOut } from './no-answer.js';
 import { tlsOptions } from './tls.js';
 
 type HttpProbe = Extract<ProbeSpec, { readonly kind: 'http' }>;
@@ -23,13 +24,13 @@ async function judge(answer: HttpAnswer, probe: HttpProbe, timeoutMs: Millis): P
     case 'answered':
       return judgePage(answer, probe);
     case 'refused':
-      return { outcome: 'refused', detail: 'connection refused' };
+      return REFUSED;
     case 'no-answer':
       return { outcome: 'silent', detail: answer.cause };
     case 'silent':
       // A response that never ends, such as an event stream, is judged by its beginning.
       if (answer.begun !== undefined) return judgePage(answer.begun, probe);
-      return { outcome: 'silent', detail: `connected, and no answer within ${timeoutMs} ms` };
+      return timedOut('probe.silent', timeoutMs);
     case 'broken':
       return { outcome: 'bad', detail: `the connection broke: ${answer.cause}` };
     default:

@@ -4,6 +4,7 @@ import net from 'node:net';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
+import { REFUSED, timedOut } from './no-answer.js';
 
 /** @param address `host:port`, `[ipv6]:port` */
 export function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer> {
@@ -14,13 +15,11 @@ export function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer>
       resolve(answer);
       socket.destroy();
     };
-    const timer = answerTimeout(timeoutMs, () => settle({ outcome: 'silent', detail: `no connection within ${timeoutMs} ms` }));
+    const timer = answerTimeout(timeoutMs, () => settle(timedOut('probe.no-connection', timeoutMs)));
     socket.once('connect', () => settle(isConnectedToItself(socket) ? REFUSED : { outcome: 'good', detail: 'accepted' }));
     socket.on('error', (error) => settle(outcomeOf(error)));
   });
 }
-
-const REFUSED: ProbeAnswer = { outcome: 'refused', detail: 'connection refused' };
 
 const outcomeOf = (error: Error): ProbeAnswer =>
   'code' in error && error.code === 'ECONNREFUSED' ? REFUSED : { outcome: 'silent', detail: error.message };

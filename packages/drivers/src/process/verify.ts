@@ -1,5 +1,6 @@
 // Runs the probes of a component's `verify:` list one after the other. All of them must pass.
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Answer, Instruments, VerifySpec } from '@reknit/recovery';
 
 export async function verifyDeclared(
@@ -11,5 +12,7 @@ export async function verifyDeclared(
     const { outcome, detail, skipped } = await instruments.ask(probe, Math.min(timeoutMs, withinMs));
     if (outcome !== 'good' || skipped !== undefined) return { kind: 'wait', detail: `${probe.name}: ${detail}` };
   }
-  return { kind: 'good', detail: `answered well: ${probes.map(({ probe }) => probe.name).join(', ')}` };
+  const names = probes.map(({ probe }) => probe.name).join(', ');
+  const { text, ...coded } = say('check.declared', { probes: names });
+  return { kind: 'good', detail: text, ...coded };
 }

@@ -1,6 +1,6 @@
 // One connection to a server, which is opened when a command needs it. Nothing is queued or sent again.
 import { messageOf } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
 import { WHITE_SPACE_HINT } from '../password-hint.js';

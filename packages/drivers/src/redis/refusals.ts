@@ -1,4 +1,4 @@
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 
 export const AT_MAXCLIENTS: string = 'has reached maxclients and refuses new connections; close idle ones, or raise  maxclients';
 

@@ -211,7 +211,12 @@ describe('the process driver', () => {
     const driver = driverOf(componentOf({ verify: { probes: [{ probe: ready1, timeoutMs: 500 }] } }));
     await startUntilReady(driver);
     expect(driver.checks('web-1')).toContain('own');
-    expect(await driver.verify('web-1', 1000)).toEqual({ kind: 'good', detail: 'answered well: ready' });
+    expect(await driver.verify('web-1', 1000)).toEqual({
+      kind: 'good',
+      detail: 'answered well: ready',
+      code: 'check.declared',
+      values: { probes: 'ready' },
+    });
     await ask(ports[0], '/sick');
     expect(await driver.verify('web-1', 1000)).toMatchObject({ kind: 'wait', detail: expect.stringMatching(/^ready: /) });
   });

@@ -138,6 +138,7 @@ export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' 
   readonly verdict?: string | undefined;
   /** The evidence that opened it. */
   readonly evidence: string;
+  readonly coded?: { readonly evidence: Coded } | undefined;
   /** It records an order, and nothing has gone wrong with it. */
   readonly isPlannedChange: boolean;
   readonly next?: string | undefined;

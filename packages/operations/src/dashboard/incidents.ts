@@ -1,4 +1,6 @@
 // Joins the store's incidents with this agent's journal, which is ahead of the store and needs no quorum.
+
+import { codeAndValues } from '@reknit/base/codes';
 import { connectToEtcd } from '@reknit/drivers';
 import type { DashboardSources } from '@reknit/host/agent';
 import { further, type Incident, isFinal, isPlannedChange, nextCommand, verdictOf } from '@reknit/recovery';
@@ -129,6 +131,7 @@ function rowOf(incident: Incident): IncidentRow {
     onset: moments.onset,
     verdict: verdictOf(incident),
     evidence: cause.kind === 'root' ? cause.evidence : `follows incident ${cause.id}`,
+    ...(cause.kind === 'root' && cause.code !== undefined && { coded: { evidence: codeAndValues(cause) } }),
     isPlannedChange: isPlannedChange(incident),
     next: nextCommand(incident),
   };

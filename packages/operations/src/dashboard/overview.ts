@@ -46,6 +46,7 @@ export class Overviews {
     const { rollout, restraint, waitingFor } = specification.report;
     const onsets = problems.map(({ id }) => evidence.now - (engine.lastingMs(id) ?? Number.NaN));
     const [open, leader] = await Promise.all([this.#incidents.open(status.open), this.#findLeader(problems.length === 0)]);
+    const warnings = warningsOf(status);
     return {
       now: Math.round(evidence.now),
       health: healthOf(conditions),
@@ -57,8 +58,8 @@ export class Overviews {
       open,
       pauses: status.pauses,
       rollout: rollout && { rollout, restraint, waitingFor },
-      warnings: [...warningsOf(status).map(textOf), ...warningsAmong(conditions)],
-      coded: { warnings: warningsOf(status).map(codeAndValues) },
+      warnings: [...warnings.map(textOf), ...warningsAmong(conditions)],
+      coded: { warnings: warnings.map(codeAndValues) },
     };
   }
 

@@ -3,7 +3,7 @@
 import { hostname } from 'node:os';
 import { connectInProcess, type DashboardServer, type DashboardSources, type Grant, type Operation } from '@reknit/host/agent';
 import type { Command } from '@reknit/host/commands';
-import { nextCommand } from '@reknit/recovery';
+import { nextCommand, withCodedFindings } from '@reknit/recovery';
 import * as v from 'valibot';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { attachAgent } from '../cluster/agent-launcher.js';
@@ -137,7 +137,8 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
       'GET /api/incidents': ({ input }) => incidents.page(checked(INPUTS.incidents, input)),
       'GET /api/incident': async ({ input }) => {
         const incident = await incidents.find(checked(INPUTS.incident, input).id);
-        return { incident, next: nextCommand(incident), logs: await logs.near(incident) };
+        const shown = incident.diagnosis ? { ...incident, diagnosis: withCodedFindings(incident.diagnosis) } : incident;
+        return { incident: shown, next: nextCommand(incident), logs: await logs.near(incident) };
       },
       'GET /api/component': ({ input }) => describeComponent(sources, checked(INPUTS.component, input).name),
       'GET /api/store/charts': ({ input }) => chartsOf(history, checked(INPUTS.charts, input).after),

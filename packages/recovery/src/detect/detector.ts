@@ -4,6 +4,7 @@
 // A round that takes longer than the interval is followed by the next one at its next due time. Rounds never overlap, and
 // missed ones are not made up for.
 import { type Millis, unreachable } from '@reknit/base';
+import { codeAndValues } from '@reknit/base/codes';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { ProbeSignal, Signal } from '../model/signal.js';
 import { DiskSpaceJudge } from './disk-space.js';
@@ -49,7 +50,8 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
   const ask = async (): Promise<Signal | undefined> => {
     const [since, at] = [context.self.now(), context.clock.now()];
     context.self.startWaiting();
-    const { outcome, detail } = await context.instruments.ask(probe, timeoutMs);
+    const answer = await context.instruments.ask(probe, timeoutMs);
+    const { outcome, detail } = answer;
     context.self.stopWaiting();
     if (outcome === 'silent' && !context.self.wasPresent(since, timeoutMs)) return undefined;
     const tookMs = context.clock.now() - at;
@@ -69,6 +71,7 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: Round
       tookMs,
       failuresInARow: badInARow,
       failing,
+      ...(last.redacted === detail && codeAndValues(answer)),
       ...onsetAfter({ outcome, failing }, context.stamp() - tookMs),
       ...(slowness.failing ? { slowMs: lastSlowMs } : {}),
     };

@@ -2,12 +2,13 @@
 // too, never a rejection.
 
 import type { Millis } from '@reknit/base';
+import type { Coded } from '@reknit/base/codes';
 import type { ReportedCause } from '../model/root-cause.js';
 import type { ProbeOutcome } from '../model/signal.js';
 import type { Room } from './disk-space.js';
 import type { ProbeSpec, TlsSpec } from './spec.js';
 
-export interface ProbeAnswer {
+export interface ProbeAnswer extends Coded {
   readonly outcome: ProbeOutcome;
   /** One line for people. */
   readonly detail: string;

@@ -1,8 +1,9 @@
 // Describes a sickness and finds its onset. A silence is described by its length, an illness by its detectors' signals,
 // and anything else by the evidence of its fault class.
 
+import { joined, say, type Wording } from '@reknit/base/codes';
 import type { Facts } from '../model/facts.js';
-import { badAmong, describeSignal } from '../model/signal.js';
+import { badAmong, saySignal } from '../model/signal.js';
 import { CATALOGUE } from './faults/catalogue.js';
 
 /** These rules are evaluated in every round, for each subject that has any of the facts of `clusterFactsOf`. */
@@ -32,8 +33,8 @@ function alarmOf(facts: Facts, lastHeardAt: number): Onset {
   return { onset: first, onsetSource: 'signal' };
 }
 
-export function describeSickness(facts: Facts): string {
-  if (facts.silence !== undefined) return `not heard for ${Math.round(facts.silence.ms)} ms`;
-  const bad = [...badAmong(facts.signals).map(describeSignal), ...circumstantial(facts)];
-  return bad.length > 0 ? bad.join('; ') : 'its peers do not hear it';
+export function saySickness(facts: Facts): Wording {
+  if (facts.silence !== undefined) return say('detected.silence', { ms: Math.round(facts.silence.ms) });
+  const bad = [...badAmong(facts.signals).map(saySignal), ...circumstantial(facts)];
+  return bad.length > 0 ? joined(bad) : say('detected.unheard');
 }

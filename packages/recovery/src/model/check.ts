@@ -1,3 +1,4 @@
+import type { Coded } from '@reknit/base/codes';
 /** The checks that follow a repair. The driver says which of them make sense for a subject. */
 export type Check =
   /** The process that was verified is the one that runs. */
@@ -18,11 +19,13 @@ export type Check =
   /** The fault does not recur for a while. */
   | 'soak';
 
-export type Answer =
-  | { readonly kind: 'good'; readonly detail: string }
-  | { readonly kind: 'wait'; readonly detail: string }
-  /** `errant` names the members at fault, if they are known. */
-  | { readonly kind: 'wrong'; readonly detail: string; readonly errant?: readonly string[] };
+export type Answer = Coded &
+  (
+    | { readonly kind: 'good'; readonly detail: string }
+    | { readonly kind: 'wait'; readonly detail: string }
+    /** `errant` names the members at fault, if they are known. */
+    | { readonly kind: 'wrong'; readonly detail: string; readonly errant?: readonly string[] }
+  );
 
 /**
  * The full verification that follows a repair: the repaired process's identity, a client's view, the cluster's redundancy

@@ -1,9 +1,11 @@
 // The result of weighing the fault classes against the facts, as an incident records it.
 
+import type { Coded } from '@reknit/base/codes';
 import type { Facts } from './facts.js';
 import type { FaultName, Verdict } from './fault-names.js';
 
-export interface Finding {
+/** Only `withCodedFindings` adds the code. */
+export interface Finding extends Coded {
   readonly id: string;
   readonly text: string;
   readonly weight: number | 'rules-out';

@@ -1,7 +1,7 @@
 // The facts about one subject at one moment, as plain data. A diagnosis may rest on nothing else, and they are kept in
 // the incident so that it can be repeated. An unknown fact has a value of its own, never a default.
 
-import { endingOf } from '@reknit/base/codes';
+import { endingOf, type Message, say } from '@reknit/base/codes';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
 import type { FaultName } from './fault-names.js';
 import type { Signal } from './signal.js';
@@ -250,11 +250,13 @@ export const bareFacts = (subject: string, at: number): Facts => ({
   ...NO_CONTEXT_FACTS,
 });
 
-export const describeExit = (exit: ExitStatus | undefined): string => {
-  if (exit?.oomKilled === true) return 'killed by the kernel: out of memory';
-  if (exit?.signal !== undefined) return `ended by ${exit.signal}`;
-  if (exit?.code !== undefined) return `exit code ${exit.code}`;
-  return 'exited, status unknown (not a child of this agent)';
+export const describeExit = (exit: ExitStatus | undefined): string => sayExit(exit).text;
+
+export const sayExit = (exit: ExitStatus | undefined): Message => {
+  if (exit?.oomKilled === true) return say('exit.out-of-memory');
+  if (exit?.signal !== undefined) return say('exit.signal', { signal: exit.signal });
+  if (exit?.code !== undefined) return say('exit.code', { code: exit.code });
+  return say('exit.unknown');
 };
 
 /** These signals ask a process to shut down, while others report or cause its failure. */

@@ -108,7 +108,7 @@ export interface StepRun extends Coded {
   readonly detail?: string;
 }
 
-export interface Reading {
+export interface Reading extends Coded {
   readonly check: Check;
   readonly attempt: number;
   readonly at: number;

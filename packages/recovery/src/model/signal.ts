@@ -5,6 +5,7 @@
 // A reading may be bad long before its signal counts as bad. Detectors have hysteresis (a number of failures in a row, or
 // some time above a threshold), and `isBadSignal` reports their conclusion.
 import { unreachable } from '@reknit/base';
+import { type Coded, codeAndValues, say, textOf, type Wording } from '@reknit/base/codes';
 
 /**
  * One observation of a detector. `at` is the stamp of the newest reading (see stamp.ts). The newest signal of each kind
@@ -28,7 +29,7 @@ export type Signal =
 export type ProbeOutcome = 'good' | 'bad' | 'silent' | 'refused';
 
 /** The last answer to a declared probe: HTTP, TCP, gRPC health or a command. */
-export interface ProbeSignal {
+export interface ProbeSignal extends Coded {
   readonly kind: 'probe';
   /** The declared name, or else the request, such as `http http://127.0.0.1:3000/health`. */
   readonly name: string;
@@ -227,14 +228,21 @@ export function describeSlowness(signals: readonly Signal[]): string | undefined
 }
 
 /** Describes the signal in one line for people. */
-export function describeSignal(signal: Signal): string {
+export const describeSignal = (signal: Signal): string => textOf(saySignal(signal));
+
+export function saySignal(signal: Signal): Wording {
   switch (signal.kind) {
-    case 'probe':
-      return `${signal.name}: ${signal.detail}${inARow(signal.failuresInARow)}`;
-    case 'metric':
-      return `${signal.threshold}: now ${signal.value}${signal.series === undefined ? '' : ` for ${signal.series}`}, beyond it for ${signal.forMs} ms`;
+    case 'probe': {
+      const { name, failuresInARow: count } = signal;
+      const detail = { text: signal.detail, ...codeAndValues(signal) };
+      return count > 1 ? say('signal.probe-repeated', { name, detail, count }) : say('signal.probe', { name, detail });
+    }
+    case 'metric': {
+      const series = signal.series === undefined ? '' : ` for ${signal.series}`;
+      return say('signal.metric', { threshold: signal.threshold, value: String(signal.value), series, ms: signal.forMs });
+    }
     case 'log':
-      return `${signal.count} times in the log, last: ${signal.line}`;
+      return say('signal.log', signal);
     case 'disk-space':
       return `${signal.name}: ${signal.freeBytes} of ${signal.totalBytes} bytes free, shrinking by ${Math.round(signal.shrinkingBytesPerSecond)} a second`;
     case 'disk-latency':
@@ -251,5 +259,3 @@ export function describeSignal(signal: Signal): string {
       return unreachable(signal);
   }
 }
-
-const inARow = (failures: number): string => (failures > 1 ? `, ${failures} times in a row` : '');

@@ -1,6 +1,7 @@
 // The single checks of a verification. Each goes to the cluster through the client path, never to the code that did the
 // repair. The answer 'wait' means that the check should be repeated, and 'wrong' that repeating it will not help.
 import type { Millis } from '@reknit/base';
+import { codeAndValues, say, textOf, type Wording } from '@reknit/base/codes';
 import type { Answer } from '../model/check.js';
 import type { Driver } from '../model/driver.js';
 import { type Boot, sameBoot } from '../model/incident.js';
@@ -29,27 +30,27 @@ export interface CheckContext {
   readonly callTimeoutMs: Millis;
 }
 
-const good = (detail: string): Answer => ({ kind: 'good', detail });
-const wait = (detail: string): Answer => ({ kind: 'wait', detail });
+export const good = (detail: Wording): Answer => ({ kind: 'good', detail: textOf(detail), ...codeAndValues(detail) });
+const wait = (detail: Wording): Answer => ({ kind: 'wait', detail: textOf(detail), ...codeAndValues(detail) });
 const wrong = (detail: string): Answer => ({ kind: 'wrong', detail });
 
 export async function checkIdentity({ driver, subject, boot, callTimeoutMs }: CheckContext): Promise<Answer> {
   const found = await driver.identify(subject, callTimeoutMs);
-  if (found === undefined) return wait('no authenticated answer on its port');
+  if (found === undefined) return wait(say('check.no-identity'));
   if (!sameBoot(found, boot)) return wrong(`boot ${found.bootId} (pid ${found.process.pid}) answers, not ${boot.bootId}`);
-  return good(`pid ${boot.process.pid}, boot ${boot.bootId} is authenticated`);
+  return good(say('check.identity', { pid: boot.process.pid, boot: boot.bootId }));
 }
 
 export async function checkProbe({ driver, subject, callTimeoutMs }: CheckContext): Promise<Answer> {
   const { health } = (await driver.probe?.(subject, callTimeoutMs)) ?? { health: 'not-tried' };
-  return health === 'good' || health === 'not-tried' ? good('its probes pass') : wait(`its health probe says: ${health}`);
+  return health === 'good' || health === 'not-tried' ? good(say('check.probes')) : wait(say('check.probe-fails', { health }));
 }
 
 /** Its own verification may take longer than a call: it reads what it likes. */
 const OWN_TIMEOUT_FACTOR = 10;
 
 export async function checkOwn({ driver, subject, callTimeoutMs }: CheckContext): Promise<Answer> {
-  return (await driver.verify?.(subject, callTimeoutMs * OWN_TIMEOUT_FACTOR)) ?? good('it declares no verification of its own');
+  return (await driver.verify?.(subject, callTimeoutMs * OWN_TIMEOUT_FACTOR)) ?? good(say('check.none-declared'));
 }
 
 /** The signal that led to the repair would show here again, since the soak has given it time to recur. */
@@ -63,7 +64,7 @@ export async function checkMetrics({ driver, subject }: CheckContext): Promise<A
   );
   if (bad.length > 0) return wait(bad.map(describeSignal).join('; '));
   const metrics = signals.filter(({ kind }) => kind === 'metric').length;
-  return good(`${metrics} metrics within their limits, no error pattern in its log`);
+  return good(say('check.metrics', { count: metrics }));
 }
 
 /** The canary is written and read back through the restarted member, in `_system`. Clients' data are only read. */
@@ -75,7 +76,7 @@ export async function checkCanary(context: CheckContext): Promise<Answer> {
   const read = await store.get('_system', key, options);
   if (read?.value !== mark) return wait(`the canary read back ${JSON.stringify(read?.value)}`);
   await store.get('default', 'reknit/canary', options);
-  return good('a write and linearizable reads through it succeeded');
+  return good(say('check.canary'));
 }
 
 /** The leaders' positions when the check began. A moving target would never be reached under load. */
@@ -86,13 +87,13 @@ export async function checkLag(context: CheckContext, targets: LagTargets): Prom
   const lags: string[] = [];
   for (const keyspace of KEYSPACES) {
     const target = targets.get(keyspace) ?? (await leaderApplied(context, keyspace));
-    if (target === undefined) return wait(`${keyspace} has no leader that answers`);
+    if (target === undefined) return wait(say('check.no-leader', { keyspace }));
     targets.set(keyspace, target);
     const { raftAppliedIndex } = await context.store.status(keyspace, endpoint, { timeoutMs: context.callTimeoutMs });
-    if (raftAppliedIndex < target) return wait(`${keyspace}: ${target - raftAppliedIndex} entries behind`);
+    if (raftAppliedIndex < target) return wait(say('check.behind', { keyspace, count: target - raftAppliedIndex }));
     lags.push(`${keyspace} ${raftAppliedIndex} ≥ ${target}`);
   }
-  return good(`caught up: ${lags.join(', ')}`);
+  return good(say('check.caught-up', { lags: lags.join(', ') }));
 }
 
 /** Every member that ought to be up answers, follows the same leader, and has applied what the leader had when the check began. */
@@ -102,7 +103,7 @@ export async function checkRedundancy(context: CheckContext, targets: LagTargets
   for (const keyspace of KEYSPACES) {
     const statuses = await statusOfAll(context, keyspace);
     const silent = members.filter(({ foreign }, at) => foreign === undefined && statuses[at] === undefined);
-    if (silent.length > 0) return wait(`waits for ${silent.map((member) => member.subject).join(', ')}`);
+    if (silent.length > 0) return wait(say('check.awaits', { members: silent.map((member) => member.subject).join(', ') }));
     const answered = statuses.filter((status) => status !== undefined);
     up = answered.length;
     const leaders = new Set(answered.map((status) => status.leaderId));
@@ -113,7 +114,7 @@ export async function checkRedundancy(context: CheckContext, targets: LagTargets
     const behind = answered.filter((status) => status.raftAppliedIndex < target);
     if (behind.length > 0) return wait(`${keyspace}: ${behind.length} of ${answered.length} members lag`);
   }
-  return good(`${up} of ${members.length} members up, lag zero`);
+  return good(say('check.redundancy', { count: up, all: members.length }));
 }
 
 export async function checkHashes(context: CheckContext): Promise<Answer> {
@@ -129,7 +130,7 @@ export async function checkHashes(context: CheckContext): Promise<Answer> {
       return differing(context, answering, hashes, `${keyspace} at revision ${revision}`);
     revisions.push(`${keyspace} at ${revision}`);
   }
-  return good(`equal state hashes on all members: ${revisions.join(', ')}`);
+  return good(say('check.hashes', { revisions: revisions.join(', ') }));
 }
 
 /** If a majority of all members has the same hash, the others are errant. Otherwise it is unknown who is right. */

@@ -4,6 +4,7 @@
 //
 // It does not watch for the subject's exit. The caller cancels it then, because the kernel's notice comes sooner.
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { type Clock, sleep } from '@reknit/runtime';
 import { checksOf } from '../diagnose/faults/catalogue.js';
 import type { Answer, Check } from '../model/check.js';
@@ -18,6 +19,7 @@ import {
   checkOwn,
   checkProbe,
   checkRedundancy,
+  good,
   type LagTargets,
 } from './checks.js';
 
@@ -146,7 +148,7 @@ const asWaiting = (error: unknown): Answer => ({ kind: 'wait', detail: error ins
 
 async function soak(clock: Clock, soakMs: Millis): Promise<Answer> {
   await sleep(clock, soakMs);
-  return { kind: 'good', detail: `${soakMs} ms without recurrence` };
+  return good(say('check.soak', { ms: soakMs }));
 }
 
 // Selects the checks that a repair has to pass: those of the verdict's class that the driver finds sensible for the

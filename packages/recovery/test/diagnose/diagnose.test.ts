@@ -1,5 +1,7 @@
+import { render } from '@reknit/base/codes';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { withCodedFindings } from '../../src/diagnose/coded-findings.js';
 import {
   bareFacts,
   diagnose,
@@ -231,4 +233,12 @@ describe('the back-off', () => {
   it('forgets after ten quiet minutes', () => {
     expect(restartDelay({ restarts: 9, lastAt: 0 }, 11 * 60_000, 0.5)).toBe(0);
   });
+});
+
+it('recorded findings get their codes from the facts, unless those are of another version', () => {
+  const recorded = JSON.parse(JSON.stringify(diagnose(DEAD)));
+  const findings = withCodedFindings(recorded).hypotheses[0]!.for;
+  expect(findings[0]!.code).toBe('finding.gone-or-zombie');
+  for (const finding of findings) expect(render(finding)).toBe(finding.text);
+  expect(withCodedFindings({ ...recorded, facts: {} }).hypotheses[0]).toEqual(recorded.hypotheses[0]);
 });

@@ -99,7 +99,7 @@ export const INCIDENT = objectOf<Incident>()({
   examination: v.optional(v.object({ samples: SAMPLES, unavailable: UNAVAILABLE })),
   plan: v.optional(PLAN),
   runs: list(RUN),
-  readings: list(v.object({ check: text(), attempt: integer(), at: number(), ok: flag(), detail: text() })),
+  readings: list(v.object({ check: text(), attempt: integer(), at: number(), ok: flag(), detail: text(), ...CODED })),
   kept: v.optional(
     list(v.object({ at: number(), source: text(), text: text() }), 'what was seen of a running process before it was stopped'),
   ),

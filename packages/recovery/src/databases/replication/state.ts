@@ -1,7 +1,7 @@
 // The state of one instance's role machine. None of it is durable except `memory`: the next agent begins with the record.
 
 import type { Millis } from '@reknit/base';
-import { type Said, type Wording } from '@reknit/base/codes';
+import type { Said, Wording } from '@reknit/base/codes';
 import type { Clearance, FileScan, Inspection, Observation, Position } from '../../model/replication-driver.js';
 import type { LeaseId } from '../../model/store-client.js';
 import type { Ask } from '../../state/promises.js';

@@ -1,6 +1,6 @@
 // Verifies a client's write every few seconds. A failure is reported and changes no role, because a replica would share most causes.
 import type { Millis } from '@reknit/base';
-import { type Wording } from '@reknit/base/codes';
+import type { Wording } from '@reknit/base/codes';
 import type { Command, Outcome } from './contract.js';
 import { NEVER, type Term } from './state.js';
 import type { Step } from './step.js';

@@ -2,10 +2,10 @@
 // a human is asked unless it can run elsewhere, and it is started again with pauses of up to a minute. A healthy soak between
 // two ends starts the count anew: a process that is killed once an hour crashes, it does not loop.
 
-import { TEXTS } from '@reknit/base/codes';
+import { say, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
-import type { FaultDefinition } from './fault-class.js';
-import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
+import { type FaultDefinition, worded } from './fault-class.js';
+import { ANNOUNCED, PROCESS_LIVES, sayLastEnd } from './shared/process.js';
 import { LOOP_EXITS, LOOP_WITHIN_MS, repeatedExitCount } from './shared/repeated-exits.js';
 
 export const CRASH_LOOP: FaultDefinition = {
@@ -20,20 +20,22 @@ export const CRASH_LOOP: FaultDefinition = {
       from: 'past ends',
       means: `it has exited in the same way fewer than ${LOOP_EXITS} times since its last healthy soak`,
       weight: 'rules-out',
-      finding: (f) =>
+      ...worded((f) =>
         repeatedExitCount(f) < LOOP_EXITS
-          ? `recent exits: ${repeatedExitCount(f)} (a crash loop needs ${LOOP_EXITS})`
+          ? say('finding.few-exits', { count: repeatedExitCount(f), needed: LOOP_EXITS })
           : undefined,
+      ),
     },
     {
       id: 'ends-alike',
       from: 'past ends',
       means: `it exited ${LOOP_EXITS} times with the same code or signal within ${LOOP_WITHIN_MS / 1000} s, with no healthy soak between`,
       weight: 8,
-      finding: (f) =>
+      ...worded((f) =>
         repeatedExitCount(f) < LOOP_EXITS
           ? undefined
-          : `it exited ${repeatedExitCount(f)} times (${lastEnd(f)}) within ${LOOP_WITHIN_MS / 1000} s, without a stable run in between`,
+          : say('finding.many-exits', { count: repeatedExitCount(f), exit: sayLastEnd(f), seconds: LOOP_WITHIN_MS / 1000 }),
+      ),
     },
     ANNOUNCED,
   ],

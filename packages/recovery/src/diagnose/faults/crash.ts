@@ -2,10 +2,10 @@
 // needs no vote. An orderly exit without an announcement is still treated here: the subject is down and nothing
 // promises that it comes back; only the confidence is lower.
 
-import { TEXTS } from '@reknit/base/codes';
+import { say, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
-import { describeExit } from '../../model/facts.js';
-import type { FaultDefinition } from './fault-class.js';
+import { sayExit } from '../../model/facts.js';
+import { type FaultDefinition, worded } from './fault-class.js';
 import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
 
 export const CRASH: FaultDefinition = {
@@ -20,7 +20,7 @@ export const CRASH: FaultDefinition = {
       from: 'kernel',
       means: 'its process is gone or a zombie',
       weight: 6,
-      finding: (f) => (f.processState === 'gone' ? `process ${f.process?.pid ?? '?'} is gone or a zombie (kernel)` : undefined),
+      ...worded((f) => (f.processState === 'gone' ? say('finding.gone-or-zombie', { pid: f.process?.pid ?? '?' }) : undefined)),
     },
     {
       id: 'kernel-not-asked',
@@ -35,14 +35,14 @@ export const CRASH: FaultDefinition = {
       from: 'exit status',
       means: 'it was killed by a signal',
       weight: 2,
-      finding: (f) => (f.exit?.signal === undefined && f.exit?.oomKilled !== true ? undefined : describeExit(f.exit)),
+      ...worded((f) => (f.exit?.signal === undefined && f.exit?.oomKilled !== true ? undefined : sayExit(f.exit))),
     },
     {
       id: 'exit-code',
       from: 'exit status',
       means: 'its exit code is not 0',
       weight: 2,
-      finding: (f) => ((f.exit?.code ?? 0) === 0 || f.exit?.oomKilled === true ? undefined : describeExit(f.exit)),
+      ...worded((f) => ((f.exit?.code ?? 0) === 0 || f.exit?.oomKilled === true ? undefined : sayExit(f.exit))),
     },
     FATAL_MARK,
     {
@@ -50,14 +50,14 @@ export const CRASH: FaultDefinition = {
       from: 'port',
       means: 'its port refuses connections at once',
       weight: 1,
-      finding: (f) => (f.connect === 'refused' ? 'its port refuses connections at once' : undefined),
+      ...worded((f) => (f.connect === 'refused' ? say('finding.port-refuses') : undefined)),
     },
     {
       id: 'port-answers',
       from: 'port',
       means: 'something accepts connections on its port',
       weight: -1,
-      finding: (f) => (f.connect === 'accepted' ? 'something accepts connections on its port' : undefined),
+      ...worded((f) => (f.connect === 'accepted' ? say('finding.port-accepts') : undefined)),
     },
     ORDERLY_EXIT,
     ANNOUNCED,

@@ -4,6 +4,7 @@
 // Evidence counts for the class (positive weight) or against it (negative). 'rules-out' is a proof: it excludes the class
 // whatever else points to it. A rule with a positive weight always rests on a known fact, never on a missing one.
 import type { Millis } from '@reknit/base';
+import type { Said } from '@reknit/base/codes';
 import type { Ladder } from '../../model/actions.js';
 import type { Check } from '../../model/check.js';
 import type { Source } from '../../model/diagnosis.js';
@@ -25,9 +26,16 @@ export interface EvidenceRule {
   readonly weight: number | 'rules-out';
   /** Returns the finding in words if the rule holds, and otherwise undefined. */
   readonly finding: (facts: Facts) => string | undefined;
+  /** The same with its code, if it has one. */
+  readonly message?: (facts: Facts) => Said | undefined;
   /** It is looked for at every round, and opens an incident though the subject answers and no detector complains. */
   readonly opens?: true;
 }
+
+export const worded = (message: NonNullable<EvidenceRule['message']>): Pick<EvidenceRule, 'finding' | 'message'> => ({
+  finding: (facts) => message(facts)?.text,
+  message,
+});
 
 /** How the cause of a fault may be related to the subject. */
 export type Relation = 'dependsOn' | 'sameHost' | 'sameGroup';

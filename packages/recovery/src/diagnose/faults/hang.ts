@@ -2,10 +2,10 @@
 // stopped (SIGSTOP), in uninterruptible sleep, or waiting for what never comes. It may wake up at any moment and go on as
 // if nothing had happened, so it is fenced before it is replaced.
 
-import { TEXTS } from '@reknit/base/codes';
+import { say, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Silence } from '../../model/facts.js';
-import type { FaultDefinition } from './fault-class.js';
+import { type FaultDefinition, worded } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
 import {
   ANSWERS,
@@ -43,15 +43,14 @@ export const HANG: FaultDefinition = {
       from: 'kernel',
       means: 'its process is stopped (state T)',
       weight: 5,
-      finding: (f) => (f.processState === 'stopped' ? 'the kernel says that it is stopped (state T)' : undefined),
+      ...worded((f) => (f.processState === 'stopped' ? say('finding.stopped') : undefined)),
     },
     {
       id: 'blocked',
       from: 'kernel',
       means: `its process is in uninterruptible sleep (state D), after ${LONG_SILENCE_MS / 1000} s of silence`,
       weight: 2,
-      finding: (f) =>
-        f.processState === 'blocked' && isLong(f.silence) ? 'it is in uninterruptible sleep (state D)' : undefined,
+      ...worded((f) => (f.processState === 'blocked' && isLong(f.silence) ? say('finding.blocked') : undefined)),
     },
     acceptsButSilent(2),
     {
@@ -59,15 +58,16 @@ export const HANG: FaultDefinition = {
       from: 'effort',
       means: `its main thread was idle during ${LONG_SILENCE_MS / 1000} s of silence`,
       weight: 1,
-      finding: (f) =>
-        isIdle(f) && isLong(f.silence) ? `it was idle during ${Math.round(f.silence?.ms ?? 0)} ms of silence` : undefined,
+      ...worded((f) =>
+        isIdle(f) && isLong(f.silence) ? say('finding.idle-in-silence', { ms: Math.round(f.silence?.ms ?? 0) }) : undefined,
+      ),
     },
     {
       id: 'computes',
       from: 'effort',
       means: 'its main thread runs, so it is busy and not hung',
       weight: -4,
-      finding: (f) => (computes(f) ? 'its main thread runs: it is busy, not hung' : undefined),
+      ...worded((f) => (computes(f) ? say('finding.busy') : undefined)),
     },
     {
       id: 'log-was-slow',

@@ -1,8 +1,8 @@
 // Somebody announced the stop with an end time. Nothing is done until then; without a valid announcement it is not this
 // class, however orderly the process ended. A subject that is not back by the end is started, and diagnosed if that
 // fails.
-import { TEXTS } from '@reknit/base/codes';
-import type { FaultDefinition } from './fault-class.js';
+import { say, TEXTS } from '@reknit/base/codes';
+import { type FaultDefinition, worded } from './fault-class.js';
 import { FATAL_MARK, ORDERLY_EXIT } from './shared/process.js';
 
 export const PLANNED_STOP: FaultDefinition = {
@@ -31,7 +31,7 @@ export const PLANNED_STOP: FaultDefinition = {
       from: 'exit journal',
       means: 'it left no exit journal',
       weight: -1,
-      finding: (f) => (f.processState === 'gone' && f.exitMark === undefined ? 'it left no exit journal' : undefined),
+      ...worded((f) => (f.processState === 'gone' && f.exitMark === undefined ? say('finding.no-exit-journal') : undefined)),
     },
     { ...FATAL_MARK, weight: -3 },
   ],

@@ -4,10 +4,10 @@
 // Its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
 // and a restart would take away what still answers.
 
-import { TEXTS } from '@reknit/base/codes';
+import { said, say, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
-import { describeSignal } from '../../model/signal.js';
-import type { FaultDefinition } from './fault-class.js';
+import { saySignal } from '../../model/signal.js';
+import { type FaultDefinition, worded } from './fault-class.js';
 import { alarmingLogs, breached, failingProbes } from './shared/current-signals.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
@@ -26,37 +26,37 @@ export const UNHEALTHY: FaultDefinition = {
       from: 'detectors',
       means: 'a declared probe has reached its failure threshold',
       weight: 3,
-      finding: (f) => {
+      ...worded((f) => {
         const [probe] = failingProbes(f);
-        return probe === undefined ? undefined : describeSignal(probe);
-      },
+        return probe === undefined ? undefined : said(saySignal(probe));
+      }),
     },
     {
       id: 'metric-out-of-band',
       from: 'detectors',
       means: 'a declared metric has been beyond its threshold for the declared time',
       weight: 3,
-      finding: (f) => {
+      ...worded((f) => {
         const [metric] = breached(f);
-        return metric === undefined ? undefined : describeSignal(metric);
-      },
+        return metric === undefined ? undefined : said(saySignal(metric));
+      }),
     },
     {
       id: 'log-says-so',
       from: 'detectors',
       means: 'a declared pattern has appeared in its log as often as declared',
       weight: 3,
-      finding: (f) => {
+      ...worded((f) => {
         const [log] = alarmingLogs(f);
-        return log === undefined ? undefined : describeSignal(log);
-      },
+        return log === undefined ? undefined : said(saySignal(log));
+      }),
     },
     {
       id: 'bad-by-own-word',
       from: 'health probe',
       means: 'it answers its health probe, and reports a failure',
       weight: 1,
-      finding: (f) => (f.health === 'bad' ? 'its health probe fails' : undefined),
+      ...worded((f) => (f.health === 'bad' ? say('finding.probe-fails') : undefined)),
     },
     STARVED,
     OBSERVER_LATE,

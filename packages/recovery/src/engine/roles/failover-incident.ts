@@ -208,11 +208,13 @@ export class FailoverIncident {
       const { boot = { process: host.runtime.processes.self, bootId: self.subject, incarnation: '' } } = host.recall(
         self.subject,
       );
+      const { text, ...coded } = say('run.promoted', { name: labelOf(self), epoch });
       const runs = this.open.runs.map((run) => ({
         ...run,
         endedAt: at,
         outcome: 'succeeded' as const,
-        detail: `${labelOf(self)} is the primary of epoch ${epoch}`,
+        detail: text,
+        ...coded,
       }));
       this.#publish(
         enter(amend(this.open, { runs }), { kind: 'verifying', at, by: 'engine', boot }),

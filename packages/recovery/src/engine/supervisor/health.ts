@@ -2,10 +2,11 @@
 // subject is well again or what is wrong with it is known.
 
 import type { Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { explain } from '../../diagnose/explain.js';
 import { classOf, ladderOf } from '../../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../../diagnose/faults/shared/full-groups.js';
-import { describeSickness, onsetOf } from '../../diagnose/symptoms.js';
+import { onsetOf, saySickness } from '../../diagnose/symptoms.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
 import type { Facts, Silence } from '../../model/facts.js';
 import { isOutside, isPlainProgram } from '../../recover/cause-rules.js';
@@ -48,7 +49,7 @@ function suspect(step: Step, state: Living, facts: Facts): void {
   step.update({ ...state, isUnwell: true, investigatedAt: now });
   if (open === undefined && handedOver === undefined) {
     const phi = silence === undefined ? '' : ` (phi ${silence.phi.toFixed(1)})`;
-    const evidence = `${describeSickness(facts)}${phi}, process ${boot.process.pid} lives`;
+    const evidence = say('detected.suspicion', { symptom: saySickness(facts), phi, pid: boot.process.pid });
     record.suspect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient });
   }
   // An order that overtakes the incident has a plan of its own, which this diagnosis must not replace.
@@ -88,7 +89,7 @@ function awaitsExamination({ view, policy, open }: Step, { processState, silence
 function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): void {
   const { facts, verdict } = diagnosis;
   if (step.open === undefined || step.open.phase.kind === 'suspected') {
-    const evidence = `${step.subject}: detected: ${describeSickness(facts)}`;
+    const evidence = say('detected.sickness', { subject: step.subject, symptom: saySickness(facts) });
     record.detect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient: { process: boot.process, boot } });
   }
   const { incident } = step;

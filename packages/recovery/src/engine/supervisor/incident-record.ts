@@ -61,11 +61,11 @@ export function detect(step: Step, opening: Opening, text: string = textOf(openi
 /** An operator's order is recorded like a repair. */
 export function request(step: Step, asked: NonNullable<Incident['request']>, patient: Patient, plan: Plan): void {
   const { now: at } = step;
-  const evidence = `${step.subject}: ${asked.action} asked for by ${asked.by}`;
+  const evidence = say('detected.request', { subject: step.subject, action: asked.action, by: asked.by });
   create(step, { phase: { kind: 'planned', at }, onset: at, onsetSource: 'request', evidence, patient, request: asked });
   // The first record has the plan, because the next agent cannot go on with an order that has none.
   change(step, { plan, moments: { detected: at } });
-  publish(step, 'phase', evidence);
+  publish(step, 'phase', evidence.text);
   measureService(step);
 }
 
@@ -298,7 +298,14 @@ export function reading(step: Step, check: Check, answer: Answer): void {
   const last = readings.at(-1);
   const isRepeated = last !== undefined && last.check === check && last.attempt === attempt && !last.ok;
   if (isRepeated && answer.kind === 'wait' && step.now - last.at < WAIT_READING_EVERY_MS) return;
-  const read: Reading = { check, attempt, at: step.now, ok: answer.kind === 'good', detail: answer.detail };
+  const read: Reading = {
+    check,
+    attempt,
+    at: step.now,
+    ok: answer.kind === 'good',
+    detail: answer.detail,
+    ...codeAndValues(answer),
+  };
   const moments = read.ok ? momentsProvenBy(step, check) : {};
   change(step, { readings: [...(isRepeated ? readings.slice(0, -1) : readings), read], moments }, `${check}: ${answer.detail}`);
 }

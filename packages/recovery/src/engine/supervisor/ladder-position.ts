@@ -8,7 +8,7 @@ import { exitOnFullDisk } from '../../diagnose/faults/shared/current-signals.js'
 import { repeatedExitCount } from '../../diagnose/faults/shared/repeated-exits.js';
 import { type Action, isLeftOutByDefault, type Ladder } from '../../model/actions.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
-import { describeExit } from '../../model/facts.js';
+import { sayExit } from '../../model/facts.js';
 import type { Verdict } from '../../model/fault-names.js';
 import { withLastWords } from '../../model/format.js';
 import type { Incident, Plan } from '../../model/incident.js';
@@ -154,7 +154,7 @@ export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis |
   if (state.kind === 'living') return say('incident.needs-operator', { fault: verdict });
   const full = verdict === 'disk-full' ? exitOnFullDisk(facts) : undefined;
   if (full !== undefined) return say('incident.disk-full', { detail: full.detail });
-  const exit = describeExit(facts.exits.at(-1)?.exit);
+  const exit = sayExit(facts.exits.at(-1)?.exit);
   if (policy.restart === 'never') return withLastWords(say('incident.restart-never', { exit }), facts.lastWords);
   const loop = say('incident.crash-loop', { count: repeatedExitCount(facts), exit });
   return withLastWords(verdict === 'crash-loop' ? loop : say('incident.down', { fault: verdict }), facts.lastWords);

@@ -1,10 +1,12 @@
 // Handles the events of a subject's process: an agent finds it, it exits, it is diagnosed, and the next one is ready. The
 // first repair of a dead child is a reflex, which needs only the kernel's word and the local journal.
+
+import { say } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { ladderOf } from '../../diagnose/faults/catalogue.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
 import type { ProcessEnd } from '../../model/driver.js';
-import { describeExit } from '../../model/facts.js';
+import { describeExit, sayExit } from '../../model/facts.js';
 import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '../../model/incident.js';
 import { withFinished } from '../../model/run-record.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
@@ -70,7 +72,7 @@ export function foundDown(step: Step): void {
   detectExit(step, {
     onset: exitedAt ?? step.now,
     onsetSource: exitedAt === undefined ? 'found dead' : 'exit journal',
-    evidence: `${step.subject}: pid ${process.pid} exited while no agent was running`,
+    evidence: say('detected.gone-unwatched', { subject: step.subject, pid: process.pid }),
     patient: patientOf({ process, boot }),
   });
 }
@@ -119,7 +121,7 @@ export function exited(step: Step, process: ProcessIdentity, end: ProcessEnd): v
   detectExit(step, {
     onset: step.now,
     onsetSource: end.source,
-    evidence: `${step.subject}: pid ${process.pid} is gone: ${describeExit(exit)}`,
+    evidence: say('detected.gone', { subject: step.subject, pid: process.pid, exit: sayExit(exit) }),
     patient: patientOf({ process, boot: state.kind === 'living' ? state.boot : undefined, exit }),
   });
 }
@@ -127,7 +129,7 @@ export function exited(step: Step, process: ProcessIdentity, end: ProcessEnd): v
 function exitedAsAsked(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
   starts.noteGone(step, process, exit, 'requested');
   if (step.open === undefined || step.isFenced) return starts.launch(step);
-  repair.stopped(step, `the kernel confirms that pid ${process.pid} is gone: ${describeExit(exit)}`);
+  repair.stopped(step, say('run.stopped', { pid: process.pid, exit: sayExit(exit) }));
 }
 
 /** The incident comes first: an exit that is journalled without one would look like a stop that nobody has to repair. */
@@ -144,7 +146,7 @@ function exitedAgain(step: Step, process: ProcessIdentity, { exit }: ProcessEnd)
   step.tell(`pid ${process.pid} is gone: ${describeExit(exit)}, before incident ${step.incident.id} was resolved`);
   record.keepExit(step, exit);
   record.keepLog(step);
-  record.endRun(step, 'failed', describeExit(exit));
+  record.endRun(step, 'failed', sayExit(exit));
   goOnDown(step);
 }
 
@@ -171,7 +173,7 @@ function finish(step: Step, process: ProcessIdentity, by: Mender): void {
 function closeAsFinished(step: Step, boot: Boot, by: Mender): void {
   const phase = (step.open ?? step.handedOver)?.phase.kind;
   if (phase === undefined || phase === 'suspected') return record.expire(step, 'it is finished');
-  record.endRun(step, 'succeeded', `pid ${boot.process.pid} has exited with code 0`);
+  record.endRun(step, 'succeeded', say('run.finished', { pid: boot.process.pid }));
   record.verifying(step, boot, by);
   record.reading(step, 'own', { kind: 'good', detail: 'exit code 0' });
   record.resolve(step);
@@ -219,7 +221,7 @@ export function goOnDown(step: Step): void {
   if (step.isFenced) return starts.launch(step);
   const { phase, diagnosis, patient, moments } = step.incident;
   if (phase.kind === 'suspected') {
-    const evidence = `${step.subject}: exited while no agent was running`;
+    const evidence = say('detected.found-dead', { subject: step.subject });
     record.detect(step, { onset: moments.onset, onsetSource: 'found dead', evidence, patient });
   }
   if (phase.kind === 'diagnosed' && diagnosis !== undefined) return treatDown(step, diagnosis);
@@ -302,7 +304,7 @@ function goOnLiving(step: Step, boot: Boot, by: Mender): void {
   // The operator wants more than that it serves, and nothing of that was done yet.
   if (open.request !== undefined && open.request.action !== 'restart' && open.runs.length === 0) return repair.goOn(step);
   if (underWay(open) === undefined) return repair.verify(step, boot, by);
-  repair.stepDone(step, `pid ${boot.process.pid}, boot ${boot.bootId} answers`, by);
+  repair.stepDone(step, say('run.answers', { pid: boot.process.pid, boot: boot.bootId }), by);
 }
 
 function live(step: Step, boot: Boot, isUnwell = false): void {

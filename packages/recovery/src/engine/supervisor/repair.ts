@@ -62,14 +62,14 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
 
 /** Goes on with a step that an earlier agent began. A driver's action is ordered again, and the driver does not act twice. */
 export function resume(step: Step, run: StepRun): void {
-  if (run.action === 'fence' || run.action === 'stop') return stepDone(step, 'it is down');
+  if (run.action === 'fence' || run.action === 'stop') return stepDone(step, say('run.down'));
   if (!course.OWN.has(run.action)) return step.awaits(isOfAction) ? undefined : act(step, run, 'resumed');
   record.endRun(step, 'interrupted', 'the agent exited, and the process is not running');
   goOn(step);
 }
 
 /** The kernel has confirmed the end of the process that a step stopped. */
-export function stopped(step: Step, detail: string): void {
+export function stopped(step: Step, detail: Wording): void {
   const run = underWay(step.incident);
   if (run === undefined) return goOn(step);
   if (run.action === 'restart') return starts.launch(step);
@@ -77,7 +77,7 @@ export function stopped(step: Step, detail: string): void {
   stepDone(step, detail);
 }
 
-export function stepDone(step: Step, detail: string, by: Mender = 'engine'): void {
+export function stepDone(step: Step, detail: Wording, by: Mender = 'engine'): void {
   const { plan: inForce, diagnosis } = step.incident;
   const run = underWay(step.incident);
   if (run === undefined || inForce === undefined) return;
@@ -110,7 +110,7 @@ export function take(step: Step, move: Move, diagnosis: Diagnosis | undefined, r
       return page(step, reason ?? say('incident.all-steps-failed'));
     case 'verify':
       if (step.state.kind === 'living') return verify(step, step.state.boot, 'engine');
-      return starts.leaveIfMisplaced(step) ? undefined : futile(step, 'it is down');
+      return starts.leaveIfMisplaced(step) ? undefined : futile(step, say('run.down'));
     case 'step':
       if (move.action === 'page') return page(step, reason ?? course.whyHumanIsNeeded(step, diagnosis));
       return beginUnlessHeld(step, move, diagnosis, 'unchecked');
@@ -215,7 +215,7 @@ function begin(step: Step, move: StepMove, controllerEpoch?: number): void {
     return futile(step, 'it is down: there is nothing to reload', 'rung', move.step);
   const run = record.beginRun(step, { ...move, process, epoch: controllerEpoch });
   if (action === 'fence' || action === 'stop')
-    return process === undefined ? stepDone(step, 'it is down') : endForStep(step, process, action);
+    return process === undefined ? stepDone(step, say('run.down')) : endForStep(step, process, action);
   if (process !== undefined && (action === 'restart' || course.NEEDS_DOWN.has(action)))
     return endForStep(step, process, course.isSilent(step) ? 'fence' : 'stop');
   act(step, run);

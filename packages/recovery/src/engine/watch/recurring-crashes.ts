@@ -3,7 +3,7 @@
 
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import { describeExit } from '../../model/facts.js';
+import { sayExit } from '../../model/facts.js';
 import type { Incident } from '../../model/incident.js';
 import type { SubjectReport } from '../../report/health/evidence.js';
 import { describeAge } from '../../report/health/hosts.js';
@@ -34,7 +34,7 @@ export function recurringCrashes(
   const problem = say(last.hidesCrash ? 'instance.crashes-after-error' : 'instance.keeps-crashing', {
     count: series.length,
     span: describeAge(spanMs),
-    exit: describeExit(last.patient.exit),
+    exit: sayExit(last.patient.exit),
   });
   return { problem: { ...problem, next: `reknit incident ${last.id}` }, rootCause: last.rootCause ?? series.at(-2)?.rootCause };
 }

@@ -1,6 +1,6 @@
 // Finds out whether the store serves, as a client would: by a linearizable read through any member, and by one through each member of
 // this host. It changes nothing.
-import { type Millis } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import { type Said, saidBy } from '@reknit/base/codes';
 import type { StoreReport } from '../../report/health/evidence.js';
 import { NO_STORE } from '../../state/no-store.js';

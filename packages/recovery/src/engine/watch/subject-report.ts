@@ -7,7 +7,7 @@ import { breached } from '../../diagnose/faults/shared/current-signals.js';
 import { lastWordsOf } from '../../model/advice.js';
 import { formatSeconds, withLastWords } from '../../model/format.js';
 import { type Incident, isFence } from '../../model/incident.js';
-import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal } from '../../model/signal.js';
+import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal, saySignal } from '../../model/signal.js';
 import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
 import type { Problem, SubjectReport } from '../../report/health/evidence.js';
 import type { SubjectStatus } from '../../report/status.js';
@@ -120,7 +120,7 @@ function whileLiving(sources: SubjectSources, state: Living): Finding {
       activity: 'failing',
       problem: advised(
         sources,
-        joined([say('instance.probe-fails', { reason: describeSignal(failing) }), ...whyLeftRunning(sources)]),
+        joined([say('instance.probe-fails', { reason: saySignal(failing) }), ...whyLeftRunning(sources)]),
       ),
       needs,
     };
@@ -283,7 +283,7 @@ function describeIncident(incident: Incident): Wording {
   const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : say('instance.failed');
   const [limit] = diagnosis?.verdict === 'unhealthy' ? breached(diagnosis.facts) : [];
   const known = classOf(diagnosis?.verdict);
-  const title = limit === undefined ? known && say(`fault.${known.name}`) : describeSignal(limit);
+  const title = limit === undefined ? known && say(`fault.${known.name}`) : saySignal(limit);
   const fault = request === undefined ? (title ?? evidence) : say('instance.ordered', { action: request.action, by: request.by });
   const text = say('instance.detailed', { state: fault, detail: phase.kind });
   return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));

@@ -3,6 +3,8 @@
 //
 // Every write compares the controller epoch and the record's revision, and the first one also checks that the former
 // agent's session is over. So neither a returning agent nor the next controller can be overwritten.
+
+import { codeAndValues } from '@reknit/base/codes';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Answer, Check } from '../../model/check.js';
 import type { Relocates } from '../../model/driver.js';
@@ -131,6 +133,7 @@ export class Orphan {
       at: this.#context.stamp(),
       ok: answer.kind === 'good',
       detail: answer.detail,
+      ...codeAndValues(answer),
     };
   }
 

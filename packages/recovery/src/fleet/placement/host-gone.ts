@@ -2,6 +2,7 @@
 // finishes it. It begins with the step that is under way, so that the new host goes on with it like the next agent over
 // the same journal.
 
+import { say } from '@reknit/base/codes';
 import type { Policy } from '../../model/actions.js';
 import { amend, enter, type Incident, openIncident } from '../../model/incident.js';
 import { incidentId } from '../../model/incident-id.js';
@@ -25,7 +26,7 @@ export interface Loss {
 function opened({ move: { from }, subject, at, observer, before }: Loss): Incident {
   // The last keep-alive was at least so long ago.
   const onset = at - HOLD_MS;
-  const evidence = `${subject}: its host ${from} is gone: no agent there has reached the store for ${HOLD_MS / 1000} s`;
+  const evidence = say('detected.host-gone', { subject, host: from, seconds: HOLD_MS / 1000 });
   const incident = openIncident(
     {
       subject,

@@ -3,7 +3,7 @@
 //
 // On a session each side begins with its verdict: two bytes of length and the reason, which is empty for an accepted certificate.
 import type { Socket } from 'node:net';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 
 /** How long a refused connection is kept, so that the other side can read the reason. */
 const LINGER_MS = 4000;

@@ -1,7 +1,7 @@
 // Decides what the proof of the cluster's secret opens while authentication is on. No user is involved, so neither a lost quorum nor a
 // forgotten password locks the agents out. A secret that was derived from the cluster token opens only the routes that report state.
 import { challengeText, currentSecret, FEATURES, isDerivedSecret, PROOF_HEADER, speaks } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import { type CallContext, type Failure, type HttpHead, Status } from '@reknit/grpc';
 import { agentsIn } from '../../cluster/agents.js';
 import { EtcdErrors } from '../../errors.js';

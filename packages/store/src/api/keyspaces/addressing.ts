@@ -1,7 +1,7 @@
 // Finds the shard of a call from its metadata and its keys. The metadata is `orders`, or `orders/7` for one shard. With the
 // keyspace's id, as in `orders#16/7`, it does not fit a keyspace of that name that was created later.
 import { MalformedBytesError } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import {
   decodeCampaignRequest,
   decodeDeleteRangeRequest,

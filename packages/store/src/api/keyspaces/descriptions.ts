@@ -1,6 +1,6 @@
 // The answers of reknit.v1.Keyspaces. The table says where a shard is, and one of its replicas reports the rest.
 import { utf8Encode } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import type { NodeId } from '@reknit/consensus';
 import type { Method } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';

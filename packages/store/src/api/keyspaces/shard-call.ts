@@ -1,7 +1,7 @@
 // Finds a replica for one call: this member's own, or else another's through the relay. It asks the next one only while the call
 // has certainly had no effect, so a write is applied at most once.
 import { copyOf, type Millis, sharedCopyOf } from '@reknit/base';
-import { type MessageCode } from '@reknit/base/codes';
+import type { MessageCode } from '@reknit/base/codes';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, type Method, Status } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';

@@ -1,8 +1,8 @@
 // The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
 
-import { endingOf } from '@reknit/base/codes';
-import { describeExit, endedInOrder, type Facts } from '../../../model/facts.js';
-import type { EvidenceRule } from '../fault-class.js';
+import { endingOf, type Message, say } from '@reknit/base/codes';
+import { endedInOrder, type Facts, sayExit } from '../../../model/facts.js';
+import { type EvidenceRule, worded } from '../fault-class.js';
 import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
 
 export const PROCESS_GONE: EvidenceRule = {
@@ -10,7 +10,7 @@ export const PROCESS_GONE: EvidenceRule = {
   from: 'kernel',
   means: 'its process is gone or a zombie',
   weight: 'rules-out',
-  finding: (f) => (f.processState === 'gone' ? `process ${f.process?.pid ?? '?'} is gone (kernel)` : undefined),
+  ...worded((f) => (f.processState === 'gone' ? say('finding.gone', { pid: f.process?.pid ?? '?' }) : undefined)),
 };
 
 export const PROCESS_LIVES: EvidenceRule = {
@@ -18,7 +18,7 @@ export const PROCESS_LIVES: EvidenceRule = {
   from: 'kernel',
   means: 'its process still exists',
   weight: 'rules-out',
-  finding: (f) => (isAlive(f) ? `the kernel says that the process is ${f.processState}` : undefined),
+  ...worded((f) => (isAlive(f) ? say('finding.alive', { state: f.processState }) : undefined)),
 };
 
 export const STOPPED: EvidenceRule = {
@@ -26,7 +26,7 @@ export const STOPPED: EvidenceRule = {
   from: 'kernel',
   means: 'its process is stopped (state T), which explains the symptoms',
   weight: 'rules-out',
-  finding: (f) => (f.processState === 'stopped' ? 'it is stopped (state T) and runs nothing' : undefined),
+  ...worded((f) => (f.processState === 'stopped' ? say('finding.runs-nothing') : undefined)),
 };
 
 /** Nothing is done to a process while it is unknown whether it is alive. */
@@ -44,10 +44,7 @@ export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   from: 'kernel',
   means: 'its process is gone and not in a crash loop, so a restart is tried first',
   weight: 'rules-out',
-  finding: (f) =>
-    f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS
-      ? 'its process is gone, and a restart may be enough'
-      : undefined,
+  ...worded((f) => (f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS ? say('finding.restart-first') : undefined)),
 };
 
 export const ANNOUNCED: EvidenceRule = {
@@ -71,10 +68,12 @@ export const ORDERLY_EXIT: EvidenceRule = {
   from: 'exit journal',
   means: 'it shut down gracefully after a signal',
   weight: -2,
-  finding: (f) => (endedInOrder(f) ? `it exited gracefully (${f.exitMark?.reason})` : undefined),
+  ...worded((f) => (endedInOrder(f) ? say('finding.graceful-exit', { reason: f.exitMark?.reason }) : undefined)),
 };
 
 export const isAlive = ({ processState }: Facts): boolean =>
   processState === 'running' || processState === 'stopped' || processState === 'blocked';
 
-export const lastEnd = ({ exits, exit }: Facts): string => describeExit(exits.at(-1)?.exit ?? exit);
+export const lastEnd = (facts: Facts): string => sayLastEnd(facts).text;
+
+export const sayLastEnd = ({ exits, exit }: Facts): Message => sayExit(exits.at(-1)?.exit ?? exit);

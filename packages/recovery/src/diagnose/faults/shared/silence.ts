@@ -1,6 +1,8 @@
 // Evidence that every class of living but silent processes weighs alike.
+
+import { say } from '@reknit/base/codes';
 import type { Facts, Silence } from '../../../model/facts.js';
-import type { EvidenceRule } from '../fault-class.js';
+import { type EvidenceRule, worded } from '../fault-class.js';
 import { current } from './current-signals.js';
 
 export const ANSWERS: EvidenceRule = {
@@ -8,7 +10,7 @@ export const ANSWERS: EvidenceRule = {
   from: 'health probe',
   means: 'it answers its health probe, whatever the result',
   weight: 'rules-out',
-  finding: (f) => (f.health === 'good' || f.health === 'bad' ? `it answers its health probe (${f.health})` : undefined),
+  ...worded((f) => (f.health === 'good' || f.health === 'bad' ? say('finding.answers', { health: f.health }) : undefined)),
 };
 
 /** One unanswered probe is not enough. A silence is a gap that the usual rhythm of heartbeats does not explain. */
@@ -17,7 +19,7 @@ export const NOT_SILENT: EvidenceRule = {
   from: 'health probe',
   means: 'its heartbeats arrive as usual',
   weight: 'rules-out',
-  finding: (f) => (f.silence === undefined && f.processState !== 'stopped' ? 'it was heard a moment ago' : undefined),
+  ...worded((f) => (f.silence === undefined && f.processState !== 'stopped' ? say('finding.heard') : undefined)),
 };
 
 export const acceptsButSilent = (weight: number): EvidenceRule => ({
@@ -25,7 +27,7 @@ export const acceptsButSilent = (weight: number): EvidenceRule => ({
   from: 'port',
   means: 'its port accepts connections, but the application does not answer',
   weight,
-  finding: (f) => (f.connect === 'accepted' && f.health === 'silent' ? 'its port accepts, the application is silent' : undefined),
+  ...worded((f) => (f.connect === 'accepted' && f.health === 'silent' ? say('finding.silent') : undefined)),
 });
 
 /**
@@ -56,7 +58,7 @@ export const idleThread = (weight: number): EvidenceRule => ({
   from: 'effort',
   means: 'its main thread is idle and not waiting for a processor',
   weight,
-  finding: (f) => (isIdle(f) ? 'its main thread is idle' : undefined),
+  ...worded((f) => (isIdle(f) ? say('finding.idle') : undefined)),
 });
 
 export const STARVED: EvidenceRule = {
@@ -64,7 +66,7 @@ export const STARVED: EvidenceRule = {
   from: 'effort',
   means: 'it waited for a processor for half of the time without an answer',
   weight: -4,
-  finding: (f) => (isStarved(f) ? 'it waits for a processor: the machine is overloaded' : undefined),
+  ...worded((f) => (isStarved(f) ? say('finding.starved') : undefined)),
 };
 
 /** As in Lifeguard, an observer that was this late doubts itself instead of the subject. */
@@ -84,7 +86,7 @@ export const PORT_REFUSES: EvidenceRule = {
   from: 'port',
   means: 'its port refuses connections, while a hung process would still accept them',
   weight: -3,
-  finding: (f) => (f.connect === 'refused' ? 'its port refuses connections: a silent process keeps its socket' : undefined),
+  ...worded((f) => (f.connect === 'refused' ? say('finding.no-socket') : undefined)),
 };
 
 export const PEERS_SUSPECT: EvidenceRule = {

@@ -1,0 +1,15 @@
+// The outcomes of a probe that gets no answer.
+import type { Millis } from '@reknit/base';
+import { type Message, type MessageCode, say } from '@reknit/base/codes';
+import type { ProbeAnswer } from '@reknit/recovery';
+
+const answer = (outcome: ProbeAnswer['outcome'], { text, ...coded }: Message): ProbeAnswer => ({
+  outcome,
+  detail: text,
+  ...coded,
+});
+
+export const REFUSED: ProbeAnswer = answer('refused', say('error.connection-refused'));
+
+export const timedOut = (code: Extract<MessageCode, `probe.${string}`>, ms: Millis): ProbeAnswer =>
+  answer('silent', say(code, { ms }));
