@@ -2,7 +2,7 @@
 // A cause outside the process does not prove that a restart is useless, because the process may hold a stale address or password.
 // A process that has exited is started again whatever the cause.
 
-import type { Millis } from '@reknit/base';
+import { backOffMs, type Millis } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
 import { breached } from '../diagnose/faults/shared/current-signals.js';
 import { computes } from '../diagnose/faults/shared/silence.js';
@@ -99,7 +99,7 @@ export function nextTrialAt(
   { restarts, lastAt }: RestartBudget,
   startMs?: Millis,
 ): number {
-  const doubledMs = TRIAL_FIRST_MS * 2 ** Math.min(Math.max(0, restarts - 1), 20);
+  const doubledMs = backOffMs({ first: TRIAL_FIRST_MS, max: TRIAL_FIRST_MS * 2 ** 20 }, Math.max(0, restarts - 1));
   const pauseMs = Math.min(TRIAL_CAP_MS, doubledMs);
   const earliest = lastAt + EARLY_SHARE * pauseMs;
   if (findings?.hasNewSettings) return findings.rootCause === undefined ? Math.max(earliest, lastAt + (startMs ?? 0)) : earliest;
