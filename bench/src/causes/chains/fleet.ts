@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { HealthCondition, HumanPage, RootCause } from '@reknit/recovery';
+import { connectAgent } from '@reknit/host/agent';
+import { deriveConditions, type HealthCondition, type HumanPage, type RootCause } from '@reknit/recovery';
 import type { CauseFacts } from '@reknit/recovery/causes';
 import type { Recorded } from './replay.js';
 import { HOSTS, type Scenario } from './scenario.js';
@@ -25,6 +26,7 @@ const START_MS_MAX = 150_000;
 const HEALTHY_MS = 12_000;
 const WATCH_MS = 50_000;
 const POLL_MS = 2000;
+const LOOK_EVERY_MS = 1000;
 
 const NETWORK = `mount -t tmpfs tmpfs /run
 ip link add fleet type bridge; ip address add 10.77.0.254/24 dev fleet; ip link set fleet up
@@ -112,8 +114,13 @@ export async function runFleet(
   for (const file of ['pages', ...Object.keys(HOSTS).map((host) => `facts-${host}`)]) writeFileSync(`${file}.jsonl`, '');
   await Promise.all(sites.map((site) => site.shell(site.scenario.inject)));
   const looks: Look[] = [];
-  for (const end = Date.now() + WATCH_MS; Date.now() < end; await sleep(POLL_MS))
-    looks.push({ conditions: JSON.parse((await reknit('a', 'status', '--json')).stdout).conditions ?? [], at: Date.now() });
+  // On a busy machine one run of the command can take longer than the whole limit, so this asks the agent as it does.
+  const agent = await connectAgent(join(directory, 'host-a'));
+  for (const end = Date.now() + WATCH_MS; Date.now() < end; await sleep(LOOK_EVERY_MS)) {
+    const { evidence } = await agent.status({ withEvidence: true });
+    looks.push({ conditions: deriveConditions(evidence!), at: Date.now() });
+  }
+  agent.close();
   writeFileSync('why.txt', (await reknit('a', 'why')).stdout);
   return scenarios.map((scenario) => outcomeOf(scenario, looks));
 }
