@@ -213,6 +213,8 @@ export class Examiner implements Examinations {
 
 /** A process that has just been restarted has not met its fault yet. That must not shift the blame to whatever it calls. */
 function moreTelling(before: Examination | undefined, latest: Examination): Examination {
+  // A kill says nothing about the next process.
+  if (before?.rootCause?.name === 'signalled') return latest;
   const isHidden = latest.rootCause === undefined || latest.outlook === undefined;
   return isHidden && before?.outlook?.signs.ownCause !== undefined && latest.at - before.at < RESTART_MS ? before : latest;
 }

@@ -181,3 +181,9 @@ test("a server's error about its own file does not confirm a full disk in its cl
   const errors = logged('Error: could not extend file "base/5": No space left on device');
   expect(causeOf({ errors, paths, disks: [FULL] })?.confidence).toBe('likely');
 });
+
+test('a dead peer is not confirmed for a callee that passes its probe without it', () => {
+  const peers = [{ address: '127.0.0.1:8125', connections: 0, usualConnections: 0, connecting: 0, reach: 'refused' }] as const;
+  const errors = logged('Error: connect ECONNREFUSED 127.0.0.1:8125');
+  expect(causeOf({ peers, errors, caller: 'fails', probe: { outcome: 'good', detail: '' } })?.confidence).toBe('likely');
+});

@@ -212,7 +212,9 @@ function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseF
     all.some((each) => each.finding.support === 'said' && each.entry.location !== 'dependency' && each.entry !== poolExhausted);
   if (isCoincidence) return { ...candidate, finding: { ...finding, support: 'guessed' } };
   const hasBug = entry.location === 'dependency' && facts.errors.some((each) => each !== error && isBug(each));
-  const isDoubtful = hangs || hasBug || wasTolerated(error, facts) || mayBeTolerated(error, facts);
+  // A program that passes its probe without a peer may not need it.
+  const isOptional = entry === dependencyDown && facts.caller !== undefined && facts.probe?.outcome === 'good';
+  const isDoubtful = isOptional || hangs || hasBug || wasTolerated(error, facts) || mayBeTolerated(error, facts);
   return isDoubtful ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
 }
 
