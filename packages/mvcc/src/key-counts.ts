@@ -12,6 +12,8 @@ import { Tally, UNKNOWN } from './tally.js';
 
 /** The older half is dropped at this length. Undoing all of it takes about ten milliseconds. */
 const LOG_LENGTH_MAX = 65_536;
+/** A logged key takes about as much memory as this many slots of the cache of versions. */
+const CACHED_KEYS_PER_CHANGE = 8;
 /** Queues alone need less, because a busy one is read every few changes. */
 const QUEUE_LOG_LENGTH_MAX = 8192;
 /** Tallies are kept for this many revisions, so that a client can page for longer than the log reaches. */
@@ -39,8 +41,14 @@ export class KeyCounts {
   readonly #logRevisions: number[] = [];
   /** The least recently used comes first. */
   readonly #kept = new Map<number, Tally>();
+  readonly #fullLogLength: number;
 
-  constructor({ keys, revision }: { readonly keys: number; readonly revision: number }) {
+  /** @param cachedKeysMax a shard has smaller caches, and gets only its part of the changes */
+  constructor(
+    { keys, revision }: { readonly keys: number; readonly revision: number },
+    cachedKeysMax: number = Number.POSITIVE_INFINITY,
+  ) {
+    this.#fullLogLength = Math.max(QUEUE_LOG_LENGTH_MAX, Math.min(LOG_LENGTH_MAX, cachedKeysMax / CACHED_KEYS_PER_CHANGE));
     this.#current = new Tally([''], [keys]);
     this.#loggedAbove = revision;
   }
@@ -63,7 +71,7 @@ export class KeyCounts {
    * @param revision one whose entry is completely applied
    */
   at(revision: number): Tally {
-    this.#logLengthMax = LOG_LENGTH_MAX;
+    this.#logLengthMax = this.#fullLogLength;
     this.#inUse = true;
     const tally =
       this.#kept.get(revision) ??
@@ -102,7 +110,7 @@ export class KeyCounts {
     const front = countFront(readView, { from: starts[at]!, to: starts[at + 1] }, revision);
     this.#splitting = 'due';
     this.#current = this.#current.split(at, front, BLOCK_KEYS_MAX / 2);
-    this.#logLengthMax = LOG_LENGTH_MAX;
+    this.#logLengthMax = this.#fullLogLength;
     this.#kept.delete(revision);
     return true;
   }

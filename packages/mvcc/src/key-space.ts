@@ -112,7 +112,7 @@ class PagedKeySpace implements KeySpace {
     this.#compactRevision = this.#stored.compactRevision;
     this.#keys = this.#stored.keys;
     this.#configured = this.#stored.configuration;
-    this.#keyCounts = new KeyCounts(this.#stored);
+    this.#keyCounts = new KeyCounts(this.#stored, this.#cachedKeysMax);
     this.#writer = this.#newWriter();
   }
 
@@ -491,7 +491,7 @@ class PagedKeySpace implements KeySpace {
     this.#leases = installed.leases;
     this.#overlay.close();
     this.#overlay = new Overlay(view, installed.state.revision, installed.longKeys, this.#salt, this.#cachedKeysMax);
-    this.#keyCounts = new KeyCounts(installed.state);
+    this.#keyCounts = new KeyCounts(installed.state, this.#cachedKeysMax);
     this.#writer = this.#newWriter();
     old.close();
   }

@@ -163,9 +163,10 @@ export class Layer {
     this.#rows = rows;
   }
 
-  #newSlab(bytesMin: number): void {
-    const doubled = Math.min(Math.max(this.#slab.bytes.length * 2, SLAB_BYTES_MIN), SLAB_BYTES_MAX);
-    const bytes = new Uint8Array(Math.max(doubled, bytesMin));
+  /** Each shard has a layer, so little of the last slab may be empty. The next records are often as long as this one. */
+  #newSlab(recordLength: number): void {
+    const wanted = Math.min(Math.max(this.#bytes / 8, SLAB_BYTES_MIN), SLAB_BYTES_MAX);
+    const bytes = new Uint8Array(recordLength * Math.max(1, Math.floor(wanted / recordLength)));
     this.#slab = { bytes, view: new DataView(bytes.buffer) };
     this.#slabs.push({ bytes, buffer: bytes.buffer });
     this.#slabUsed = 0;

@@ -68,16 +68,16 @@ export class Envelope {
 }
 
 /**
- * Small envelopes share slabs: an array buffer of its own costs ten times as much as its content. Neighbours are of one time,
+ * The small envelopes of all groups share slabs: an array buffer of its own costs ten times as much as its content. Neighbours are of one time,
  * so they are let go together too.
  */
 const SLAB_BYTES = 64 * 1024;
 const SHARED_BYTES_MAX = 8 * 1024;
+let slab = new ArrayBuffer(0);
+let slabUsed = SLAB_BYTES;
 
 export class EnvelopeSealer {
   readonly #origin: number;
-  #slab: ArrayBuffer = new ArrayBuffer(SLAB_BYTES);
-  #used = 0;
 
   constructor(origin: number) {
     this.#origin = origin;
@@ -97,12 +97,12 @@ export class EnvelopeSealer {
 
   #take(length: number): Uint8Array {
     if (length > SHARED_BYTES_MAX) return new Uint8Array(length);
-    if (this.#used + length > SLAB_BYTES) {
-      this.#slab = new ArrayBuffer(SLAB_BYTES);
-      this.#used = 0;
+    if (slabUsed + length > SLAB_BYTES) {
+      slab = new ArrayBuffer(SLAB_BYTES);
+      slabUsed = 0;
     }
-    const bytes = new Uint8Array(this.#slab, this.#used, length);
-    this.#used += length;
+    const bytes = new Uint8Array(slab, slabUsed, length);
+    slabUsed += length;
     return bytes;
   }
 }
