@@ -41,10 +41,20 @@ export function rememberCrc32c(bytes: Uint8Array, seed: number = 0): number {
   return checksum;
 }
 
+/** It is keyed by the view, because its buffer may be used again for other bytes. */
+const noted = new WeakMap<Uint8Array, number>();
+
+/** Lets `carriedCrc32c` use a checksum of this very view that another thread has computed. */
+export function noteCrc32c(bytes: Uint8Array, checksum: number): void {
+  noted.set(bytes, checksum);
+}
+
 /** Returns what `crc32c` does. Of large bytes that lie within remembered ones it reads only the ends. */
 export function carriedCrc32c(bytes: Uint8Array, seed: number): number {
   if (bytes.length < CARRIED_BYTES_MIN) return crc32c(bytes, seed);
   const { buffer, byteOffset: from, length } = bytes;
+  const known = noted.get(bytes);
+  if (known !== undefined) return reseededCrc32c(known, length, 0, seed);
   let run = runs.get(buffer);
   while (run !== undefined && (from < run.from || from + length > run.to)) run = run.earlier;
   if (run === undefined) return crc32c(bytes, seed);

@@ -13,7 +13,7 @@ export {
   utf8Decode,
   utf8Encode,
 } from './bytes.js';
-export { CARRIED_BYTES_MIN, carriedCrc32c, rememberCrc32c } from './carried-crc32c.js';
+export { CARRIED_BYTES_MIN, carriedCrc32c, noteCrc32c, rememberCrc32c } from './carried-crc32c.js';
 export {
   type CertificateDefect,
   type CertificateNeeds,

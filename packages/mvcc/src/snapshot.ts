@@ -6,7 +6,7 @@
 //   item 2  u8 2, state (u32 length, bytes), count of records u64, hash of the records u32, count of leases' rows u64: the last
 //
 // The hash is the very HashKV of the state, so whoever installs a snapshot has proved that it is equal to its source.
-import { ByteReader, ByteWriter, crc32c } from '@reknit/base';
+import { ByteReader, ByteWriter, copyOf, crc32c } from '@reknit/base';
 import { CorruptRecordError, SnapshotError } from './errors.js';
 import { type LeaseRow, liveLeaseRows, readContent, writeContent } from './leases/lease-rows.js';
 import { decodeState, encodeState, readCompacted, type StoredState } from './meta.js';
@@ -26,8 +26,12 @@ const PIECE_ROOM_MAX = 1024 * 1024;
 const SKIPPED_COST_MAX = 4000;
 /** A state of this size is read in less time than a thread takes to be told about it. */
 const THREAD_BYTES_MIN = 128 * 1024;
+/** The serving thread reads at most this much between two requests. */
+const THIS_THREAD_BYTES_MAX = 256 * 1024;
 
-export type PieceReader = Pick<SnapshotSource, 'read' | 'close'>;
+export const roomForPiece = (bytes: number): number => Math.ceil(Math.min(bytes, PIECE_ROOM_MAX) * ROOM_FOR_LAST_ITEM);
+
+export type PieceReader = Pick<SnapshotSource, 'read' | 'recycle' | 'close'>;
 
 /** A view whose pages another thread can read. */
 export interface ThreadReadableView extends PagesView {
@@ -65,9 +69,10 @@ export class ViewSnapshot implements SnapshotSource {
     this.#state = state;
   }
 
-  next(bytesMax: number): Uint8Array | undefined {
+  /** @param into an empty writer for the piece */
+  next(bytesMax: number, into?: ByteWriter): Uint8Array | undefined {
     if (this.#ended || !this.#open) return undefined;
-    const out = new ByteWriter(Math.ceil(Math.min(bytesMax, this.bytes, PIECE_ROOM_MAX) * ROOM_FOR_LAST_ITEM));
+    const out = into ?? new ByteWriter(roomForPiece(Math.min(bytesMax, this.bytes)));
     this.#skipped = 0;
     while (!this.#ended && out.length < bytesMax && this.#skipped < SKIPPED_COST_MAX) this.#addNext(out);
     return out.view();
@@ -76,8 +81,12 @@ export class ViewSnapshot implements SnapshotSource {
   read(bytesMax: number, done: (piece: Uint8Array | undefined | Error) => void): void {
     if (!this.#open) return;
     this.#reader ??= this.#threadReader() ?? 'this-thread';
-    if (this.#reader === 'this-thread') done(this.#nextOrDamage(bytesMax));
+    if (this.#reader === 'this-thread') done(this.#nextOrDamage(Math.min(bytesMax, THIS_THREAD_BYTES_MAX)));
     else this.#reader.read(bytesMax, done);
+  }
+
+  recycle(piece: Uint8Array): void {
+    if (this.#reader !== 'this-thread') this.#reader?.recycle?.(piece);
   }
 
   close(): void {
@@ -194,7 +203,7 @@ export class SnapshotDecoder {
   }
 
   #takeEnd(from: ByteReader): void {
-    const state = decodeState(from.bytesView(), this.#salt);
+    const state = decodeState(copyOf(from.bytesView()), this.#salt);
     const count = from.u64();
     if (count !== this.#count) throw new SnapshotError(`a snapshot has ${this.#count} records of ${count}`);
     if (from.u32() !== this.#hash) throw new SnapshotError('a snapshot has a wrong checksum');

@@ -224,12 +224,17 @@ export interface SnapshotSource {
    * @param done may be called at once, and is not called after `close`. Damage is a CorruptRecordError.
    */
   read(bytesMax: number, done: (piece: Uint8Array | undefined | Error) => void): void;
+  /** Takes back a piece of `read` that nobody reads any more, so that a later one can use its memory. */
+  recycle?(piece: Uint8Array): void;
   close(): void;
 }
 
 /** Takes the pieces, in order, into a new generation beside the current one. */
 export interface SnapshotSink {
-  /** @param written called once the piece no longer takes memory: it is on disk, or the install has failed, which `finish` reports */
+  /**
+   * @param piece it is borrowed for the call
+   * @param written called once its copy no longer takes memory: it is on disk, or the install has failed, which `finish` reports
+   */
   add(piece: Uint8Array, written?: () => void): void;
   /**
    * Verifies the hash and makes the new generation the current one, atomically and durably; the old one is dropped.

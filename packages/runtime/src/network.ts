@@ -36,6 +36,8 @@ export interface Session {
    * so that an unauthenticated sender cannot make us buffer much. Raise it once the other side has proved who it is.
    */
   frameBytesMax: number;
+  /** Set it if `onFrame` keeps no part of a frame. The session may then use the same memory for the next one. */
+  lendsFrames?: boolean;
   /**
    * Sends the chunks as one frame. They must not be changed afterwards. A closed session ignores the call.
    * @param next promises a call of `flush`, so that none need be scheduled

@@ -305,3 +305,45 @@ describe('a transfer', () => {
     expect(transfer.outcomes).toEqual(['no piece arrived in time']);
   });
 });
+
+describe('the pieces of a transfer', () => {
+  function watched() {
+    const space = largeSpace();
+    const source = space.snapshot();
+    const [asked, read, recycled] = [[] as number[], [] as unknown[], [] as number[]];
+    space.snapshot = () => ({
+      position: source.position,
+      bytes: source.bytes,
+      close: () => source.close(),
+      recycle: (piece) => recycled.push(read.indexOf(piece)),
+      read: (bytes, done) => {
+        asked.push(bytes / 1024);
+        read.push(source.next(bytes));
+        done(read.at(-1));
+      },
+    });
+    return { transfer: new Transfer(space), asked, recycled };
+  }
+
+  it.each([
+    [1024, 1],
+    [256, 100],
+  ])('grow to %i KiB if one takes %i ms', (largest, time) => {
+    const { transfer, asked } = watched();
+    for (let step = 0; step < 40; step++) {
+      transfer.pass(time);
+      transfer.flow(1);
+    }
+    expect([transfer.outcomes, asked[0], Math.max(...asked)]).toEqual([['installed'], 256, largest]);
+  });
+
+  it('are recycled once they are acknowledged, unless a repetition may still be on its way', () => {
+    const { transfer, recycled } = watched();
+    transfer.flow(1);
+    expect(recycled).toEqual([]);
+    transfer.breakLink();
+    transfer.mendLink();
+    transfer.flow();
+    expect([transfer.outcomes, recycled]).toEqual([['installed'], [4, 5, 6, 7, 8, 9]]);
+  });
+});

@@ -1,6 +1,7 @@
 // Snapshots that the copy thread reads. ../suite/snapshot.test.ts covers those that it loads.
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { carriedCrc32c, crc32c } from '@reknit/base';
 import { CorruptRecordError, type KeySpace, type SnapshotSource } from '@reknit/mvcc';
 import { CopyThread, lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -87,6 +88,29 @@ test('a state passes through the thread on both sides, with its leases and long 
   expect(await hashOf(space)).toBe(await hashOf(source));
   expect([get(space, `${LONG}a`), get(space, `${LONG}b`)]).toEqual(['a', 'b']);
   expect(space.leases.get(7n)!.attachedKeys().sort()).toEqual([`${LONG}a`, `${LONG}b`]);
+});
+
+test('recycled pieces share a few buffers and carry their checksums, even if one is larger than its buffer', async () => {
+  const { copyThread } = testThread();
+  const source = (await filled(copyThread)).space;
+  put(source, 'huge', 'x'.repeat(10 * PIECE_BYTES));
+  await flushAt(source, 401);
+  const { space } = open(copyThread);
+  const [snapshot, sink] = [closing(source.snapshot()), space.beginInstall(source.flushed)];
+  const marks: boolean[] = [];
+  for (let piece = await read(snapshot); piece instanceof Uint8Array; piece = await read(snapshot)) {
+    expect(carriedCrc32c(piece, 7)).toBe(crc32c(piece, 7));
+    await new Promise<void>((written) => sink.add(piece, written));
+    // Each message makes a new object for the same memory, so a mark tells a used buffer from a new one.
+    const end = new Uint8Array(piece.buffer, piece.buffer.byteLength - 1);
+    marks.push(end[0] === 1);
+    end[0] = 1;
+    snapshot.recycle!(piece);
+  }
+  await completed((done) => sink.finish(done));
+  expect(await hashOf(space)).toBe(await hashOf(source));
+  expect(marks.length).toBeGreaterThan(20);
+  expect(marks.filter((wasUsed) => !wasUsed).length).toBeLessThan(8);
 });
 
 test('a state is read here until its compaction has finished, because that needs the index', async () => {

@@ -3,7 +3,7 @@
 // A frame that arrives whole within one chunk is handed out as a view of it, without a copy. The chunk belongs to its
 // frames from then on, and a frame that is kept keeps its chunk (at most 64 KiB) alive: whoever keeps a small part of
 // it for long copies that part. A frame must not be changed, because its checksum is carried to what is written of it.
-import { carriedCrc32c, rememberCrc32c } from '@reknit/base';
+import { carriedCrc32c, crc32c, rememberCrc32c } from '@reknit/base';
 
 const HEADER_BYTES = 8;
 
@@ -21,6 +21,7 @@ export interface FrameSink {
   /** Reading ends when this is false, so that nothing is delivered after a close. */
   readonly receiving: boolean;
   readonly frameBytesMax: number;
+  readonly lendsFrames?: boolean;
   onFrame(frame: Uint8Array): void;
 }
 
@@ -30,6 +31,7 @@ export class FrameReader {
   #parts: Uint8Array[] = [];
   #held = 0;
   #needed = HEADER_BYTES;
+  #lent: Uint8Array | undefined;
 
   constructor(sink: FrameSink) {
     this.#sink = sink;
@@ -41,10 +43,17 @@ export class FrameReader {
     this.#parts.push(chunk);
     this.#held += chunk.length;
     if (this.#held < this.#needed) return true;
-    const joined = join(this.#parts, this.#held);
+    const joined = join(this.#parts, this.#roomFor(this.#held));
     this.#parts = [];
     this.#held = 0;
     return this.#scan(joined);
+  }
+
+  /** Every byte is written, so none needs to be zeroed first. */
+  #roomFor(length: number): Uint8Array {
+    if (this.#sink.lendsFrames !== true) return Buffer.allocUnsafeSlow(length);
+    if (this.#lent === undefined || this.#lent.length < length) this.#lent = Buffer.allocUnsafeSlow(2 * length);
+    return this.#lent.subarray(0, length);
   }
 
   #scan(bytes: Uint8Array): boolean {
@@ -56,7 +65,8 @@ export class FrameReader {
       needed = HEADER_BYTES + length;
       if (bytes.length - at < needed) break;
       const frame = new Uint8Array(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, length);
-      if (rememberCrc32c(frame) !== readU32(bytes, at + 4)) return false;
+      const checksum = this.#sink.lendsFrames === true ? crc32c(frame) : rememberCrc32c(frame);
+      if (checksum !== readU32(bytes, at + 4)) return false;
       at += needed;
       needed = HEADER_BYTES;
       this.#sink.onFrame(frame);
@@ -72,9 +82,8 @@ export class FrameReader {
   }
 }
 
-function join(parts: readonly Uint8Array[], length: number): Uint8Array {
-  // Every byte is written, so none needs to be zeroed first.
-  const whole = Buffer.allocUnsafeSlow(length);
+/** The first part may lie in the buffer of `whole`. */
+function join(parts: readonly Uint8Array[], whole: Uint8Array): Uint8Array {
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);

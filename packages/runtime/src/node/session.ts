@@ -33,6 +33,7 @@ const CLOSED: SocketState = { kind: 'closed' };
 export class SocketSession implements Session, FrameSink {
   readonly remoteAddress: string;
   frameBytesMax: number = UNAUTHENTICATED_FRAME_BYTES_MAX;
+  lendsFrames = false;
   #socket: Socket;
   readonly #reader: FrameReader = new FrameReader(this);
   #handlers: SessionHandlers | undefined;

@@ -26,6 +26,7 @@ export type EndpointState = 'connecting' | 'open' | 'closed';
 export class Endpoint implements Session {
   readonly remoteAddress: string;
   frameBytesMax: number = UNAUTHENTICATED_FRAME_BYTES_MAX;
+  lendsFrames = false;
   readonly process: SimulatedProcess;
   readonly carrier: EndpointNetwork;
   handlers: SessionHandlers | undefined;
@@ -80,9 +81,16 @@ export class Endpoint implements Session {
   /** It may only be called from an event of the process. */
   receive(frame: Uint8Array): void {
     if (this.state !== 'open') return;
-    if (frame.length <= this.frameBytesMax) return this.handlers?.onFrame(frame);
+    if (frame.length <= this.frameBytesMax) return this.#handOver(frame);
     this.closeFromAfar('malformed');
     this.carrier.announceClose(this);
+  }
+
+  /** A lent frame is wiped afterwards, so that a receiver which keeps it fails here too. */
+  #handOver(frame: Uint8Array): void {
+    const given = this.lendsFrames ? frame.slice() : frame;
+    this.handlers?.onFrame(given);
+    if (given !== frame) given.fill(0);
   }
 
   /** Opens the session and sends what was queued while it connected. */

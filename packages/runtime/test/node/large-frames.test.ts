@@ -42,3 +42,27 @@ test('a value that is passed on is not read again, and is refused if it has chan
     { numRuns: 30 },
   );
 });
+
+test('lent frames arrive whole in reused memory, and are not delivered once they have changed on the wire', () => {
+  fc.assert(
+    fc.property(readSizes, flips, (readBytes, flip) => {
+      const sent = [300_000, 7, 250_000, 0, 310_000, 280_000].map((length, at) => patternOf(length, at));
+      const wire = concatBytes(sent.map((frame) => wireOf(frame)));
+      const buffers = new Set<ArrayBufferLike>();
+      const countWhole = (): number => {
+        let count = 0;
+        const onFrame = (frame: Uint8Array): void => {
+          expect(Buffer.compare(frame, sent[count++]!)).toBe(0);
+          if (frame.length > readBytes) buffers.add(frame.buffer);
+        };
+        const reader = new FrameReader({ receiving: true, lendsFrames: true, frameBytesMax: MAX_FRAME_BYTES, onFrame });
+        for (let at = 0; at < wire.length; at += readBytes) if (!reader.push(wire.slice(at, at + readBytes))) break;
+        return count;
+      };
+      expect([countWhole(), buffers.size]).toEqual([sent.length, 1]);
+      flipIn(wire, flip);
+      expect(countWhole()).toBeLessThan(sent.length);
+    }),
+    { numRuns: 10 },
+  );
+});

@@ -21,9 +21,11 @@ import { unlessDamaged } from './state-damage.js';
 
 /** A piece is large enough to amortise a frame, and small enough to be handled between two requests. */
 const PIECE_BYTES = 256 * 1024;
-/** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte on the link. */
+/** Each piece wakes four threads. So on a link that has proved fast, a piece holds what travels in this time, up to this size. */
+const LARGE_PIECE = { time: 32, bytes: 4 * PIECE_BYTES, after: 8 } as const;
+/** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte on a slow link. */
 const WINDOW = 4;
-/** This many acknowledged pieces may wait for the disk, so that neither the link nor the disk waits for the other. */
+/** This many acknowledged pieces of the usual size may wait for the disk, so that neither the link nor the disk waits for the other. */
 const UNWRITTEN_MAX = 32;
 /** A disk that completes no write for this long no longer holds the sender's snapshot and log. */
 const DISK_AWAITED_FOR: Millis = 120_000;
@@ -36,6 +38,8 @@ interface Piece {
   readonly number: number;
   /** A piece without bytes marks the end. */
   readonly bytes: Uint8Array | undefined;
+  /** Its repetition may still wait in a socket when it is acknowledged. */
+  isRepeated: boolean;
 }
 
 interface Sending {
@@ -252,7 +256,7 @@ export class Snapshots {
     const count = (step: 'written' | 'paced'): void => {
       if (this.#receiving !== receiving || receiving.sink !== sink) return;
       receiving[step]++;
-      this.#acknowledge(receiving);
+      this.#acknowledge(receiving, Math.ceil(UNWRITTEN_MAX / Math.max(1, Math.floor(bytes.length / PIECE_BYTES))));
     };
     sink.add(bytes, () => count('written'));
     this.#callbacks.pause(bytes.length, undefined, () => count('paced'));
@@ -289,13 +293,13 @@ export class Snapshots {
   #pump(sending: Sending): void {
     if (sending.busy || sending.finished || sending.unacknowledged.length >= WINDOW) return;
     sending.busy = true;
-    sending.source.read(PIECE_BYTES, (read) =>
+    sending.source.read(pieceBytesOf(sending), (read) =>
       read instanceof Error ? this.#onUnreadable(sending, read) : this.#onRead(sending, read),
     );
   }
 
   #onRead(sending: Sending, bytes: Uint8Array | undefined): void {
-    const piece = { number: sending.next++, bytes };
+    const piece = { number: sending.next++, bytes, isRepeated: false };
     sending.finished = bytes === undefined;
     sending.sentBytes += bytes?.length ?? 0;
     sending.unacknowledged.push(piece);
@@ -314,7 +318,10 @@ export class Snapshots {
   }
 
   #repeat(sending: Sending): void {
-    for (const lost of sending.unacknowledged) this.#send(sending, lost);
+    for (const lost of sending.unacknowledged) {
+      lost.isRepeated = true;
+      this.#send(sending, lost);
+    }
   }
 
   #send({ channel, transfer, source }: Sending, { number, bytes }: Piece): void {
@@ -333,13 +340,15 @@ export class Snapshots {
   }
 
   #acknowledged(sending: Sending, next: number, now: Millis): void {
+    for (const { number, bytes, isRepeated } of sending.unacknowledged)
+      if (number < next && bytes !== undefined && !isRepeated) sending.source.recycle?.(bytes);
     sending.unacknowledged = sending.unacknowledged.filter(({ number }) => number >= next);
     sending.progressAt = now;
     this.#keep(sending);
   }
 
-  #acknowledge(receiving: Receiving): void {
-    const count = Math.min(receiving.paced, receiving.written + UNWRITTEN_MAX);
+  #acknowledge(receiving: Receiving, unwrittenMax: number): void {
+    const count = Math.min(receiving.paced, receiving.written + unwrittenMax);
     if (count <= receiving.acknowledged) return;
     receiving.acknowledged = count;
     this.#callbacks.acknowledge(receiving.from, receiving.transfer, count - 1);
@@ -438,6 +447,12 @@ export class Snapshots {
     this.#receiving = undefined;
     sink?.abort();
   }
+}
+
+function pieceBytesOf({ next, sentBytes, beganAt, progressAt }: Sending): number {
+  if (next < LARGE_PIECE.after) return PIECE_BYTES;
+  const fitting = Math.min(LARGE_PIECE.bytes, (sentBytes * LARGE_PIECE.time) / Math.max(1, progressAt - beganAt));
+  return PIECE_BYTES * Math.max(1, Math.round(fitting / PIECE_BYTES));
 }
 
 function writePosition(writer: ByteWriter, position: AppliedPosition): ByteWriter {

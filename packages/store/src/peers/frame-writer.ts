@@ -1,5 +1,5 @@
 // Gathers the parts of one frame. Large payloads are not copied into it: the frame leaves as a list of chunks, in which they stand
-// for themselves. So they must never change, as is true of entries and of the pieces of a snapshot.
+// for themselves. So they must not change until they have arrived, as is true of entries and of the pieces of a snapshot.
 import { ByteWriter, sharedCopyOf } from '@reknit/base';
 
 /** Above this size a separate chunk costs less than a copy. */

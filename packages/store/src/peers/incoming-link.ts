@@ -181,6 +181,7 @@ export class IncomingLink implements SessionHandlers {
     const objection = this.#directory.objection(peer, hello.incarnation);
     if (objection !== undefined) return this.#refuse(objection.reason, objection.detail);
     this.#state = { kind: 'open', peer };
+    this.#session.lendsFrames = this.#isForCopies;
     this.#greetingTimer.cancel();
     this.#send({ kind: 'welcome', sendsReceipts: true });
     this.#handlers.onOpen(this, peer);

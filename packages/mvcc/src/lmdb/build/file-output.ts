@@ -2,6 +2,7 @@
 
 import { close, fdatasync, writev } from 'node:fs';
 import { setImmediate } from 'node:timers';
+import { copyBytes } from '../copy-bytes.js';
 
 const BUFFER_BYTES = 1024 * 1024;
 /** With this many buffers waiting, the disk has work until its writer is called again. */
@@ -54,7 +55,7 @@ export class FileOutput {
     this.#added += bytes.length;
     for (let rest = bytes; this.#failure === undefined; ) {
       const room = this.#buffer.length - this.#used;
-      this.#buffer.set(rest.length <= room ? rest : rest.subarray(0, room), this.#used);
+      copyBytes(this.#buffer, rest.length <= room ? rest : rest.subarray(0, room), this.#used);
       this.#used += Math.min(room, rest.length);
       if (rest.length <= room) return;
       rest = rest.subarray(room);

@@ -27,12 +27,13 @@ export interface LoadTask {
 }
 
 export type Call =
-  | { readonly kind: 'next'; readonly bytesMax: number }
+  | { readonly kind: 'next'; readonly bytesMax: number; readonly into: SharedArrayBuffer }
   | { readonly kind: 'add'; readonly piece: Uint8Array }
   | { readonly kind: 'finish' };
 
 export interface Results {
-  readonly next: { readonly piece: Uint8Array | undefined };
+  /** The piece lies in the call's buffer, or in a larger one if it did not fit. */
+  readonly next: { readonly piece: Uint8Array | undefined; readonly checksum: number };
   /** The long keys are new ones, in the order of their ids. */
   readonly add: { readonly leases: readonly LeaseRow[]; readonly longKeys: readonly string[] };
   readonly finish: { readonly state: StoredState };
@@ -47,10 +48,6 @@ export type Request =
   | { readonly kind: 'exit' };
 
 export type Reply = { readonly job: number; readonly id: number } & ({ readonly result: Result } | { readonly failure: Failure });
-
-/** Returns the start of `into`, filled with the bytes. `set` copies shared memory byte by byte, and takes several times as long. */
-export const copyInto = (into: ArrayBufferLike, bytes: Uint8Array): Uint8Array =>
-  bytes.length === 0 ? new Uint8Array(0) : new Uint8Array(Buffer.from(into, 0, bytes.length).fill(bytes).buffer, 0, bytes.length);
 
 /** An error loses its class in a message. */
 export type Failure =

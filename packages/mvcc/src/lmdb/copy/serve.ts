@@ -1,6 +1,6 @@
 // The work of the copy thread. It runs the same code that reads and loads a snapshot in the serving thread, and does not load LMDB.
 import type { MessagePort } from 'node:worker_threads';
-import { assert } from '@reknit/base';
+import { assert, ByteWriter, crc32c } from '@reknit/base';
 import type { LeaseRow } from '../../leases/lease-rows.js';
 import { LongKeys } from '../../long-keys.js';
 import { ReadView, SharedView } from '../../read-view.js';
@@ -8,18 +8,10 @@ import { ViewSnapshot } from '../../snapshot.js';
 import { PieceLoader } from '../../snapshot-loader.js';
 import { VersionCache } from '../../version-cache.js';
 import { FileBuilder } from '../build/file-builder.js';
+import { copyBytes } from '../copy-bytes.js';
 import { PageReader } from '../page-reader.js';
 import { FileView } from './file-view.js';
-import {
-  type Call,
-  copyInto,
-  failureOf,
-  type LoadTask,
-  type ReadTask,
-  type Reply,
-  type Request,
-  type Result,
-} from './messages.js';
+import { type Call, failureOf, type LoadTask, type ReadTask, type Reply, type Request, type Result } from './messages.js';
 
 type Answer = (result: Result | Error) => void;
 
@@ -40,7 +32,7 @@ export function serveCopies(port: MessagePort): void {
       port.postMessage({ job, id, failure: failureOf(failures.get(job) ?? error) } satisfies Reply);
     };
     const answer: Answer = (result) =>
-      result instanceof Error ? fail(result) : port.postMessage({ job, id, result } satisfies Reply, buffersOf(result));
+      result instanceof Error ? fail(result) : port.postMessage({ job, id, result } satisfies Reply);
     try {
       if (failures.has(job)) fail(failures.get(job));
       else jobs.get(job)?.call(call, answer);
@@ -61,9 +53,8 @@ export function serveCopies(port: MessagePort): void {
   });
 }
 
-/** Each piece has a buffer of its own, which moves to the other thread without a copy. */
-const buffersOf = (result: Result): ArrayBuffer[] =>
-  'piece' in result && result.piece !== undefined ? [result.piece.buffer as ArrayBuffer] : [];
+/** All pieces are put together here, because many small writes to shared memory would be slow. */
+const writer = new ByteWriter();
 
 function reading({ file, head, tables, salt, state, bytes }: ReadTask): Job {
   const pages = new SharedView(new FileView(new PageReader(file, salt, head), tables));
@@ -75,7 +66,15 @@ function reading({ file, head, tables, salt, state, bytes }: ReadTask): Job {
     call: (call, answer) => {
       assert(call.kind === 'next', 'a snapshot that is read takes no pieces');
       snapshot ??= new ViewSnapshot(readView, state, bytes);
-      answer({ piece: snapshot.next(call.bytesMax) });
+      const read = snapshot.next(call.bytesMax, writer.reset());
+      if (read === undefined) return answer({ piece: undefined, checksum: 0 });
+      const piece = new Uint8Array(
+        read.length <= call.into.byteLength ? call.into : new SharedArrayBuffer(read.length),
+        0,
+        read.length,
+      );
+      copyBytes(piece, read);
+      answer({ piece, checksum: crc32c(read) });
     },
     end: () => snapshot?.close(),
   };
@@ -84,8 +83,6 @@ function reading({ file, head, tables, salt, state, bytes }: ReadTask): Job {
 function loading({ file, path, salt, position }: LoadTask): Job {
   const nothing = (): undefined => undefined;
   const known = new LongKeys();
-  /** Each piece is taken out of shared memory at once, because every later copy from there would be slow. */
-  let own = new ArrayBuffer(0);
   let added = { leases: [] as LeaseRow[], longKeys: [] as string[] };
   const loader = new PieceLoader(new FileBuilder({ file, path, kind: 'beside-log', open: nothing, remove: nothing }), {
     position,
@@ -105,8 +102,7 @@ function loading({ file, path, salt, position }: LoadTask): Job {
         return loader.finish((loaded) => answer(loaded instanceof Error ? loaded : { state: loaded.state }));
       const rows: typeof added = { leases: [], longKeys: [] };
       added = rows;
-      if (own.byteLength < call.piece.length) own = new ArrayBuffer(call.piece.buffer.byteLength);
-      loader.add(copyInto(own, call.piece), (error) => answer(error ?? rows));
+      loader.add(call.piece, (error) => answer(error ?? rows));
     },
     end: () => loader.abort(),
   };

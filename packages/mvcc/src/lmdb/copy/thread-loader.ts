@@ -4,12 +4,10 @@ import { assert } from '@reknit/base';
 import type { Pages } from '../../pages.js';
 import type { Loaded, LoadOptions, SnapshotLoader } from '../../snapshot-loader.js';
 import type { BuildTarget } from '../build/file-builder.js';
+import { copyBytes } from '../copy-bytes.js';
 import { writeError } from '../write-error.js';
-import { copyInto, type Results } from './messages.js';
+import type { Results } from './messages.js';
 import type { CopyJob, CopyThread } from './thread.js';
-
-/** Buffers grow in steps of this size, so that one fits most pieces of a snapshot. */
-const BUFFER_STEP_BYTES = 128 * 1024;
 
 type Done = (error: Error | undefined) => void;
 
@@ -17,8 +15,6 @@ export class ThreadLoader implements SnapshotLoader {
   readonly #job: CopyJob;
   readonly #target: BuildTarget<Pages>;
   readonly #options: LoadOptions;
-  /** A message would copy a piece twice, into new memory each time. */
-  readonly #free: SharedArrayBuffer[] = [];
   /** These get the error if the generation is given up. */
   readonly #unanswered = new Set<{ readonly done: (error: Error) => void }>();
   #failure: Error | undefined;
@@ -36,12 +32,14 @@ export class ThreadLoader implements SnapshotLoader {
 
   add(piece: Uint8Array, done: Done): void {
     if (this.#failure !== undefined) return done(this.#failure);
-    const buffer = this.#bufferFor(piece.length);
+    const buffer = this.#job.buffers.take(piece.length);
+    const shared = new Uint8Array(buffer, 0, piece.length);
+    copyBytes(shared, piece);
     const waiter = { done };
     this.#unanswered.add(waiter);
-    this.#job.call({ kind: 'add', piece: copyInto(buffer, piece) }, (result) => {
+    this.#job.call({ kind: 'add', piece: shared }, (result) => {
       this.#unanswered.delete(waiter);
-      this.#free.push(buffer);
+      this.#job.buffers.giveBack(buffer);
       done(result instanceof Error ? result : this.#keep(result));
     });
   }
@@ -68,12 +66,6 @@ export class ThreadLoader implements SnapshotLoader {
     for (const { done } of this.#unanswered) process.nextTick(done, failure);
   }
 
-  #bufferFor(bytes: number): SharedArrayBuffer {
-    const free = this.#free.pop();
-    if (free !== undefined && free.byteLength >= bytes) return free;
-    return new SharedArrayBuffer(Math.ceil(bytes / BUFFER_STEP_BYTES) * BUFFER_STEP_BYTES);
-  }
-
   /** The lease table refuses a key whose lease has not come. */
   #keep({ leases, longKeys }: Results['add']): Error | undefined {
     try {
@@ -97,7 +89,6 @@ export class ThreadLoader implements SnapshotLoader {
 
   #end(): void {
     this.#ended = true;
-    this.#free.length = 0;
     this.#job.end();
   }
 }

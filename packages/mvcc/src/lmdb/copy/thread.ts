@@ -13,11 +13,14 @@ import {
   type Result,
   type Results,
 } from './messages.js';
+import { SharedBuffers } from './shared-buffers.js';
 
 /** The copies of a rebuild follow each other within about a second, and should find the thread's code compiled. */
 const IDLE_MS_MAX = 3000;
 
 export interface CopyJob {
+  /** All jobs of the thread share them. */
+  readonly buffers: SharedBuffers;
   /** @param done is not called after `end` */
   call<Made extends Call>(call: Made, done: (result: Results[Made['kind']] | Error) => void): void;
   end(): void;
@@ -29,6 +32,7 @@ export class CopyThread {
   readonly #createWorker: () => Worker;
   /** The calls that wait for a reply, by job. */
   readonly #jobs = new Map<number, Waiting>();
+  readonly #buffers = new SharedBuffers();
   #worker: Worker | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
   #nextId = 1;
@@ -72,6 +76,7 @@ export class CopyThread {
     this.#worker?.ref();
     this.#post({ kind: 'begin', job, task });
     return {
+      buffers: this.#buffers,
       call: (call, done) => {
         assert(this.#jobs.has(job), 'a job that has ended takes no call');
         const id = this.#nextId++;
@@ -116,6 +121,7 @@ export class CopyThread {
     // The thread exits by itself once its port is closed and its last file is closed too.
     this.#idleTimer = setTimeout(() => {
       this.#post({ kind: 'exit' });
+      this.#buffers.clear();
       this.#worker = undefined;
     }, IDLE_MS_MAX).unref();
   }
