@@ -1,20 +1,23 @@
-// Measures the memory of three members that see a container's limit: npm run bench:memory -- MEBIBYTES
+// Measures the memory of three members under a container's limit: npm run bench:memory -- MEBIBYTES
 //
-// Each member gets a mount namespace with a made-up cgroup file, so Node.js and Reknit size themselves as in a container, but no
-// kernel enforces the limit. The figure is the peak of anonymous memory. Mapped files are left out, because the kernel can evict them.
-import { readFileSync } from 'node:fs';
+// Each member runs in a cgroup of its own, below that of this process, so the kernel kills one that takes more. That needs root with
+// cgroup v1, or a cgroup v2 that delegates the memory controller. The figure is the peak of anonymous memory. Mapped files are left
+// out, because the kernel can evict them.
+import { readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@reknit/client';
 import { Members, reknitNode } from '@reknit/drill/kit';
 
 const limit = Number(process.argv[2] ?? 512);
-const SEES_LIMIT = `mount -t tmpfs none /sys/fs/cgroup
-v1=/sys/fs/cgroup/memory$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup) v2=/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)
-mkdir -p "$v1" "$v2"
-for file in "$v1/memory.limit_in_bytes" "$v1/memory.soft_limit_in_bytes" "$v2/memory.max" "$v2/memory.high"; do echo $0 >"$file"; done
-[ "$("$1" -p 'String(process.constrainedMemory())')" = $0 ]
+const membership = readFileSync('/proc/self/cgroup', 'utf8');
+const v1 = /^\d+:memory:(.*)$/m.exec(membership)?.[1];
+const parent = v1 === undefined ? `/sys/fs/cgroup${/^0::(.*)$/m.exec(membership)[1]}` : `/sys/fs/cgroup/memory${v1}`;
+const prefix = `reknit-bench-${process.pid}-`;
+const IN_CGROUP = `mkdir "$0$$"
+echo ${limit}M >"$0$$/${v1 === undefined ? 'memory.max' : 'memory.limit_in_bytes'}"
+echo $$ >"$0$$/cgroup.procs"
 exec "$@"`;
-const wrapper = ['unshare', '--map-root-user', '--mount', 'sh', '-ec', SEES_LIMIT, String(limit * 2 ** 20)];
+const wrapper = ['sh', '-ec', IN_CGROUP, `${parent}/${prefix}`];
 const main = fileURLToPath(new URL('../packages/cli/dist/main.js', import.meta.url));
 const cluster = await Members.plan(3, { command: [...wrapper, ...reknitNode(main)], flags: { 'election-timeout': 5000 } });
 const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
@@ -28,6 +31,7 @@ async function measure(title, { count = 1, width = 1 }, call) {
   const sample = () => {
     peak = Math.max(peak, ...cluster.members.filter(({ isRunning }) => isRunning).map(mebibytesOf));
   };
+  const running = cluster.members.filter(({ isRunning }) => isRunning);
   const timer = setInterval(sample, 20);
   const work = async () => {
     while (next < count) await call(next++).catch(() => failed++);
@@ -36,7 +40,9 @@ async function measure(title, { count = 1, width = 1 }, call) {
   clearInterval(timer);
   sample();
   console.log(`${Math.round(peak)} MiB\t${failed} of ${count} calls failed\t${title}`);
-  if (peak > limit || failed > 0) process.exitCode = 1;
+  if (failed > 0) process.exitCode = 1;
+  const ended = running.find(({ isRunning }) => !isRunning);
+  if (ended !== undefined) throw new Error(`${ended.name} was killed, or has exited: ${ended.lastLines}`);
 }
 
 const [small, large] = [new Uint8Array(1024), new Uint8Array(2 ** 20)];
@@ -64,4 +70,5 @@ try {
 } finally {
   client.close();
   await cluster.close();
+  for (const name of readdirSync(parent)) if (name.startsWith(prefix)) rmdirSync(`${parent}/${name}`);
 }

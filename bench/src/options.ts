@@ -65,6 +65,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   snapshot  save and restore, and the latency of puts meanwhile
   shards   sharded keyspaces on 3 to 9 members, beside three clusters of etcd
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
+  drill    a member fails under an agent → detected, acted on, mitigated, repaired
 
   --rounds N          rounds, kills of each system, or faults of each kind (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), reknit-tuned, zookeeper, h2load, or none

@@ -6,7 +6,7 @@ import type { Connection, Database } from './databases.js';
 import { HOSTS, type Host, type Machines } from './machines.js';
 
 /** This is the resolution of all measured pauses. */
-const WRITE_EVERY_MS = 50;
+export const WRITE_EVERY_MS = 50;
 const READ_WITHIN_MS = 20_000;
 
 export class Checker extends CheckedWriter<Host, string> {

@@ -17,8 +17,8 @@ export interface Headline {
 /** Returns them in the order of the text: the table row by row, and then the sentence about PostgreSQL. */
 export function headlinesOf(results: readonly Result[]): readonly Headline[] {
   const all = <K extends Kind>(kind: K): Results[K][] => results.filter((result): result is Results[K] => result.kind === kind);
-  const quote = (figures: readonly Figure[], row: string, show: (value: number) => string, more: readonly string[] = []) =>
-    ['reknit', 'etcd', ...more].map((system): Headline => {
+  const quote = (figures: readonly Figure[], row: string, show: (value: number) => string, systems = ['reknit', 'etcd']) =>
+    systems.map((system): Headline => {
       const value = medianOf(figures, row, system);
       if (value === undefined) throw new TypeError(`the README quotes "${row}" of ${system}; measure that too`);
       return { text: show(value), rounds: figures.filter((each) => each.row === row && each.system === system).length };
@@ -31,9 +31,11 @@ export function headlinesOf(results: readonly Result[]): readonly Headline[] {
   };
   const memory = all('scale').flatMap((result) => scaleFigures(result, 200_000));
   return [
+    ...quote(all('put').flatMap(rateFigures), 'put, 1 in flight', whole),
     ...quote(all('put').flatMap(rateFigures), 'put, 100 in flight', whole),
     ...quote(all('range').flatMap(rateFigures), 'range, 100 in flight', whole),
-    ...quote(all('kill').flatMap(outageFigures), 'idle', whole, ['etcd-tuned']),
+    ...quote(all('kill').flatMap(outageFigures), 'idle', whole, ['reknit', 'etcd', 'etcd-tuned']),
+    ...quote(all('hang').flatMap(outageFigures), 'idle', whole, ['reknit', 'reknit-tuned', 'etcd', 'etcd-tuned']),
     ...quote(memory, 'resident memory of the leader under reads: MB', whole),
     ...quote(all('idle').flatMap(idleFigures), 'a member', (value) => fixed(value, 1)),
     pause('killed'),

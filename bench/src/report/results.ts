@@ -296,6 +296,19 @@ export interface FailoverResult extends Run {
   readonly failures: readonly string[];
 }
 
+/** One round of `reknit drill`. */
+export interface DrillSample extends Turn {
+  readonly injected: string;
+  readonly times: Readonly<Partial<Record<'mttd' | 'mtta' | 'mttm' | 'mttr', number>>>;
+  readonly rightlyNamed: boolean;
+  readonly acknowledged: number;
+  readonly lost: number;
+  readonly stale: number;
+  readonly falseActions: number;
+}
+
+export type DrillResult = Sampled<'drill', DrillSample>;
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -315,6 +328,7 @@ export interface Results {
   readonly snapshot: SnapshotResult;
   readonly shards: ShardsResult;
   readonly failover: FailoverResult;
+  readonly drill: DrillResult;
 }
 
 export type Kind = keyof Results;
@@ -336,6 +350,7 @@ export const KINDS: readonly Kind[] = [
   'snapshot',
   'shards',
   'failover',
+  'drill',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

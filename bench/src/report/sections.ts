@@ -15,6 +15,7 @@ import {
 } from './figures.js';
 import { renderAgent } from './render-agent.js';
 import { renderComponent } from './render-component.js';
+import { renderDrill } from './render-drill.js';
 import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
@@ -159,9 +160,18 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   failover: {
     title: 'How long do writes stop when a database fails over?',
     how: [
-      'Each figure is the longest pause between two acknowledged writes that were kept, with a write to each instance every 50 ms.',
+      'Each figure is the longest pause between two acknowledged writes that were kept, with a write every 50 ms.',
+      "Reknit runs on its own three members, and its client goes through the proxy. The peers' clients write to every instance directly, and so lose no time in finding the primary.",
       "PostgreSQL is synchronous. A ratio is Reknit's median divided by the peer's. [The method](../bench/README.md#failover) has the settings.",
     ].join('\n'),
     render: renderFailover,
+  },
+  drill: {
+    title: 'How soon is a failed member detected and repaired?',
+    how: [
+      '`reknit drill` injects each fault into one of three members under checked load, without telling the agent.',
+      'The times run from the fault until it is detected (MTTD), acted on (MTTA), mitigated (MTTM), and repaired and verified (MTTR).',
+    ].join('\n'),
+    render: renderDrill,
   },
 };

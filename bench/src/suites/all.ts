@@ -4,6 +4,7 @@ import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { measureAgent } from './agent/agent.js';
 import { measureComponents } from './component.js';
+import { measureDrills } from './drill.js';
 import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
@@ -156,6 +157,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 5,
     quickRounds: 1,
     measure: measureFailovers,
+  },
+  drill: {
+    peers: [],
+    rounds: 5,
+    quickRounds: 1,
+    measure: async (common) => ({ samples: await measureDrills(common) }),
   },
 };
 

@@ -54,12 +54,12 @@ export async function measureFailovers(options: Common): Promise<Body<'failover'
   const sites: Sites = await module.Sites.create();
   try {
     const program = await sites.bundleReknit('with fencing');
-    const open = ({ database, system }: Contender, hasProxy: boolean): Promise<Site> => {
+    const open = ({ database, system }: Contender): Promise<Site> => {
       const reknit = {
         program,
         mode: database === 'postgres' ? 'sync' : 'async',
-        store: 'etcd',
-        hasProxy,
+        store: 'members',
+        hasProxy: true,
         leaseMs: LEASE_MS[system],
       };
       return sites.open({ database, system: system in LEASE_MS ? reknit : system }, options.directory);
@@ -69,14 +69,14 @@ export async function measureFailovers(options: Common): Promise<Body<'failover'
     for (const wave of WAVES) {
       // No fault starts while another site is still being made, which takes much processor time.
       const opened = await Promise.all(
-        wave.map((contender) => Promise.all(Array.from({ length: SITES[contender.system] }, () => open(contender, false)))),
+        wave.map((contender) => Promise.all(Array.from({ length: SITES[contender.system] }, () => open(contender)))),
       );
       const busy = busyMeter();
-      const running = wave.map((contender, at) => runContender(contender, opened[at]!, () => open(contender, false), options));
+      const running = wave.map((contender, at) => runContender(contender, opened[at]!, () => open(contender), options));
       runs.push(...(await Promise.all(running)));
       busyShare = Math.max(busyShare, busy());
     }
-    const proxied = await open({ database: 'postgres', system: 'reknit' }, true);
+    const proxied = await open({ database: 'postgres', system: 'reknit' });
     const proxy = await proxied.ask<ProxySample[]>('proxy', PROXY_RUN);
     return {
       programs,

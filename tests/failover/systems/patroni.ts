@@ -1,4 +1,4 @@
-// Debian's Patroni on one member of etcd, in its synchronous mode.
+// The Patroni in PATH on one member of etcd, in its synchronous mode.
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Undo } from '@reknit/drill/rig';

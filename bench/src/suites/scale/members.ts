@@ -5,10 +5,10 @@ import type { Cluster } from '../../cluster/cluster.js';
 import { bytesField, numberField } from '../../cluster/protobuf.js';
 import { spawnLoad } from '../../load/spawn-load.js';
 import { whole } from '../../report/table.js';
-import { costOf } from '../rounds.js';
+import { type Cost, costOf } from '../rounds.js';
 import { settled } from '../settled.js';
 import { expectStored } from './calls.js';
-import type { Trial } from './trial.js';
+import { p99AtRest, type Trial } from './trial.js';
 
 /** This is more than the catch-up entries of both systems. Only beside a large state does Reknit keep the log for longer. */
 const PUTS_BEHIND = 20_000;
@@ -19,6 +19,7 @@ const STATUS_WITHIN_MS = 300;
 const CATCH_UP_POLL_MS = 50;
 /** etcd refuses changes until its members have been connected for five seconds. */
 const CONNECTED_MS = 6000;
+const JOINS = ['--initial-cluster-state=existing'];
 const CLUSTER = '/etcdserverpb.Cluster';
 
 export async function behind(trial: Trial): Promise<void> {
@@ -51,9 +52,24 @@ export async function catchUp(trial: Trial, values: 'small' | 'large'): Promise<
   await timeStart(trial, `catch up ${whole(PUTS_BEHIND)} puts, ${values} values`, follower);
 }
 
-/** Replaces a follower by an empty member at the same address, in the way that etcd asks for. */
 export async function refill(trial: Trial, values: 'small' | 'large'): Promise<void> {
-  const { cluster, calls } = trial;
+  await timeStart(trial, `fill an emptied member, ${values} values`, await emptyFollower(trial), JOINS);
+}
+
+/** Fills a member while a client writes. The processor time would include those puts, so `refill` measures it without them. */
+export async function refillUnderPuts(trial: Trial): Promise<void> {
+  const { cluster, calls, held, note } = trial;
+  const leader = await cluster.whole();
+  note('refill under puts: put p99 before, ms', await p99AtRest(trial, leader));
+  const follower = await emptyFollower(trial);
+  const filled = costOfStart(trial, follower, JOINS);
+  note('refill under puts: put p99 meanwhile, ms', await calls.p99Beside(leader, filled));
+  await calls.expectCount(follower, held.keys);
+  note('refill under puts: s to full redundancy', (await filled).seconds);
+}
+
+/** Replaces a follower by an empty member at the same address, in the way that etcd asks for. It is not started. */
+async function emptyFollower({ cluster, calls }: Trial): Promise<Member> {
   const leader = await cluster.whole();
   const follower = cluster.members.find((member) => member !== leader)!;
   const { memberId } = await cluster.status(follower);
@@ -65,20 +81,23 @@ export async function refill(trial: Trial, values: 'small' | 'large'): Promise<v
   await calls.call(leader, `${CLUSTER}/MemberAdd`, bytesField(1, Buffer.from(follower.peerUrl)));
   // The new member may ask either of the others for its id, so both must know of it.
   for (const member of cluster.members) if (member !== follower) await cluster.serves(member);
-  await timeStart(trial, `fill an emptied member, ${values} values`, follower, ['--initial-cluster-state=existing']);
+  return follower;
 }
 
-async function timeStart(
-  { cluster, calls, note, keys: size, held }: Trial,
-  row: string,
-  follower: Member,
-  flags: readonly string[] = [],
-): Promise<void> {
+async function timeStart(trial: Trial, row: string, follower: Member, flags: readonly string[] = []): Promise<void> {
+  const { seconds, cpu } = await costOfStart(trial, follower, flags);
+  await trial.calls.expectCount(follower, trial.held.keys);
+  trial.note(`${row}: s`, seconds);
+  trial.note(`${row}: CPU s`, cpu);
+}
+
+/** It lasts until the member has applied everything, and has accepted a write. */
+async function costOfStart({ cluster, keys: size }: Trial, follower: Member, flags: readonly string[]): Promise<Cost> {
   const other = cluster.members.find((member) => member !== follower)!;
   const { applied } = await cluster.status(other);
   const begun = performance.now();
   cluster.start(follower, flags);
-  const { seconds, cpu } = await costOf(cluster, async () => {
+  return await costOf(cluster, async () => {
     while ((await appliedBy(cluster, follower)) < applied) {
       if (performance.now() - begun > CATCH_UP_WITHIN_MS + CATCH_UP_MS_PER_KEY * size)
         throw new Error(`a member did not catch up: ${follower.lastLines}`);
@@ -87,12 +106,9 @@ async function timeStart(
       await cluster.serves(other);
       await sleep(CATCH_UP_POLL_MS);
     }
+    // Reknit's new member is a learner until it has caught up.
+    await cluster.serves(follower);
   });
-  // Reknit's new member is a learner until it has caught up.
-  await cluster.serves(follower);
-  await calls.expectCount(follower, held.keys);
-  note(`${row}: s`, seconds);
-  note(`${row}: CPU s`, cpu);
 }
 
 /** A starting member of etcd may never answer on a connection that came too early. */

@@ -7,16 +7,12 @@ import { median } from '../../report/statistics.js';
 import { costOf } from '../rounds.js';
 import { settled } from '../settled.js';
 import { expectStored, KV } from './calls.js';
-import { catchUp, refill } from './members.js';
-import { expectValues, type Trial } from './trial.js';
+import { catchUp, refill, refillUnderPuts } from './members.js';
+import { expectValues, p99AtRest, type Trial } from './trial.js';
 
 const LARGE_VALUE_BYTES = 100 * 1024;
 const KEYS_PER_LARGE_VALUE = 100;
 const KEYS_PER_LEASE = 20;
-/** Lone puts run through other code than batches, which V8 compiles only after some thousand runs. */
-const LONE_PUTS_WARM_UP = 3000;
-/** A p99 needs some hundred samples. */
-const AT_REST_MS = 5000;
 /** A member waits for up to 20 s before it defragments by itself. */
 const SHRINK_WITHIN_MS = 25_000;
 
@@ -33,9 +29,7 @@ export async function compact(trial: Trial): Promise<void> {
   const { cluster, calls, keys, held, note } = trial;
   const leader = await cluster.whole();
   await calls.putBatches(leader, held.rewritten, keys);
-  await calls.repeat(LONE_PUTS_WARM_UP, 1, () => calls.probe(leader));
-  await settled(cluster);
-  note('put p99 at rest: ms', await calls.p99Beside(leader, sleep(AT_REST_MS)));
+  note('put p99 at rest: ms', await p99AtRest(trial, leader));
   const compaction = costOf(cluster, () => calls.compact(leader));
   note('put p99 while compacting: ms', await calls.p99Beside(leader, compaction));
   note('compact a version of each key: s', (await compaction).seconds);
@@ -65,6 +59,7 @@ export async function large(trial: Trial): Promise<void> {
   trial.held.keys = count;
   await catchUp(trial, 'large');
   await refill(trial, 'large');
+  await refillUnderPuts(trial);
   for (const member of cluster.members) {
     const stored = await cluster.with(member, (control) => control.get(keyAt(count - 1)));
     if (stored === undefined || Buffer.compare(stored, value) !== 0) throw new Error('a large value did not read back');
