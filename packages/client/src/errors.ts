@@ -1,3 +1,4 @@
+// The errors with which a call can end.
 import { failedWithCode } from '@reknit/base/codes';
 import type { StreamEnd } from './transport.js';
 

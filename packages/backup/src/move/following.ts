@@ -1,3 +1,4 @@
+// The middle of a move: the source's changes are written to the target until a switch-over succeeds.
 import { readHead } from '../follow/calls.js';
 import type { Change } from '../follow/changes.js';
 import { follow } from '../follow/follow.js';

@@ -1,3 +1,4 @@
+// The errors of a move, and the repetition of reads that fail for a while.
 import { backOffMs, printable, utf8Decode } from '@reknit/base';
 import { EtcdError } from '@reknit/client';
 import { isTransient } from '../follow/calls.js';

@@ -1,3 +1,4 @@
+// Keeps the target's leases alive. Their holders refresh them at the source, so only the source decides when one ends.
 import { type Client, Code, EtcdError } from '@reknit/client';
 import { callForEach, readLeaseIds } from '../follow/calls.js';
 import type { GrantedLease } from '../follow/changes.js';

@@ -1,3 +1,4 @@
+// Turns the errors with which a server refuses all its clients into a cause and a cure.
 import type { MessageCode } from '@reknit/base/codes';
 
 export const AT_MAXCLIENTS: string = 'has reached maxclients and refuses new connections; close idle ones, or raise  maxclients';

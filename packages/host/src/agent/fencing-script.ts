@@ -1,3 +1,14 @@
+// The program of the fencing watchdog. It must work when the machine has run out of processes, memory or disk, so it waits, searches
+// and kills with the shell's built-in commands. Only afterwards does it start programs and write its log.
+//
+// $2 is the shell. $1 is a file that holds the whole seconds of the deadline, `hundredths=NN`, and then these lines for each instance:
+// - the mark in the environment of its processes,
+// - the tag in the name of their cgroup or marker file, for programs that overwrite their environment,
+// - `leader=PID:START`, if it runs.
+// The file may end in spaces, and may be overwritten while it is read, so a deadline that has passed is read twice. It is read again
+// before each kill, because the agent may renew it and start an instance during the search.
+//
+// The shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left to kill.
 import { MARKER_DESCRIPTOR } from '@reknit/runtime';
 
 export const SCRIPT_VARIABLE = 'REKNIT_FENCING_SCRIPT';

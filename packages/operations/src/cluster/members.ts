@@ -1,3 +1,5 @@
+// Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
+// for which etcd's Status has no fields.
 import { failedWithCode, saidBy } from '@reknit/base/codes';
 import { type Client, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';

@@ -1,3 +1,4 @@
+// Asks the members and the agent of a cluster, and derives its conditions.
 import { means } from '@reknit/base/codes';
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';

@@ -1,3 +1,4 @@
+// What the engine knows of the store's sharded keyspaces, and how it asks for that. Only Reknit's own members have any.
 import { alarmsOf, means } from '@reknit/base/codes';
 import type { DataLoss } from '../model/actions.js';
 import type { CallOptions, StoreClient } from '../model/store-client.js';
