@@ -201,7 +201,7 @@ function parse<Value>(schema: stored.Form<Value>, input: unknown, whole: string)
 
 function parseJson(json: string): unknown {
   try {
-    return JSON.parse(json);
+    return JSON.parse(json.trim());
   } catch (cause) {
     throw new AgentError('bad-config', `the configuration is not JSON: ${messageOf(cause)}`, { cause });
   }

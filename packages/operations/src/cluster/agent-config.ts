@@ -4,6 +4,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { readJson } from '@reknit/base';
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import {
   type AgentConfig,
@@ -15,7 +16,7 @@ import {
   rememberNames,
   writeConfigFile,
 } from '@reknit/host/agent';
-import { orElse } from '../common/files.js';
+import * as v from 'valibot';
 import { asBoundOn, everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
 import { configuredKeyspacePorts, type KeyspacePorts, keyspaceFlags } from './keyspace-ports.js';
@@ -154,7 +155,7 @@ export const configuredSecret = (dataDir: string): string | undefined => readAge
 
 /** The file is written atomically, by `writeAgentConfig` or by the agent. */
 export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
-  orElse(() => JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig, undefined);
+  readJson(v.looseObject({}), () => readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig | undefined;
 
 /** Returns the existing etcd, if there is one. By default the token keeps this cluster's records apart from those of others. */
 export function etcdIn({ store, storeAccess, mayFoundStore, token }: Layout): AgentConfig['store'] {

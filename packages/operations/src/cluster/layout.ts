@@ -19,10 +19,12 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { readJson } from '@reknit/base';
 import { clientUrl, type HostAddress, type LayoutNode, layoutPath, peerUrl } from '@reknit/host/agent';
 import type { StoreSettings } from '@reknit/host/components';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
 import { orElse } from '../common/files.js';
 import { formatBytes } from '../common/format.js';
 import { hideFromGit } from '../common/git-ignore.js';
@@ -115,7 +117,7 @@ export function withNodePerHost(layout: Layout, hosts: readonly HostAddress[]): 
 export function readLayout(dataDir: string): Layout | undefined {
   const text = readIfThere(layoutPath(dataDir));
   if (text === undefined) return undefined;
-  const layout: Partial<Layout> | null = orElse(() => JSON.parse(text), null);
+  const layout: Partial<Layout> | undefined = readJson(v.looseObject({}), () => text);
   if (layout?.format === 1 && Array.isArray(layout.nodes)) return layout as Layout;
   throw invalidError(
     `${layoutPath(dataDir)} does not describe a cluster of this version`,

@@ -3,8 +3,9 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '@reknit/base';
+import { attempt, readJson } from '@reknit/base';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';
 import { agentDirectory } from '../agent-files.js';
 
@@ -21,5 +22,8 @@ export function writeConfigFile(path: string, config: AgentConfig): void {
 
 /** Keeps every other field as it stands in the file, also those that this version does not read. */
 export function updateConfigFile(path: string, fields: Partial<AgentConfig>): void {
-  writeConfigFile(path, { ...JSON.parse(readFileSync(path, 'utf8')), ...fields });
+  const text = readFileSync(path, 'utf8');
+  const stored = readJson(v.looseObject({}), () => text);
+  if (stored === undefined) throw new Error(`${path} is damaged; restart  reknit up , which writes it anew`);
+  writeConfigFile(path, { ...stored, ...fields } as AgentConfig);
 }

@@ -2,10 +2,11 @@
 // costs a switchover of each primary.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { messageOf, toHex } from '@reknit/base';
+import { messageOf, readJson, toHex } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import type { Runtime } from '@reknit/runtime';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { digestOfSource, updateConfigFile } from '../desired/config-file.js';
@@ -122,11 +123,14 @@ function gossipWith({ gossip }: AgentConfig, { hosts }: Roster): Partial<AgentCo
   return { gossip: { ...gossip!, names, seeds: Object.keys(names).filter((address) => address !== gossip!.listen) } };
 }
 
+const LAYOUT = v.looseObject({ portStep: v.optional(v.number()), nodes: v.custom<readonly LayoutNode[]>(Array.isArray) });
+
 /** Updates cluster.json, and returns the fields that name members. A running member learns of the others from the store. */
 function saveMembers(config: AgentConfig, { hosts, replaceAfterMs }: Roster): Partial<AgentConfig> {
   const path = layoutPath(config.dataDir);
   if (config.nodes.length === 0 || !existsSync(path)) return {};
-  const layout: { readonly portStep: number; readonly nodes: readonly LayoutNode[] } = JSON.parse(readFileSync(path, 'utf8'));
+  const layout = readJson(LAYOUT, () => readFileSync(path, 'utf8'));
+  if (layout === undefined) throw new Error(`${path} is damaged or unreadable; restore the file`);
   const seats = hosts.map(({ name, address }) => ({ host: name, address: addressIn(address) }));
   const isPerHost = layout.portStep === 0;
   const all = isPerHost ? seats.map((home) => ({ ...layout.nodes[0]!, name: home.host, home })) : layout.nodes;
