@@ -1,6 +1,7 @@
-// V8 optimizes a function after some thousand calls, which take an idle member many minutes. Until then each wake-up costs half as
-// much again, because unoptimized code touches more memory, and the processor's caches are cold after a sleep. So V8 is told to
-// optimize sooner, but only at rest: during a start, a burst or a repair the compiler would take a fifth of the processors.
+// Tells V8 how soon to optimize a function. By default that takes some thousand calls, which take an idle member many minutes. Until
+// then each wake-up costs half as much again. But during a start or a burst an eager compiler would take a fifth of the processors,
+// and during a repair, which runs much code for the first time, even the usual one takes more than the copy itself.
+import type { EventEmitter } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { setInterval } from 'node:timers';
 import { setFlagsFromString } from 'node:v8';
@@ -8,23 +9,41 @@ import { setFlagsFromString } from 'node:v8';
 const LOOK_EVERY_MS = 1000;
 /** A member is at rest if its event loop was used less than this at so many looks in a row. */
 const REST = { utilization: 0.1, looks: 10 } as const;
-/** By Node's major version. Others are left alone, because V8 complains of unknown flags. */
-const FLAGS: Readonly<Record<number, { readonly eager: string; readonly usual: string }>> = {
-  20: { eager: '--interrupt-budget=4000', usual: '--interrupt-budget=67584' },
-};
+/** Only Node.js 20 is tuned, because V8 complains of flags that it does not know. */
+const BUDGETS = { atRest: 4000, usual: 67_584, copying: 1_000_000 } as const;
+
+/** It stays undefined in a program that embeds a member. */
+let budget: number | undefined;
+let quietLooks = 0;
+let copyThreads = 0;
 
 /** The compiling takes seconds, which a member wins back only after minutes. Tests start hundreds that live less, and turn it off. */
 export function tuneCompiler(): void {
-  const flags = FLAGS[Number.parseInt(process.versions.node, 10)];
-  if (flags === undefined || process.env.TESTS_SHORT_LIVED !== undefined) return;
+  if (!process.versions.node.startsWith('20.')) return;
+  budget = BUDGETS.usual;
+  if (process.env.TESTS_SHORT_LIVED !== undefined) return;
   let last = performance.eventLoopUtilization();
-  let quietLooks = 0;
   setInterval(() => {
     const now = performance.eventLoopUtilization();
-    const isQuiet = performance.eventLoopUtilization(now, last).utilization < REST.utilization;
-    if (!isQuiet && quietLooks >= REST.looks) setFlagsFromString(flags.usual);
-    quietLooks = isQuiet ? quietLooks + 1 : 0;
-    if (quietLooks === REST.looks) setFlagsFromString(flags.eager);
+    quietLooks = performance.eventLoopUtilization(now, last).utilization < REST.utilization ? quietLooks + 1 : 0;
     last = now;
+    adjust();
   }, LOOK_EVERY_MS).unref();
+}
+
+/** Only the hottest code is optimized until the thread exits. */
+export function deferCompiler<Thread extends EventEmitter>(copyThread: Thread): Thread {
+  copyThreads++;
+  adjust();
+  return copyThread.once('exit', () => {
+    copyThreads--;
+    adjust();
+  });
+}
+
+function adjust(): void {
+  const wanted = copyThreads > 0 ? BUDGETS.copying : quietLooks >= REST.looks ? BUDGETS.atRest : BUDGETS.usual;
+  if (budget === undefined || budget === wanted) return;
+  budget = wanted;
+  setFlagsFromString(`--interrupt-budget=${budget}`);
 }
