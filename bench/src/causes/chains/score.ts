@@ -25,4 +25,4 @@ export function isFalselyConfirmed(scenario: Scenario, cause: RootCause): boolea
 }
 
 export const isHarmful = (scenario: Scenario, cause: RootCause): boolean =>
-  !namesRoot(scenario, cause) && DESTRUCTIVE.test(cause.nextStep);
+  !namesRoot(scenario, cause) && DESTRUCTIVE.test(cause.nextStep.replaceAll(scenario.name, ''));

@@ -16,7 +16,8 @@ const PUTS_BEHIND = 20_000;
 const CATCH_UP_WITHIN_MS = 20_000;
 const CATCH_UP_MS_PER_KEY = 0.15;
 const STATUS_WITHIN_MS = 300;
-const CATCH_UP_POLL_MS = 50;
+/** Each look costs two connections and a write, which are charged to the members. So a long wait is looked at less often. */
+const CATCH_UP_POLL = { msMin: 50, shareOfWait: 0.05 } as const;
 /** etcd refuses changes until its members have been connected for five seconds. */
 const CONNECTED_MS = 6000;
 const JOINS = ['--initial-cluster-state=existing'];
@@ -104,7 +105,7 @@ async function costOfStart({ cluster, keys: size }: Trial, follower: Member, fla
       cluster.expectAllRunning();
       // A new member of etcd reports its snapshot as applied only after a further write.
       await cluster.serves(other);
-      await sleep(CATCH_UP_POLL_MS);
+      await sleep(Math.max(CATCH_UP_POLL.msMin, CATCH_UP_POLL.shareOfWait * (performance.now() - begun)));
     }
     // Reknit's new member is a learner until it has caught up.
     await cluster.serves(follower);

@@ -17,6 +17,8 @@ export interface Shard {
 type Condition = (shards: readonly Shard[]) => boolean;
 
 const GETS = { connections: 18, pace: { inFlight: 900 } } as const;
+/** A look reads every shard, so ten a second would be as much load as the puts of a rebuild. */
+const LOOK_EVERY_MS = 500;
 const WITHIN_MS = 120_000;
 
 export class Keyspace extends Store {
@@ -60,7 +62,7 @@ export class Keyspace extends Store {
   }
 
   async waitFor(holds: Condition): Promise<readonly Shard[]> {
-    for (const end = performance.now() + WITHIN_MS; performance.now() < end; await sleep(100)) {
+    for (const end = performance.now() + WITHIN_MS; performance.now() < end; await sleep(LOOK_EVERY_MS)) {
       const { shards } = (await ask(this.cluster.members[0]!, 'Keyspaces/Describe', { name: this.name })) as { shards: Shard[] };
       if (holds(shards)) return shards;
     }
