@@ -27,6 +27,9 @@ export function renderFailover(result: FailoverResult): string {
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
     load,
+    result.isProxied
+      ? "Reknit ran on its own three members, and its client went through the proxy. The peers' clients wrote to every instance directly."
+      : 'In this run Reknit used one member of etcd, and all clients wrote to every instance directly.',
     pauseTable(result, 'postgres'),
     pauseTable(result, 'redis'),
     proxyTable(result),

@@ -290,6 +290,8 @@ export interface FailoverResult extends Run {
   readonly programs: readonly string[];
   /** The share of all processors' time that was used during the faults. */
   readonly busyShare?: number;
+  /** Reknit ran on its own members, and its client went through the proxy. */
+  readonly isProxied?: true;
   readonly series: readonly FailoverSeries[];
   readonly proxy: readonly ProxySample[];
   /** The faults that gave no sample, each with the reason. */

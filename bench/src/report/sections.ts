@@ -161,7 +161,6 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     title: 'How long do writes stop when a database fails over?',
     how: [
       'Each figure is the longest pause between two acknowledged writes that were kept, with a write every 50 ms.',
-      "Reknit runs on its own three members, and its client goes through the proxy. The peers' clients write to every instance directly, and so lose no time in finding the primary.",
       "PostgreSQL is synchronous. A ratio is Reknit's median divided by the peer's. [The method](../bench/README.md#failover) has the settings.",
     ].join('\n'),
     render: renderFailover,
