@@ -71,6 +71,18 @@ test('a circle of calls asks each instance once', async () => {
   ]);
 });
 
+test.each([
+  ['passing', 'c'],
+  ['failing', 'b'],
+] as const)('beside a lasting fault in c, a killed callee b that is %s makes %s the root', async (state, root) => {
+  const { chain } = await trace({
+    a: failing([calls('b', 'named'), calls('c', 'named')]),
+    b: failing([], { ...STALE, name: 'signalled' }, { state }),
+    c: failing([], STALE, { state: 'passing' }),
+  });
+  expect(chain).toEqual(['a', root]);
+});
+
 test('a long chain is followed through six instances', async () => {
   const { chain } = await trace(
     Object.fromEntries(Array.from({ length: 50 }, (_, at) => [`s${at}`, failing([calls(`s${at + 1}`)])])),

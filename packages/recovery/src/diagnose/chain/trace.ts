@@ -47,9 +47,10 @@ interface Path {
 
 const summaryOf = (cause: RootCause): Said => ({ text: cause.summary, ...codeAndValues(cause) });
 const rootOf = ({ witnesses }: Path): Witness => witnesses.at(-1)!;
+/** An instance that was killed and serves again explains less than any fault that lasts. */
+const isOver = (path: Path): boolean => path.cause.name === 'signalled' && rootOf(path).signs.state === 'passing';
 const rankOf = (path: Path): number =>
-  8 * Number(path.isFirm) +
-  4 * Number(isSpecific(path.cause)) +
+  (isOver(path) ? 2 : 8 * Number(path.isFirm) + 4 * Number(isSpecific(path.cause))) +
   2 * Number(rootOf(path).signs.state === 'failing') +
   Number(path.cause.confidence === 'confirmed');
 
