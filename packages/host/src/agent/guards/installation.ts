@@ -3,7 +3,7 @@
 // The agent loads its dashboard, its metrics and the clients of databases on first use, and `npm install` deletes their modules. So it
 // holds the package's modules open, which costs no memory, and loads them from these descriptors once the package has changed.
 
-import { existsSync, openSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, openSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { register } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -30,6 +30,8 @@ export class Installation {
   readonly #script: string;
   readonly #descriptors: Map<string, number> = new Map();
   #isRedirected = false;
+  /** The file's identity when it last held that script. */
+  #stamp: string | undefined;
 
   /** @param main the script of the command */
   constructor(main: string) {
@@ -59,9 +61,13 @@ export class Installation {
   }
 
   #changeOfPackage(): string | undefined {
-    if (!existsSync(this.#main)) return `${this.#main} was removed, so nothing could replace a dead agent`;
-    const script = attempt(() => readFileSync(this.#main, 'utf8')) ?? this.#script;
-    return script === this.#script
+    const stats = attempt(() => statSync(this.#main));
+    if (stats === undefined) return `${this.#main} was removed, so nothing could replace a dead agent`;
+    const stamp = `${stats.ino} ${stats.size} ${stats.ctimeMs}`;
+    if (stamp === this.#stamp) return undefined;
+    const script = attempt(() => readFileSync(this.#main, 'utf8'));
+    if (script === this.#script) this.#stamp = stamp;
+    return script === undefined || script === this.#script
       ? undefined
       : `another version of Reknit was installed in ${dirname(this.#main)} since its start`;
   }
