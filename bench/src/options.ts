@@ -65,6 +65,8 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   snapshot  save and restore, and the latency of puts meanwhile
   shards   sharded keyspaces on 3 to 9 members, beside three clusters of etcd
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
+  drill    crash or hang of a member → detected, acted on, mitigated and repaired
+  diagnosis  how many root causes of real faults are named; needs root and half an hour, and runs only when it is named
   drill    a member fails under an agent → detected, acted on, mitigated, repaired
 
   --rounds N          rounds, kills of each system, or faults of each kind (default: each suite's own)
@@ -133,7 +135,8 @@ export function readCommand(words: readonly string[]): Command {
   return {
     kind: 'measure',
     options: {
-      suites: positionals.length === 0 ? KINDS : positionals.map((word) => oneOf(KINDS, word)),
+      suites:
+        positionals.length === 0 ? KINDS.filter((kind) => kind !== 'diagnosis') : positionals.map((word) => oneOf(KINDS, word)),
       peers: values.peers
         ?.split(',')
         .filter((peer) => peer !== 'none')

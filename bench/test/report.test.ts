@@ -255,7 +255,7 @@ test('the page compares the tuned systems with each other, and names each versio
 });
 
 test('the command line: suites, peers and what cannot be understood', () => {
-  expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS, peers: undefined } });
+  expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS.slice(0, -1), peers: undefined } });
   expect(readCommand(['kill', '--rounds', '3', '--peers=none', '--load=idle'])).toMatchObject({
     options: { suites: ['kill'], rounds: 3, peers: [], loads: ['idle'] },
   });

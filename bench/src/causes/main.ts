@@ -6,6 +6,7 @@ import type { Fault } from './fault.js';
 import { runHealthy } from './healthy.js';
 import { finishInside, runIsolated } from './isolation.js';
 import { SETS } from './sets.js';
+import { reportScore, type Verdict } from './totals.js';
 
 const flag = { type: 'boolean' } as const;
 const { values, positionals } = parseArgs({
@@ -14,6 +15,7 @@ const { values, positionals } = parseArgs({
     batch: { type: 'string', default: '12' },
     inside: { type: 'string' },
     healthy: { type: 'string' },
+    json: { type: 'string' },
     record: flag,
     verbose: flag,
     keep: flag,
@@ -26,10 +28,7 @@ const chosen = Object.entries(SETS).flatMap(([set, faults]) =>
 const RECORDINGS = new URL('../../results/causes/', import.meta.url);
 const NAMED_SHARE_MIN = 0.8;
 
-function judge(
-  { name, expected, decoy }: Fault,
-  outcome: Outcome | undefined,
-): { isDecoy: boolean; isRight: boolean; isFalse: boolean } {
+function judge({ name, expected, decoy }: Fault, outcome: Outcome | undefined): Verdict {
   const { answer = 'not-run', cause, confirmed = [], facts } = outcome ?? {};
   const wrong = confirmed.filter((each) => !expected.includes(each));
   const isRight = expected.includes(answer);
@@ -42,7 +41,7 @@ function judge(
     mkdirSync(RECORDINGS, { recursive: true });
     writeFileSync(new URL(`${name}.json`, RECORDINGS), `${JSON.stringify({ confidence: cause?.confidence, facts })}\n`);
   }
-  return { isDecoy: decoy !== undefined, isRight, isFalse: wrong.length > 0 };
+  return { name, isDecoy: decoy !== undefined, isNamed: isRight, isFalse: wrong.length > 0 };
 }
 
 if (values.inside !== undefined)
@@ -54,7 +53,7 @@ if (values.healthy !== undefined) {
 const size = Number(values.batch);
 if (chosen.length === 0 || !(size >= 1))
   throw new Error(`name faults or sets (${Object.keys(SETS).join(', ')}), and a --batch of at least 1`);
-const scores: ReturnType<typeof judge>[] = [];
+const scores: Verdict[] = [];
 for (let at = 0; at < chosen.length; at += size) {
   const faults = chosen.slice(at, at + size);
   const outcomes =
@@ -65,10 +64,7 @@ for (let at = 0; at < chosen.length; at += size) {
   scores.push(...faults.map((fault, index) => judge(fault, outcomes[index])));
 }
 if (!values.blind) {
-  const right = scores.filter(({ isRight }) => isRight);
-  const share = (decoys: boolean): string =>
-    [right, scores].map((some) => some.filter(({ isDecoy }) => isDecoy === decoys).length).join(' of ');
-  const falselyConfirmed = scores.filter(({ isFalse }) => isFalse).length;
-  console.log(`faults named: ${share(false)}; decoys seen through: ${share(true)}; falsely confirmed: ${falselyConfirmed}`);
-  process.exitCode = falselyConfirmed === 0 && right.length >= NAMED_SHARE_MIN * scores.length ? 0 : 1;
+  console.log(reportScore(scores, values.json));
+  const named = scores.filter(({ isNamed }) => isNamed);
+  process.exitCode = !scores.some(({ isFalse }) => isFalse) && named.length >= NAMED_SHARE_MIN * scores.length ? 0 : 1;
 }

@@ -311,6 +311,18 @@ export interface DrillSample extends Turn {
 
 export type DrillResult = Sampled<'drill', DrillSample>;
 
+/** The totals of a benchmark of root causes. */
+export interface Score extends Readonly<Record<'faults' | 'decoys', readonly [right: number, all: number]>> {
+  readonly falselyConfirmed: number;
+  readonly missed: readonly string[];
+}
+
+export interface DiagnosisSample extends Turn, Score {
+  readonly place: string;
+}
+
+export type DiagnosisResult = Sampled<'diagnosis', DiagnosisSample>;
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -331,6 +343,7 @@ export interface Results {
   readonly shards: ShardsResult;
   readonly failover: FailoverResult;
   readonly drill: DrillResult;
+  readonly diagnosis: DiagnosisResult;
 }
 
 export type Kind = keyof Results;
@@ -353,6 +366,7 @@ export const KINDS: readonly Kind[] = [
   'shards',
   'failover',
   'drill',
+  'diagnosis',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

@@ -15,6 +15,7 @@ import {
 } from './figures.js';
 import { renderAgent } from './render-agent.js';
 import { renderComponent } from './render-component.js';
+import { renderDiagnosis } from './render-diagnosis.js';
 import { renderDrill } from './render-drill.js';
 import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
@@ -172,5 +173,15 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
       'The times run from the fault until it is detected (MTTD), acted on (MTTA), mitigated (MTTM), and repaired and verified (MTTR).',
     ].join('\n'),
     render: renderDrill,
+  },
+  diagnosis: {
+    title: 'How often is the right root cause named?',
+    how: [
+      'Real programs get real faults, whose causes are model-labelled. A decoy has evidence that points at a wrong cause.',
+      '**Expect less than this table shows**, because the rules were improved with these faults.',
+      'Of those that were written without sight of the rules, the first runs named 20 of 23 in one program, and 7 of 12 along a chain.',
+      'They confirmed nothing falsely. [The method](../bench/src/causes/README.md) lists their misses.',
+    ].join('\n'),
+    render: renderDiagnosis,
   },
 };

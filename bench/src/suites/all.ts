@@ -4,6 +4,7 @@ import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { measureAgent } from './agent/agent.js';
 import { measureComponents } from './component.js';
+import { measureDiagnosis } from './diagnosis.js';
 import { measureDrills } from './drill.js';
 import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
@@ -163,6 +164,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 5,
     quickRounds: 1,
     measure: async (common) => ({ samples: await measureDrills(common) }),
+  },
+  diagnosis: {
+    peers: [],
+    rounds: 1,
+    quickRounds: 1,
+    measure: async (common) => ({ samples: measureDiagnosis(common) }),
   },
 };
 

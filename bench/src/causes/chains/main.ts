@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { RootCause } from '@reknit/recovery';
 import { finishInside, runIsolated } from '../isolation.js';
+import { reportScore, type Verdict } from '../totals.js';
 import { type Outcome, runFleet } from './fleet.js';
 import { momentsIn, replay } from './replay.js';
 import type { Scenario } from './scenario.js';
@@ -21,6 +22,7 @@ const { values, positionals } = parseArgs({
     batch: { type: 'string', default: '4' },
     inside: { type: 'string' },
     older: { type: 'string' },
+    json: { type: 'string' },
     record: flag,
     verbose: flag,
     keep: flag,
@@ -41,7 +43,7 @@ function show({ summary, chain = [], evidence, nextStep }: RootCause): void {
   for (const line of [summary, ...lines, `to fix: ${nextStep}`]) console.log(`    ${line}`);
 }
 
-function judge(scenario: Scenario, { answers, pages }: Outcome): Record<'isDecoy' | 'isNamed' | 'isFalse' | 'harms', boolean> {
+function judge(scenario: Scenario, { answers, pages }: Outcome): Verdict & { readonly harms: boolean } {
   const cause = answers.findLast(({ afterMs, cause }) => afterMs <= ANSWER_WITHIN_MS && cause !== undefined)?.cause;
   const isNamed = answers.length > 0 && isRight(scenario, cause);
   const all = answers.flatMap((each) => each.cause ?? []);
@@ -58,7 +60,13 @@ function judge(scenario: Scenario, { answers, pages }: Outcome): Record<'isDecoy
   ];
   console.log(scenario.name.padEnd(20), words.filter(Boolean).join('  '));
   if (cause !== undefined && (values.verbose || !isNamed)) show(cause);
-  return { isDecoy: scenario.decoy !== undefined, isNamed, isFalse: wrong !== undefined, harms: harmful !== undefined };
+  return {
+    name: scenario.name,
+    isDecoy: scenario.decoy !== undefined,
+    isNamed,
+    isFalse: wrong !== undefined,
+    harms: harmful !== undefined,
+  };
 }
 
 async function record(scenario: Scenario, { recorded }: Outcome): Promise<void> {
@@ -101,12 +109,8 @@ for (const batch of [...batches, ...alone.map((each) => [each])]) {
 }
 if (!values.blind) {
   const named = scores.filter(({ isNamed }) => isNamed);
-  const share = (decoys: boolean): string =>
-    [named, scores].map((some) => some.filter(({ isDecoy }) => isDecoy === decoys).length).join(' of ');
   const [wrong, harmful] = [scores.filter(({ isFalse }) => isFalse).length, scores.filter(({ harms }) => harms).length];
-  console.log(
-    `faults named: ${share(false)}; decoys seen through: ${share(true)}; falsely confirmed: ${wrong}; harmful advice: ${harmful}`,
-  );
-  process.exitCode =
-    wrong + harmful === 0 && scores.length === chosen.length && named.length >= NAMED_SHARE_MIN * chosen.length ? 0 : 1;
+  const isWhole = scores.length === chosen.length;
+  console.log(`${reportScore(scores, isWhole ? values.json : undefined)}; harmful advice: ${harmful}`);
+  process.exitCode = wrong + harmful === 0 && isWhole && named.length >= NAMED_SHARE_MIN * chosen.length ? 0 : 1;
 }

@@ -1,0 +1,21 @@
+// The totals of a run, for the terminal and for the suite that publishes them.
+import { writeFileSync } from 'node:fs';
+import type { Score } from '../report/results.js';
+
+export type Verdict = Readonly<Record<'isDecoy' | 'isNamed' | 'isFalse', boolean>> & { readonly name: string };
+
+/** Returns the line for the terminal. @param file gets the totals as JSON */
+export function reportScore(verdicts: readonly Verdict[], file: string | undefined): string {
+  const share = (ofDecoys: boolean): Score['faults'] => {
+    const some = verdicts.filter(({ isDecoy }) => isDecoy === ofDecoys);
+    return [some.filter(({ isNamed }) => isNamed).length, some.length];
+  };
+  const score: Score = {
+    faults: share(false),
+    decoys: share(true),
+    falselyConfirmed: verdicts.filter(({ isFalse }) => isFalse).length,
+    missed: verdicts.filter(({ isNamed }) => !isNamed).map(({ name }) => name),
+  };
+  if (file !== undefined) writeFileSync(file, JSON.stringify(score));
+  return `faults named: ${score.faults.join(' of ')}; decoys seen through: ${score.decoys.join(' of ')}; falsely confirmed: ${score.falselyConfirmed}`;
+}

@@ -1,0 +1,15 @@
+// The table of root causes: how many were named, and which were not.
+import type { DiagnosisResult } from './results.js';
+import { table } from './table.js';
+
+export const renderDiagnosis = ({ samples }: DiagnosisResult): string =>
+  table(
+    ['faults', 'named', 'decoys seen through', 'falsely confirmed', 'missed'],
+    samples.map(({ place, faults, decoys, falselyConfirmed, missed }) => [
+      place,
+      faults.join(' of '),
+      decoys.join(' of '),
+      `${falselyConfirmed}`,
+      missed.join(', '),
+    ]),
+  );
