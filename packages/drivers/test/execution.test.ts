@@ -39,6 +39,24 @@ describe('what keeps an instance from starting is known in advance', () => {
   });
 });
 
+it.each([
+  ['a missing directory', (bench) => ({ cwd: bench.path('away') }), 'missing-file', /away/],
+  ['a missing env file', (bench) => ({ envFiles: [bench.path('away')] }), 'missing-file', /away/],
+  ['a missing program', () => ({ command: ['./away'] }), 'missing-program', /program \/\S+away is/],
+  ['a mistyped program', () => ({ command: ['nodee'] }), 'missing-program', /program nodee is/],
+  ['a missing interpreter', () => ({ command: ['./script'] }), 'missing-program', /interpreter \/bin\/sh\\r is/],
+  ['a file that is not executable', () => ({ command: ['./plain'] }), 'permission-denied', /plain/],
+])('%s is the root cause of a start that made no process', async (_name, declare, name, summary) => {
+  const bench = new DriverBench();
+  bench.write('plain', '');
+  bench.write('script', '#!/bin/sh\r\n');
+  chmodSync(bench.path('script'), 0o700);
+  const driver = bench.driver(declare(bench));
+  const { rootCause } = await driver.examine(SUBJECT, { startError: 'it failed', onset: Date.now() });
+  expect(rootCause).toMatchObject({ name, summary: expect.stringMatching(summary), confidence: 'confirmed' });
+  expect(rootCause.evidence[0].text).toBe(driver.whyNotStartable(SUBJECT));
+});
+
 describe('an env file', () => {
   it('is read at each start, and its values are never shown', async () => {
     const bench = new DriverBench();

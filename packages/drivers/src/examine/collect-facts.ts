@@ -168,10 +168,10 @@ export class FactCollection {
       lastAt: at,
     });
     const whole = (line: string): ErrorBlock => ({ headline: line, lines: [line], severity: 'error', linesAfter: 0 });
-    if (this.#request.startError !== undefined)
-      return this.#add({
-        errors: [once('system', whole(startObstacle(view.managed.instance) ?? this.#request.startError))],
-      });
+    if (this.#request.startError !== undefined) {
+      const { text = this.#request.startError, systemError = text } = startObstacle(view.managed.instance) ?? {};
+      return this.#add({ errors: [once('system', { ...whole(systemError), headline: text })] });
+    }
     const program = resolve(view.managed.instance.cwd, view.managed.instance.command);
     const isShellFailure = this.#facts.failedAtStart && [2, 126, 127].includes(this.#request.exit?.code ?? 0);
     if (isShellFailure && (await isForOtherProcessor(program, mounts)))

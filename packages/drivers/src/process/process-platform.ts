@@ -56,7 +56,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   hasProc: true,
   listenersOn,
   holdsSocket,
-  startObstacle,
+  startObstacle: (instance) => startObstacle(instance)?.text,
   missingScript,
   modifiedAt: (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0,
   digestOf: (path) =>

@@ -3,7 +3,7 @@
 
 import { accessSync, closeSync, constants, readSync, type Stats, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
-import { attempt } from '@reknit/base';
+import { attempt, messageOf } from '@reknit/base';
 import type { SpawnOptions } from '@reknit/runtime';
 import { guardedFs } from '../files/guarded-fs.js';
 import type { ProcessInstance } from './instantiate.js';
@@ -12,6 +12,13 @@ import { prepareLaunch } from './launch.js';
 export interface MissingProgram {
   readonly cause: string;
   readonly cure: string;
+  /** The same in the words of the system. The diagnosis reads those, and not Reknit's own. */
+  readonly systemError: string;
+}
+
+export interface StartObstacle {
+  readonly text: string;
+  readonly systemError?: string | undefined;
 }
 
 type Program = Pick<ProcessInstance, 'command' | 'cwd' | 'env'> & Pick<SpawnOptions, 'ids'>;
@@ -20,19 +27,26 @@ type Program = Pick<ProcessInstance, 'command' | 'cwd' | 'env'> & Pick<SpawnOpti
 const SHEBANG_BYTES_MAX = 256;
 
 /** Checks the working directory, the user, the env files and the program. */
-export function startObstacle(instance: ProcessInstance): string | undefined {
+export function startObstacle(instance: ProcessInstance): StartObstacle | undefined {
   const { cwd, command, hooks } = instance;
-  if (statOf(cwd)?.isDirectory() !== true) return `its working directory ${cwd} is not there`;
+  if (statOf(cwd)?.isDirectory() !== true)
+    return {
+      text: `its working directory ${cwd} is not there`,
+      systemError: `ENOENT: no such file or directory, chdir '${cwd}'`,
+    };
   // The hook may be what writes the env files, or builds the program.
   const isPrepared = hooks?.['before-start'] !== undefined;
   try {
     const { options } = prepareLaunch(instance, isPrepared ? 'if present' : 'required');
     const missing = isPrepared ? undefined : findMissingProgram({ command, ...options });
-    return missing && `${missing.cause}; ${missing.cure}`;
+    return missing && { text: `${missing.cause}; ${missing.cure}`, systemError: missing.systemError };
   } catch (error) {
-    return (error as Error).message;
+    return { text: messageOf(error), systemError: systemErrorIn(error) };
   }
 }
+
+const systemErrorIn = (error: unknown): string | undefined =>
+  error instanceof Error ? ('syscall' in error ? error.message : systemErrorIn(error.cause)) : undefined;
 
 /** Looks for the program as the kernel will. */
 export function findMissingProgram({ command, cwd, env, ids }: Program): MissingProgram | undefined {
@@ -46,17 +60,27 @@ export function findMissingProgram({ command, cwd, env, ids }: Program): Missing
   return {
     cause: isPath ? `there is no program ${resolve(cwd, command)}` : `there is no program "${command}" in PATH`,
     cure: /\s/.test(command) ? 'write the program and its arguments as separate words' : 'check its spelling, or give its path',
+    systemError: `exec: "${isPath ? resolve(cwd, command) : command}": executable file not found`,
   };
 }
 
 function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): MissingProgram | undefined {
   const file = resolve(cwd, name);
+  const systemError = `EACCES: permission denied, cannot execute '${file}'`;
   if (attempt(() => accessSync(file, constants.X_OK) ?? true) !== true)
-    return { cause: `${file} is not executable`, cure: `run  chmod +x ${file}  or put its interpreter in the command` };
+    return {
+      cause: `${file} is not executable`,
+      cure: `run  chmod +x ${file}  or put its interpreter in the command`,
+      systemError,
+    };
   // The working directory is entered before the user changes, so only an absolute name needs the directories above it.
   const closed = (isAbsolute(name) ? withAncestors(file) : [file]).find((each) => isClosedTo(ids?.uid ?? 0, statOf(each)));
   if (closed !== undefined)
-    return { cause: `uid ${ids?.uid} may not execute ${file}`, cure: `change the owner or the permissions of ${closed}` };
+    return {
+      cause: `uid ${ids?.uid} may not execute ${file}`,
+      cure: `change the owner or the permissions of ${closed}`,
+      systemError,
+    };
   const interpreter = attempt(() => interpreterOf(file));
   if (interpreter === undefined || statOf(resolve(cwd, interpreter)) !== undefined) return undefined;
   return {
@@ -64,6 +88,7 @@ function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): Mi
     cure: interpreter.endsWith('\r')
       ? 'the file has Windows line ends (CRLF), so convert them to LF'
       : 'install it, or correct the first line',
+    systemError: `${file}: ${JSON.stringify(interpreter).slice(1, -1)}: bad interpreter`,
   };
 }
 

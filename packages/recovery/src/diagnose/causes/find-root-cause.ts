@@ -247,7 +247,8 @@ function describe({ entry, finding, error }: Candidate, facts: CauseFacts): Root
       ? facts.errors.filter((each) => each !== error && each.severity !== 'trace').slice(0, 2)
       : [];
   const evidence: readonly (CauseEvidence | undefined)[] = [
-    error && quote(error, line === undefined || /^code: /.test(line) ? error.headline : line, facts.at),
+    error &&
+      quote(error, line === undefined || error.source === 'system' || /^code: /.test(line) ? error.headline : line, facts.at),
     ...last.map((each) => quote(each, each.lines.join(' '), facts.at)),
     ...(finding.evidence ?? []),
     contextOf(entry, facts),

@@ -124,7 +124,7 @@ export const missingModule: CauseEntry = {
 const PROGRAM = anyOf(
   /: ([^\s:]{1,200}): (?:command not found|bad interpreter|cannot execute: required)|\d: (?:exec: )?([^\s:]{1,200}): not found$|\benv: ['‘]?([^\s:'’]+)['’]?: no such/,
   /spawn(?:Sync)? (\S+) ENOENT|exec: "([^"]+)": executable file not found|cannot run program "([^"]+)".{0,200}error=2|fork\/exec (\S+): no such/,
-  /there is no program "?([^\s";]+)|the interpreter "([^"]+)"|failed to execute (\S+): no such/,
+  /failed to execute (\S+): no such/,
 );
 
 const programIn = (error: LoggedError): string | undefined => (error.isFromSpawn ? pathsIn(error)[0] : captured(error, PROGRAM));

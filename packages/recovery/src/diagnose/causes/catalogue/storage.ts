@@ -207,7 +207,7 @@ export const permissionDenied: CauseEntry = {
   location: 'deployment',
   meaning: "The program's user may not use a file, a directory or a port.",
   confirmedBy: 'the mode of one of its own paths keeps its user out, and that is new or keeps it from starting',
-  clue: /\bE(?:ACCES|PERM)\b|permission denied(?! for )|operation not permitted|AccessDeniedException|is not (?:executable|writable|readable)|may not execute|readonly database|(?:invalid|wrong|bad) (?:permissions|ownership)/i,
+  clue: /\bE(?:ACCES|PERM)\b|permission denied(?! for )|operation not permitted|AccessDeniedException|is not (?:executable|writable|readable)|readonly database|(?:invalid|wrong|bad) (?:permissions|ownership)/i,
   fromError(error, facts) {
     const paths = pathsOf(error, facts);
     if (paths.length === 0 && says(error, /\b(?:bind|listen)/i))
