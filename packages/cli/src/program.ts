@@ -72,6 +72,8 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
     .addHelpText('after', EXIT_CODES);
   program
     .allowExcessArguments(true)
+    // The options of a mistyped command must not take the blame.
+    .passThroughOptions()
     .argument('[command]')
     .configureHelp({ visibleArguments: () => [], subcommandTerm: (command) => command.name() });
   program.action((command?: string) => {

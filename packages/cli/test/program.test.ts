@@ -58,6 +58,11 @@ test('the exit codes are documented', async () => {
   expect(await runProgram([])).toBe(0);
 });
 
+test('a mistyped command is named, and not its option', async () => {
+  await runProgram(['stauts', '--json']);
+  expect(errors).toBe('reknit: unknown command "stauts"; did you mean "status"?\n');
+});
+
 test('an unknown command is a usage error with a suggestion where one is near', async () => {
   expect(await runProgram(['incidnts'])).toBe(2);
   expect(errors).toBe('reknit: unknown command "incidnts"; did you mean "incidents"?\n');
