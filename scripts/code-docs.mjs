@@ -50,7 +50,7 @@ Values are redacted like texts. They are absent if the text was cut, and from a 
 There is no code in what version 0.4.0 or older has written, or in the cause that a custom driver reports.
 
 With \`REKNIT_ERRORS=json\`, a command that is refused or gives up ends its standard error with a line such as \`{"error":"…","code":"command.no-fleet"}\`.
-The code is that of the agent's refusal, or else \`command.failed\`, \`command.invalid\` or \`command.unreachable\`. A mistake in the command's usage is still reported as text, and so is a failed start of \`reknit node\`.
+A command may word a refusal in its own way. One without a code of its own, which a later version may give it, has \`command.failed\`, \`command.invalid\` or \`command.unreachable\`. A mistake in the command's usage is still reported as text, and so is a failed start of \`reknit node\`.
 
 ${SECTIONS.map(section).join('\n\n')}
 `;

@@ -4,36 +4,44 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { parseAst } from 'rolldown/parseAst';
 
-export const REPORTS_FILE = new URL('../packages/host/src/generated/reports.ts', import.meta.url);
+const GENERATED = new URL('../packages/host/src/generated/', import.meta.url);
 const RECOVERY = new URL('../packages/recovery/src/', import.meta.url);
 
-/** These types get a schema, and so do all that they refer to. */
-const ROOTS = [
-  ['HostReport', 'report/health/evidence.ts', '@reknit/recovery'],
-  ['MemberEvidence', 'report/health/evidence.ts', '@reknit/recovery'],
-  ['UpstreamsMemory', 'fleet/upstreams/contract.ts', '@reknit/recovery'],
-  ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/recovery/causes'],
-];
-
-/** Types with limits, those of other packages, and those whose schema also documents `--json`. */
-const GIVEN = {
-  Name: 'text',
-  Integer: 'v.pipe(v.number(), v.safeInteger())',
-  Millis: 'time',
-  Coded: 'v.object(CODED)',
-  Said: 'v.object({ text: v.string(), ...CODED })',
-  ProcessIdentity: 'v.object({ pid: v.number(), startTime: v.number() })',
-  RootCause: 'ROOT_CAUSE',
-  SubjectNotice: 'NOTICE',
+/** `roots` get a schema, and so do all types that they refer to. `given` are types with limits, and those from elsewhere. */
+const FILES = {
+  'reports.ts': {
+    roots: [
+      ['HostReport', 'report/health/evidence.ts', '@reknit/recovery'],
+      ['MemberEvidence', 'report/health/evidence.ts', '@reknit/recovery'],
+      ['UpstreamsMemory', 'fleet/upstreams/contract.ts', '@reknit/recovery'],
+      ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/recovery/causes'],
+    ],
+    given: {
+      Name: 'text',
+      Integer: 'v.pipe(v.number(), v.safeInteger())',
+      Millis: 'time',
+      Coded: 'v.object(CODED)',
+      Said: 'v.object({ text: v.string(), ...CODED })',
+      ProcessIdentity: 'v.object({ pid: v.number(), startTime: v.number() })',
+      RootCause: 'ROOT_CAUSE',
+      SubjectNotice: 'SUBJECT_NOTICE',
+      TSNumberKeyword: 'time',
+    },
+    imports: [
+      "import { CODED } from '../agent/commands/fields.js';",
+      "import { list, schemaOf, text, time } from '../agent/gossip/checks.js';",
+      "import { ROOT_CAUSE, SUBJECT_NOTICE } from './causes.js';",
+    ],
+  },
+  // These also document `--json`, so their fields have descriptions and no limits.
+  'causes.ts': {
+    roots: ['RootCause', 'SubjectNotice', 'HistorySample'].map((name) => [name, 'model/root-cause.ts']),
+    given: { Name: 'v.string()', Coded: 'v.object(CODED)' },
+    imports: ["import { CODED, described, list } from '../agent/commands/fields.js';"],
+    isDescribed: true,
+  },
 };
-const KEYWORDS = { TSStringKeyword: 'v.string()', TSNumberKeyword: 'time', TSBooleanKeyword: 'v.boolean()' };
-
-const HEAD = `// Generated from the types of the reports by scripts/report-schemas.mjs. Change the type, and run  npm run docs
-${ROOTS.map(([name, , entry]) => `import type { ${name} } from '${entry}';`).join('\n')}
-import * as v from 'valibot';
-import { NOTICE, ROOT_CAUSE } from '../agent/commands/cause-schema.js';
-import { CODED } from '../agent/commands/fields.js';
-import { list, schemaOf, text, time } from '../agent/gossip/checks.js';`;
+const KEYWORDS = { TSStringKeyword: 'v.string()', TSNumberKeyword: 'v.number()', TSBooleanKeyword: 'v.boolean()' };
 
 const statementsByFile = new Map();
 
@@ -48,36 +56,45 @@ function declarationOf(name, file) {
     if (node.source?.value.startsWith('.') && node.specifiers.some(({ local }) => local.name === name))
       return declarationOf(name, new URL(node.source.value.replace(/\.js$/, '.ts'), file));
   }
-  throw new Error(`${file.pathname} takes the type ${name} from another package; add it to GIVEN`);
+  throw new Error(`${file.pathname} takes the type ${name} from another package; add it to "given"`);
 }
 
 const constantOf = (name) => name.replace(/\B[A-Z]/g, '_$&').toUpperCase();
 const objectOf = (entries) => `v.object({ ${entries.join(', ')} })`;
 const picklistOf = (literals) => `v.picklist([${literals.map(({ raw }) => raw).join(', ')}])`;
 
-/** @param scope the present `file`, and the `schemas` by name, each after those that it needs */
+/** @param scope an entry of `FILES`, the present `file`, and the `schemas` by name, each after those that it needs */
 function named(name, scope) {
-  if (name in GIVEN) return GIVEN[name];
+  if (name in scope.given) return scope.given[name];
   const { node, file } = declarationOf(name, scope.file);
   const inner = { ...scope, file };
   if (node.type === 'TSTypeAliasDeclaration') return schemaFor(node.typeAnnotation, inner);
   const inherited = node.extends.map(({ expression }) => `...${named(expression.name, inner)}.entries`);
   const entries = [...inherited, ...node.body.body.map((field) => entryFor(field, inner))];
   // The compiler compares each root with its type, so an outdated file fails the build.
-  const maker = ROOTS.some(([root]) => root === name) ? `schemaOf<${name}>()` : 'v.object';
+  const maker = scope.roots.some(([root, , entry]) => root === name && entry) ? `schemaOf<${name}>()` : 'v.object';
   scope.schemas.set(name, `${maker}({\n${entries.map((entry) => `  ${entry},\n`).join('')}})`);
   return constantOf(name);
 }
 
-function entryFor({ key, optional, typeAnnotation: { typeAnnotation: type } }, scope) {
+/** Returns the comment of one line that stands before a field. */
+const commentAt = (start, { file }) => /\/\*\* (.*) \*\/\s*$/.exec(readFileSync(file, 'utf8').slice(0, start))?.[1];
+
+const withDescription = (schema, text) => (text ? `described(${schema}, ${JSON.stringify(text)})` : schema);
+
+function entryFor({ start, key, optional, typeAnnotation: { typeAnnotation: type } }, scope) {
   const mayBeAbsent = optional || type.types?.some((each) => each.type === 'TSUndefinedKeyword');
-  return `${key.name}: ${mayBeAbsent ? `v.optional(${schemaFor(type, scope)})` : schemaFor(type, scope)}`;
+  const schema = withDescription(schemaFor(type, scope), scope.isDescribed && commentAt(start, scope));
+  return `${key.name}: ${mayBeAbsent ? `v.optional(${schema})` : schema}`;
 }
 
 function referenceFor({ typeName: { name }, typeArguments }, scope) {
   const [first, second] = typeArguments?.params ?? [];
   if (name === 'Readonly') return schemaFor(first, scope);
-  if (name === 'OpenSet') return GIVEN.Name;
+  if (name === 'OpenSet') {
+    const words = scope.isDescribed && schemaFor(first, scope).match(/(?<=')[\w-]+/g);
+    return withDescription(scope.given.Name, words && `${words.join(', ')}; a later version may add others`);
+  }
   if (name !== 'Record') return named(name, scope);
   const value = schemaFor(second, scope);
   return first.types
@@ -93,7 +110,7 @@ function unionFor({ types }, scope) {
 }
 
 function schemaFor(node, scope) {
-  if (node.type in KEYWORDS) return KEYWORDS[node.type];
+  if (node.type in KEYWORDS) return scope.given[node.type] ?? KEYWORDS[node.type];
   switch (node.type) {
     case 'TSTypeOperator':
       return schemaFor(node.typeAnnotation, scope);
@@ -120,10 +137,22 @@ function schemaFor(node, scope) {
   }
 }
 
-export function reportSchemas() {
+function sourceOf(settings) {
   const schemas = new Map();
-  for (const [name, path] of ROOTS) named(name, { file: new URL(path, RECOVERY), schemas });
-  return `${[HEAD, ...[...schemas].map(([name, schema]) => `export const ${constantOf(name)} = ${schema};`)].join('\n\n')}\n`;
+  for (const [name, path] of settings.roots) named(name, { ...settings, file: new URL(path, RECOVERY), schemas });
+  const head = [
+    '// Generated from the types of the reports by scripts/report-schemas.mjs. Change the type, and run  npm run docs',
+    ...settings.roots.flatMap(([name, , entry]) => (entry ? `import type { ${name} } from '${entry}';` : [])),
+    "import * as v from 'valibot';",
+    ...settings.imports,
+  ];
+  const constants = [...schemas].map(([name, schema]) => `export const ${constantOf(name)} = ${schema};`);
+  return `${[head.join('\n'), ...constants].join('\n\n')}\n`;
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1]).href) writeFileSync(REPORTS_FILE, reportSchemas());
+/** Returns each file with its text. */
+export const reportSchemas = () =>
+  Object.entries(FILES).map(([name, settings]) => [new URL(name, GENERATED), sourceOf(settings)]);
+
+if (import.meta.url === pathToFileURL(process.argv[1]).href)
+  for (const [file, text] of reportSchemas()) writeFileSync(file, text);

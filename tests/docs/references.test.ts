@@ -5,7 +5,7 @@ import { CLIENT_FILE, clientReference } from '../../scripts/client-docs.mjs';
 import { CODES_FILE, codeReference } from '../../scripts/code-docs.mjs';
 import { COMMANDS_FILE, commandReferenceOf } from '../../scripts/command-docs.mjs';
 import { METRICS_FILE, metricReference } from '../../scripts/metric-docs.mjs';
-import { REPORTS_FILE, reportSchemas } from '../../scripts/report-schemas.mjs';
+import { reportSchemas } from '../../scripts/report-schemas.mjs';
 
 test('the command reference is current (else: npm run docs)', () => {
   expect(readFileSync(COMMANDS_FILE, 'utf8')).toBe(commandReferenceOf(createProgram(() => undefined)));
@@ -24,7 +24,7 @@ test('the reference of the metrics is current (else: npm run docs)', async () =>
 });
 
 test('the schemas of the reports are those of their types (else: npm run docs)', () => {
-  expect(readFileSync(REPORTS_FILE, 'utf8')).toBe(reportSchemas());
+  for (const [file, text] of reportSchemas()) expect(readFileSync(file, 'utf8')).toBe(text);
 });
 
 test('the reference of the codes is current (else: npm run docs)', () => {

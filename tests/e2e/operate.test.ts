@@ -30,11 +30,16 @@ test('a node is restarted on request, verified and told; what cannot be done is 
     errors: 'reknit: there is no component "n9"; there are n1, n2, n3\n',
   });
   bench.environment.REKNIT_ERRORS = 'json';
-  const refused = [bench.run('restart', 'n9'), bench.run('reload', 'n1')];
+  const refused = ['restart n9', 'reload n1', 'scale web 2', 'incident abc', 'rebalance'].map((line) =>
+    bench.run(...line.split(' ')),
+  );
   delete bench.environment.REKNIT_ERRORS;
   expect(refused.map(({ code, errors }) => [code, JSON.parse(errors).code])).toEqual([
     [2, 'command.unknown-component'],
     [1, 'command.repair-refused'],
+    [2, 'command.unknown-component'],
+    [1, 'command.unknown-incident'],
+    [2, 'command.no-fleet'],
   ]);
   expectFailure(bench.run('restart', 'n1', '--endpoints', '127.0.0.1:1'), 3, /^reknit: no agent.*\n$/);
   expectFailure(bench.run('pause', '--for', '10'), 2, /^reknit: --for is "10"; .*10m.*\n$/);

@@ -43,6 +43,7 @@ export const PROOF_OFFER = '?';
 export const provenText = (challenge: string, nonce: string, target: string): string =>
   `reknit call|${challenge}|${nonce}|${target}`;
 
+/** These words are part of the protocol, like etcd's error texts, and must never change. */
 export const challengeText = (challenge: string): string => `reknit: prove the cluster secret over the challenge ${challenge}`;
 
 /** Returns the challenge that a member's refusal names, if any. */

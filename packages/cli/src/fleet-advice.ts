@@ -1,6 +1,7 @@
 // Tells an operator whose fleet runs on other machines where to type a command.
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { type NoDeployment, nearbyFleetFolder } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import type { Command } from 'commander';
@@ -10,7 +11,7 @@ export function withFleetAdvice(error: NoDeployment, command: Command): Operatio
   if (data !== undefined || process.env.REKNIT_DATA) return error;
   if (fleet === true)
     return new OperationError(
-      'this host is in no fleet',
+      say('command.no-fleet'),
       'leave --fleet out, or type it on a host of the fleet, or where you ran  reknit init',
       error.code,
     );

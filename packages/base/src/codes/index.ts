@@ -15,5 +15,14 @@ export {
   type Wording,
   withCode,
 } from './message.js';
-export { alarmsOf, endingOf, failedWithCode, handshakeReasonIn, OLD_REFUSALS, oldKillLine, problemKindOf } from './old-texts.js';
+export {
+  alarmsOf,
+  awaitsHost,
+  endingOf,
+  failedWithCode,
+  handshakeReasonIn,
+  OLD_REFUSALS,
+  oldKillLine,
+  problemKindOf,
+} from './old-texts.js';
 export { type MessageCode, TEXTS } from './texts.js';

@@ -64,6 +64,10 @@ export const endingOf = (
 export const problemKindOf = (cause: { readonly problem?: string; readonly evidence: string }): string =>
   cause.problem ?? cause.evidence.split(':', 1)[0]!;
 
+/** Tells whether a change of a rollout stands for a host that has yet to take the revision. */
+export const awaitsHost = (change: { readonly awaitedHost?: string; readonly causes: readonly string[] }): boolean =>
+  change.awaitedHost !== undefined || change.causes[0]?.startsWith('host ') === true;
+
 /** A fencing watchdog outlives the agent that has started it. */
 export const oldKillLine = (pid: number): string => `killed pid ${pid}\n`;
 

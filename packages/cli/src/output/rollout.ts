@@ -1,5 +1,6 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 
+import { awaitsHost } from '@reknit/base/codes';
 import {
   type Change,
   currentStep,
@@ -42,8 +43,9 @@ export function showChanges(
   line();
 }
 
-function detailOf({ kind, component, subjects, causes, instances }: Change): string {
-  if (component === undefined && causes[0]?.startsWith('host ')) return 'once it can take the revision';
+function detailOf(change: Change): string {
+  const { kind, component, subjects, causes, instances } = change;
+  if (component === undefined && awaitsHost(change)) return 'once it can take the revision';
   if (causes.join() === 'digest') return 'in place: only its text has changed';
   if (kind === 'refreshed') return component === undefined ? 'in place' : `in place: ${causes.join(', ')}`;
   if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances: ${subjects.join(', ')}`;

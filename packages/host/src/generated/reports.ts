@@ -4,9 +4,9 @@ import type { MemberEvidence } from '@reknit/recovery';
 import type { UpstreamsMemory } from '@reknit/recovery';
 import type { Testimony } from '@reknit/recovery/causes';
 import * as v from 'valibot';
-import { NOTICE, ROOT_CAUSE } from '../agent/commands/cause-schema.js';
 import { CODED } from '../agent/commands/fields.js';
 import { list, schemaOf, text, time } from '../agent/gossip/checks.js';
+import { ROOT_CAUSE, SUBJECT_NOTICE } from './causes.js';
 
 export const FALL_BACK_REPORT = v.object({
   component: text,
@@ -37,7 +37,7 @@ export const SUBJECT_REPORT = v.object({
   activity: v.picklist(['serving', 'impaired', 'failing', 'starting', 'stopped', 'finished', 'elsewhere']),
   problem: v.optional(PROBLEM),
   rootCause: v.optional(ROOT_CAUSE),
-  notices: v.optional(list(NOTICE)),
+  notices: v.optional(list(SUBJECT_NOTICE)),
   listens: v.optional(list(text)),
   calls: v.optional(list(text)),
   standsFor: v.optional(text),

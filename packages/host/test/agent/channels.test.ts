@@ -140,7 +140,11 @@ test('a test tries every entry, and its reasons quote neither the URL nor the se
     { accepted: true, kind: 'heartbeat' },
   ]);
   expect(JSON.stringify(results)).not.toContain('hidden');
-  expect(JSON.parse(got.find(({ line }) => line === 'POST /hidden')!.body)).toMatchObject({ test: true, subject: 'test' });
+  expect(JSON.parse(got.find(({ line }) => line === 'POST /hidden')!.body)).toMatchObject({
+    test: true,
+    subject: 'test',
+    alertCode: 'page.test',
+  });
 });
 
 interface ManualRuntime {

@@ -1,5 +1,6 @@
 // `apply`, `scale` and `restart`, for one host or for all. Each computes what its hosts are to run, and change.ts carries that out.
 import { isDeepStrictEqual } from 'node:util';
+import { say } from '@reknit/base/codes';
 import type { ProcessComponent } from '@reknit/drivers';
 import { isFront } from '@reknit/drivers';
 import type { Declaration } from '@reknit/host/agent';
@@ -69,7 +70,7 @@ export async function readDeployedFile(
 
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
   const { read, deployment, host } = await readDeployedFile(file, options.data);
-  if (host === undefined && options.fleet) throw invalidError('this host is in no fleet', 'leave --fleet out');
+  if (host === undefined && options.fleet) throw invalidError(say('command.no-fleet'), 'leave --fleet out');
   if (host === undefined && read.components.length + deployment.config.nodes.length === 0)
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');
   if (host !== undefined && !options.fleet) await requireStayingPrimaries(deployment, read.components);
@@ -158,10 +159,8 @@ function componentNamed(name: string, all: readonly ProcessComponent[], hosts: H
       gossip.remoteCommands === true ? 'name a host that has it with  --host NAME' : 'type this on a host that has it',
     );
   const cure = names === '' ? 'the nodes of the store are changed with  reknit member' : `there are ${names}`;
-  throw invalidError(
-    `there is no component "${name}" ${hosts.isFleet ? 'on any host that answers' : `in ${hosts.dataDir}`}`,
-    cure,
-  );
+  const text = `there is no component "${name}" ${hosts.isFleet ? 'on any host that answers' : `in ${hosts.dataDir}`}`;
+  throw invalidError({ ...say('command.unknown-component', { name, known: names }), text }, cure);
 }
 
 /** Cancels the rollout that is under way, and follows the way back. @param file serves only to find the data directory */

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { means } from '@reknit/base/codes';
+import { means, say } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/drivers';
 import {
   type AgentConfig,
@@ -50,7 +50,7 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
   const { host: own, names = {}, remoteCommands = false } = config?.gossip ?? {};
   const isAsked = host !== undefined || fleet === true;
   if (isAsked && own === undefined)
-    throw new NoDeployment('this host is in no fleet', `leave ${host === undefined ? '--fleet' : '--host'} out`, 'invalid');
+    throw new NoDeployment(say('command.no-fleet'), `leave ${host === undefined ? '--fleet' : '--host'} out`, 'invalid');
   if (config === undefined || own === undefined || host === own || (!isAsked && (target === undefined || !remoteCommands)))
     return undefined;
   const all = Object.values(names);

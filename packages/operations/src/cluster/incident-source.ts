@@ -1,6 +1,7 @@
 // Reads incidents from the store's system keyspace, without a quorum from the agent, and without an agent from its journal. The
 // result names its source, because only the store has the incidents of all agents.
 import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Client } from '@reknit/client';
 import { findIncident as findAmong, readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
@@ -113,4 +114,4 @@ export function sourceNote(source: Source, cluster: FoundCluster): string | unde
 
 /** @param id the whole id, or the beginning of exactly one */
 export const findIncident = (all: readonly Incident[], id: string): Incident =>
-  findAmong(all, id, (reason, cure) => new OperationError(reason, cure));
+  findAmong(all, id, (reason, cure) => new OperationError(say('command.unknown-incident', { reason }), cure));

@@ -1,5 +1,6 @@
 // Drains, undrains and rebalances the hosts of a fleet. The agents do the work, and these functions only ask for it and watch.
 import { messageOf } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { AgentConnection } from '@reknit/host/agent';
 import type { MoveStep, MovesReport } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
@@ -67,7 +68,7 @@ export async function planStop(
 function askInFleet<Answer>(ask: (agent: AgentConnection) => Promise<Answer>, host?: string): Promise<Answer> {
   const { dataDir } = findCluster(undefined);
   const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
-  if (config && config.gossip === undefined) throw invalidError('this host is in no fleet', 'declare  fleet:  in reknit.yaml');
+  if (config && config.gossip === undefined) throw invalidError(say('command.no-fleet'), 'declare  fleet:  in reknit.yaml');
   if (config?.gossip?.names !== undefined) requireHost(host, Object.values(config.gossip.names));
   return askAgent(undefined, undefined, ask);
 }

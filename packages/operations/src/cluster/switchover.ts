@@ -1,4 +1,6 @@
 // Changes the primary of a database on request.
+
+import { say } from '@reknit/base/codes';
 import type { Switchover, SwitchoverOrder } from '@reknit/recovery';
 import { invalidError } from '../common/operation-error.js';
 import { askAgent, subjectsNamed } from './agent-request.js';
@@ -26,7 +28,7 @@ export function requireDatabase(name: string, cluster: ClusterChoice): void {
   const databases = components?.filter(({ replication }) => replication !== undefined).map((each) => each.name);
   if (databases?.includes(name) === false)
     throw invalidError(
-      `this host has no database "${name}"`,
+      { ...say('command.no-database', { component: name }), text: `this host has no database "${name}"` },
       databases.length === 0
         ? 'ask a host that runs an instance of it; in a terminal,  --host NAME  does that'
         : `there ${databases.length === 1 ? 'is' : 'are'} ${databases.join(', ')}`,

@@ -1,5 +1,7 @@
 // The error with which an operation gives up: one line with the reason and the cure, and a stable code. Any other error is a bug.
 
+import type { Coded, Wording } from '@reknit/base/codes';
+
 export type OperationErrorCode =
   /** The operation could not be done. */
   | 'failed'
@@ -11,14 +13,17 @@ export type OperationErrorCode =
 export class OperationError extends Error {
   override readonly name: string = 'OperationError';
   readonly code: OperationErrorCode;
+  /** The code of docs/codes.md, if the reason has one. */
+  declare readonly detail?: Coded;
 
-  constructor(reason: string, cure: string, code: OperationErrorCode = 'failed', options?: ErrorOptions) {
-    super(`${reason}; ${cure}`, options);
+  constructor(reason: Wording, cure: string, code: OperationErrorCode = 'failed', options?: ErrorOptions) {
+    super(`${typeof reason === 'string' ? reason : reason.text}; ${cure}`, options);
     this.code = code;
+    if (typeof reason !== 'string') this.detail = reason;
   }
 }
 
-export const invalidError = (reason: string, cure: string): OperationError => new OperationError(reason, cure, 'invalid');
+export const invalidError = (reason: Wording, cure: string): OperationError => new OperationError(reason, cure, 'invalid');
 export const unreachableError = (reason: string, cure: string): OperationError => new OperationError(reason, cure, 'unreachable');
 
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

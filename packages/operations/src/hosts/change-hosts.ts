@@ -2,6 +2,7 @@
 // and repeated, also on another host.
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { say } from '@reknit/base/codes';
 import { type AgentConfig, rosterIn } from '@reknit/host/agent';
 import { readReknitText } from '@reknit/host/components';
 import { runningComponents } from '../cluster/changed-hosts.js';
@@ -95,7 +96,7 @@ export const withoutRemoteCommands = (): OperationError =>
   );
 
 function fileOf({ gossip, source }: AgentConfig, named: string | undefined): string {
-  if (gossip === undefined) throw invalidError('this host is in no fleet', 'declare  fleet:  in reknit.yaml');
+  if (gossip === undefined) throw invalidError(say('command.no-fleet'), 'declare  fleet:  in reknit.yaml');
   if (gossip.remoteCommands !== true) throw withoutRemoteCommands();
   if (named !== undefined) return resolve(named);
   if (source === undefined) throw invalidError("this host has not recorded the fleet's file", 'name it with -f');

@@ -1,8 +1,8 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
 
-import { problemKindOf, said, say } from '@reknit/base/codes';
-import { describeRootCause } from '../model/advice.js';
+import { codeAndValues, problemKindOf, type Said, said, say } from '@reknit/base/codes';
+import { sayRootCause } from '../model/advice.js';
 import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../model/incident.js';
 import { incidentId } from '../model/incident-id.js';
 import type { RootCause } from '../model/root-cause.js';
@@ -49,15 +49,17 @@ export class ProblemIncidents {
   }
 
   /** Opens an incident for a condition, and pages it. */
-  openFor({ id, outage }: HealthCondition, page: ConditionPage): void {
-    this.#open(id, { kind: outage === true ? CONDITION_KINDS.outage : CONDITION_KINDS.other, text: page.text }, page);
+  openFor({ id, outage, code }: HealthCondition, page: ConditionPage): void {
+    const problem = { kind: outage === true ? CONDITION_KINDS.outage : CONDITION_KINDS.other, ...said(page) };
+    const evidence = say(`incident.${problem.kind}-began`, { problem });
+    this.#open(id, problem, { ...page, code, values: undefined }, evidence);
   }
 
   noteRootCause(incident: Incident, rootCause: RootCause): void {
     this.#reporter.publish(
       amend(incident, { rootCause }),
       'progress',
-      say('incident.root-cause', { subject: incident.subject, cause: describeRootCause(rootCause) }),
+      say('incident.root-cause', { subject: incident.subject, cause: sayRootCause(rootCause) }),
     );
   }
 
@@ -68,10 +70,16 @@ export class ProblemIncidents {
     return seen;
   }
 
-  #open(subject: string, { kind, text }: OngoingProblem, page: Partial<ConditionPage> & Pick<ConditionPage, 'text'>): void {
+  #open(
+    subject: string,
+    problem: OngoingProblem,
+    page: Partial<ConditionPage> & Pick<ConditionPage, 'text'>,
+    evidence?: Said,
+  ): void {
+    const { kind, text } = problem;
     const { observer, agentId } = this.#host;
     const at = this.#host.stamp();
-    const cause = { kind: 'root', evidence: `${kind}: ${text}`, problem: kind } as const;
+    const cause = { kind: 'root', evidence: `${kind}: ${text}`, problem: kind, ...codeAndValues(evidence ?? {}) } as const;
     const detected = openIncident(
       {
         subject,
@@ -86,7 +94,8 @@ export class ProblemIncidents {
       incidentId(subject, `${agentId}/${kind}`, at),
     );
     const rootCause = page.scope?.rootCause;
-    const escalated = enter({ ...detected, cause, ...(rootCause && { rootCause }) }, { kind: 'escalated', at, reason: text });
+    const phase = { kind: 'escalated', at, reason: text, ...codeAndValues(problem) } as const;
+    const escalated = enter({ ...detected, cause, ...(rootCause && { rootCause }) }, phase);
     this.#reporter.page(escalated, said(page), kind, page.next, page.scope);
     this.#reporter.publish(escalated, 'phase', page.text);
   }

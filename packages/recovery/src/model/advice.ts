@@ -1,6 +1,6 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
 
-import { means, type Wording } from '@reknit/base/codes';
+import { means, type Said, said, say, type Wording } from '@reknit/base/codes';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
 import type { RootCause } from './root-cause.js';
 
@@ -14,8 +14,13 @@ export function nextCommand(incident: Incident): string | undefined {
   return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
 }
 
-export const describeRootCause = ({ summary, confidence, code }: RootCause): string =>
-  code === 'cause.new-error.unknown' ? summary : `${summary} (${confidence})`;
+export function sayRootCause({ summary, confidence, code, values }: RootCause): Said {
+  const cause = said({ text: summary, code, values });
+  if (code === 'cause.new-error.unknown') return cause;
+  return say(confidence === 'confirmed' ? 'term.confirmed' : 'term.likely', { cause });
+}
+
+export const describeRootCause = (cause: RootCause): string => sayRootCause(cause).text;
 
 /** Returns a sentence to append to a page, or nothing. */
 export const describeChain = (cause: RootCause | undefined): string =>

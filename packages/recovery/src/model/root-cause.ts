@@ -1,5 +1,6 @@
 // The result of examining a subject, as plain data. A fault class says how a subject fails; a root cause says why.
 // All texts are single lines without secrets, and all times are the agent's stamps.
+// The comments on the fields of causes, notices and samples become the descriptions in the schemas of `--json`.
 import type { Coded } from '@reknit/base/codes';
 import type { ExitStatus } from './facts.js';
 import type { Name, OpenSet } from './report-fields.js';
@@ -8,16 +9,16 @@ import type { Name, OpenSet } from './report-fields.js';
  * `confirmed`: the state of the system agrees. `likely`: the program says so, and nothing refutes it. Anybody can write
  * into a log, so only a confirmed cause may withhold a repair.
  */
-export type Confidence = 'confirmed' | 'likely';
+export type Confidence = OpenSet<'confirmed' | 'likely'>;
 
 /**
  * `process`: in the state of the running process. `deployment`: in its code, files, settings or credentials.
  * `host`: in this machine, so that it could run on another one. `dependency`: in a service that it calls.
  */
-export type CauseLocation = 'process' | 'deployment' | 'host' | 'dependency';
+export type CauseLocation = OpenSet<'process' | 'deployment' | 'host' | 'dependency'>;
 
 export interface CauseEvidence extends Coded {
-  readonly source: 'log' | 'probe' | 'system' | 'history' | 'database' | 'driver';
+  readonly source: OpenSet<'log' | 'probe' | 'system' | 'history' | 'database' | 'driver'>;
   readonly text: string;
 }
 
@@ -26,10 +27,11 @@ export interface RootCause extends Coded {
   readonly name: string;
   /** It completes "web is down: ", as in "the disk of /srv/files is full". */
   readonly summary: string;
+  /** `confirmed`: the state of the system agrees. `likely`: the program says so, and nothing refutes it. */
   readonly confidence: Confidence;
   readonly location: CauseLocation;
   /** Who is at fault, if not the subject: a declared component, the address of another service, or a foreign process. */
-  readonly blamed?: { readonly kind: 'component' | 'address' | 'process'; readonly name: string };
+  readonly blamed?: { readonly kind: OpenSet<'component' | 'address' | 'process'>; readonly name: string };
   /** It is the same in all causes that lie in one disk, or in the refusals of one service. They share a page. */
   readonly sharedKey?: string;
   /** Whether a restart of the subject is known to remove the cause, at least for a while. */
@@ -68,7 +70,7 @@ export const NOTICE_KINDS = ['memory-growth', 'descriptor-growth', 'disk-filling
 /** Something that deserves a look while the probes still pass. It pages nobody and restarts nothing. */
 export interface SubjectNotice extends Coded {
   readonly subject: string;
-  readonly kind: (typeof NOTICE_KINDS)[number];
+  readonly kind: OpenSet<(typeof NOTICE_KINDS)[number]>;
   readonly since: number;
   /** No limit is in sight and no work waits, so a healthy program may look the same. `status` leaves it out of its text. */
   readonly isWeak?: true;

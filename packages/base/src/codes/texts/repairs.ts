@@ -94,6 +94,8 @@ export const REPAIRS = {
 
   'incident.all-steps-failed': 'all repair steps have failed',
   'incident.cannot-start': 'it cannot be started: {reason}',
+  'incident.condition': '{state}: {reason}{effects}{rest}',
+  'incident.condition-began': 'condition: {problem}',
   'incident.crash-loop': 'crash loop: {count} times {exit} without a stable run in between',
   'incident.disk-full': 'disk full: {detail}',
   'incident.down': 'down, and diagnosed as {fault}',
@@ -105,6 +107,7 @@ export const REPAIRS = {
   'incident.no-step-left': 'no repair step is left',
   'incident.not-back': 'it did not come back in time',
   'incident.order-failed': 'it has failed and is not tried again: {reason}',
+  'incident.outage-began': 'outage: {problem}',
   'incident.restart-never': '{exit}, and it is declared with restart: never',
   'incident.retries-ended': '{restraint}, so it is no longer started; {reason}',
   'incident.root-cause': '{subject}: root cause: {cause}',
@@ -148,6 +151,7 @@ export const REPAIRS = {
   'page.restrained': 'not acted on: {reason}',
   'page.set-aside': '{reason}',
   'page.stranded': '{reason}',
+  'page.test': 'test page from {by} on {host}: no action is needed',
 
   'warning.kill-switch': 'the kill switch is set, so nothing is repaired; release it with  rm {path}',
   'warning.kill-switch-unreadable': 'the kill switch {path} cannot be read',

@@ -91,6 +91,8 @@ export const REPAIRS = {
 
   'incident.all-steps-failed': '所有修复步骤均已失败',
   'incident.cannot-start': '无法启动：{reason}',
+  'incident.condition': '{state}：{reason}{effects}{rest}',
+  'incident.condition-began': '异常：{problem}',
   'incident.crash-loop': '崩溃循环：连续 {count} 次 {exit}，其间未能稳定运行',
   'incident.disk-full': '磁盘已满：{detail}',
   'incident.down': '已宕机，诊断为 {fault}',
@@ -102,6 +104,7 @@ export const REPAIRS = {
   'incident.no-step-left': '没有剩余的修复步骤',
   'incident.not-back': '未能及时恢复',
   'incident.order-failed': '已失败且不再重试：{reason}',
+  'incident.outage-began': '服务中断：{problem}',
   'incident.restart-never': '{exit}，且已声明 restart: never',
   'incident.retries-ended': '{restraint}，因此不再启动；{reason}',
   'incident.root-cause': '{subject}：根因：{cause}',
@@ -145,6 +148,7 @@ export const REPAIRS = {
   'page.restrained': '未处理：{reason}',
   'page.set-aside': '{reason}',
   'page.stranded': '{reason}',
+  'page.test': '{by} 在 {host} 上发出的测试告警：无需处理',
 
   'warning.kill-switch': '紧急开关已打开，因此不做任何修复；解除它请运行  rm {path}',
   'warning.kill-switch-unreadable': '无法读取紧急开关 {path}',

@@ -4,6 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { messageOf } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { isHeartbeat, type PageSpec } from '@reknit/config';
 import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
 import type { Page } from './formats/format.js';
@@ -28,8 +29,8 @@ export interface PagesTest {
 export function testPages(specs: readonly PageSpec[], by: string): Promise<readonly ChannelResult[]> {
   const id = `test-${randomUUID()}`;
   const host = hostname();
-  const text = `test page from ${by} on ${host}: no action is needed`;
-  const page = { key: id, at: Date.now(), incident: id, subject: 'test', host, text, test: true };
+  const { text, code } = say('page.test', { by, host });
+  const page = { key: id, at: Date.now(), incident: id, subject: 'test', host, text, code, alertCode: code, test: true };
   return Promise.all(
     specs.map(async (spec) => {
       const channel = { kind: kindOf(spec), name: nameOf(spec) };

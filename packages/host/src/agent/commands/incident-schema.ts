@@ -2,7 +2,8 @@
 
 import type { Incident } from '@reknit/recovery';
 import * as v from 'valibot';
-import { ROOT_CAUSE, SAMPLES, UNAVAILABLE } from './cause-schema.js';
+import { ROOT_CAUSE } from '../../generated/causes.js';
+import { SAMPLES, UNAVAILABLE } from './cause-schema.js';
 import { anyObject, CODE, CODED, described, flag, integer, list, mark, number, objectOf, oneOf, text } from './fields.js';
 
 export const PHASE = oneOf([

@@ -5,11 +5,12 @@ import type { Standing } from '@reknit/failure-detector';
 import type { Copies, CopyState, EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
+import { ROOT_CAUSE } from '../../generated/causes.js';
 import type { BackupReport } from '../backup/duty.js';
 import type { PagesTest } from '../channels/test-pages.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
 import type { CurrentRelease, RolloutReport } from '../desired/specification.js';
-import { NOTICES, ROOT_CAUSE, UNAVAILABLE } from './cause-schema.js';
+import { NOTICES, UNAVAILABLE } from './cause-schema.js';
 import { CODE, CODED, flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
 import { INCIDENT, PROCESS } from './incident-schema.js';
 
@@ -139,6 +140,7 @@ export const WHY = objectOf<Why>()({
 export const CHANGE = v.object({
   kind: oneOf(['added', 'removed', 'scaled', 'refreshed', 'reloaded', 'restarted']),
   component: v.optional(text('Absent for a change of pages or backup, which causes then names.')),
+  awaitedHost: v.optional(text('A host that takes the revision once it can.')),
   subjects: texts(),
   causes: texts('Names of fields and paths of files, never their values.'),
   instances: v.optional(v.object({ from: integer(), to: integer() })),

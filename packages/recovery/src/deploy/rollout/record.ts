@@ -44,6 +44,8 @@ export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
   /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
   readonly component?: string;
+  /** The change is that this host, which is away or has refused a revision, catches up. */
+  readonly awaitedHost?: string;
   /** The instances that it starts, stops or touches. */
   readonly subjects: readonly string[];
   /** Fields as reknit.yaml names them, and paths of `config` files. */

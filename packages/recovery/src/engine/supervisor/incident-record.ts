@@ -7,7 +7,7 @@ import { isSpecific } from '../../diagnose/chain/links.js';
 import { diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import type { Action, Foresight } from '../../model/actions.js';
-import { describeRootCause } from '../../model/advice.js';
+import { sayRootCause } from '../../model/advice.js';
 import type { Answer, Check } from '../../model/check.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
 import type { ExitStatus } from '../../model/facts.js';
@@ -145,11 +145,21 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
     step.self.incident = withoutCause;
     return change(step, {}, 'the cause of its later exits is unknown');
   }
-  if (rootCause === undefined || (known?.confidence === 'confirmed' && rootCause.confidence === 'likely')) return;
-  if (known?.name !== rootCause.name || known.confidence !== rootCause.confidence) {
+  if (rootCause !== undefined && (known === undefined || replaces(rootCause, known))) {
     change(step, { rootCause });
-    publish(step, 'progress', say('incident.root-cause', { subject: step.subject, cause: describeRootCause(rootCause) }));
+    publish(step, 'progress', say('incident.root-cause', { subject: step.subject, cause: sayRootCause(rootCause) }));
   }
+}
+
+/** A program needs only so many of these. The values of other causes, such as paths, may change at every examination. */
+const MISSING_BY_NAME: readonly string[] = ['missing-variable', 'missing-module', 'missing-library', 'missing-program'];
+
+/** No restart hides a fault of the deployment. So if another one shows instead, the first has been corrected. */
+function replaces(cause: RootCause, known: RootCause): boolean {
+  const isOther =
+    cause.name !== known.name || (MISSING_BY_NAME.includes(cause.name) && cause.values?.name !== known.values?.name);
+  if (isOther && cause.location === 'deployment' && known.location === 'deployment') return true;
+  return cause.confidence === known.confidence ? isOther : cause.confidence === 'confirmed';
 }
 
 /** Keeps the trace that went furthest, because a repair along the chain destroys its evidence. */

@@ -17,6 +17,7 @@ import {
   describeLosses,
   describeProblem,
   rootCauseOf,
+  sayProblem,
   withChain,
 } from '../../report/pages/page-text.js';
 import { type PageScope, withRootCause } from '../../report/pages/pager.js';
@@ -171,7 +172,7 @@ export class Alarms {
     if (!this.#isAgreed({ incident: lead.id, subject: lead.id, ...scope, stage: 'proposed' }, review)) return;
     const rootCause = rootCauseOf(lead, review.conditions);
     this.#options.incidents.openFor(lead, {
-      ...describeProblem(lead, effects, review.conditions),
+      ...sayProblem(lead, effects, review.conditions),
       // A page's command is typed on the host that has sent it.
       next: lead.nextOn === undefined ? (lead.next ?? 'reknit status') : 'reknit status',
       onsetAgoMs: review.now - (episodeOf(this.#episodes, lead)?.since ?? review.now),
@@ -236,7 +237,7 @@ export class Alarms {
       const rootCause = isAboutCondition(incident) ? rootCauseOf(lead, conditions) : (incident.tracedCause ?? incident.rootCause);
       if (rootCause === undefined || !isBetterCause(rootCause, page) || (page.outage && !lead.outage)) continue;
       const scope = { ...pageScope({ conditions: page.conditions ?? [], isOutage: page.outage === true }), rootCause };
-      reporter.page(incident, describeProblem(lead, [], conditions), `${rootCause.confidence}-cause`, page.next, scope);
+      reporter.page(incident, describeProblem(lead, conditions), `${rootCause.confidence}-cause`, page.next, scope);
       if (isAboutCondition(incident) && isBetterCause(rootCause, incident)) incidents.noteRootCause(incident, rootCause);
     }
   }
@@ -260,7 +261,7 @@ export class Alarms {
       this.#keptTold.set(page.incident, [...told, ...kept]);
       const scope = pageScope({ conditions: page.conditions ?? [], isOutage: false });
       const { acknowledged: _, ...unseen } = incident;
-      reporter.page(unseen, describeProblem(lead, [], conditions), `kept-${kept.join()}`, lead.next ?? undefined, scope);
+      reporter.page(unseen, describeProblem(lead, conditions), `kept-${kept.join()}`, lead.next ?? undefined, scope);
     }
   }
 

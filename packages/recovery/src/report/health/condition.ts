@@ -1,6 +1,6 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
-import { type Coded, codeAndValues, type Said } from '@reknit/base/codes';
+import { type Coded, codeAndValues, type Said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
 
 export type ConditionKind =
@@ -215,24 +215,22 @@ export function conditionsNamed(all: readonly HealthCondition[], text: string): 
   return all.filter(({ id, kind, name }) => id === text || name === text || (kind === 'component' && name === component));
 }
 
-const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
-  host: (name) => `host ${name}`,
-  component: (name) => name,
-  member: (name) => `member ${name}`,
-  store: () => 'the store',
-  revision: (name) => `the revision of ${name === 'fleet' ? 'the fleet' : name}`,
-  keyspace: (name) => `keyspace ${name}`,
-  backup: (name) => (name === BACKUP_ID ? 'the backup' : `the backup of ${name}`),
-  agent: (name) => `the agent on ${name}`,
-  proxy: (name) => `the proxy on ${name}`,
-  certificates: (name) => `TLS on ${name}`,
-};
+function sayNoun({ kind, name }: Pick<HealthCondition, 'kind' | 'name'>): Wording {
+  if (kind === 'component') return name;
+  if (kind === 'store') return say('term.store');
+  if (kind === 'backup') return name === BACKUP_ID ? say('term.backup') : say('term.backup-of', { name });
+  return kind === 'revision' && name === 'fleet' ? say('term.fleet-revision') : say(`term.${kind}`, { name });
+}
 
-export const nounOf = ({ kind, name }: Pick<HealthCondition, 'kind' | 'name'>): string => NOUNS[kind](name);
+export const nounOf = (condition: Pick<HealthCondition, 'kind' | 'name'>): string => textOf(sayNoun(condition));
 
 /** For example `host b is down`. */
-export const describeState = (condition: HealthCondition): string =>
-  condition.state === 'unknown' ? `the state of ${nounOf(condition)} is unknown` : `${nounOf(condition)} is ${condition.state}`;
+export function sayState(condition: HealthCondition): Said {
+  const [noun, { state }] = [sayNoun(condition), condition];
+  return state === 'unknown' ? say('term.state-unknown', { noun }) : say('term.state', { noun, state: say(`term.${state}`) });
+}
+
+export const describeState = (condition: HealthCondition): string => sayState(condition).text;
 
 /** One sentence with the state, the reason and the next command. */
 export function describeCondition(condition: HealthCondition): string {

@@ -1,9 +1,9 @@
 // The words of the pages about conditions. The cause comes first, then what it breaks.
 
-import type { Said } from '@reknit/base/codes';
-import { describeChain, describeRootCause } from '../../model/advice.js';
+import { codeAndValues, joined, type Said, say, textOf, type Wording } from '@reknit/base/codes';
+import { describeChain, sayRootCause } from '../../model/advice.js';
 import type { RootCause } from '../../model/root-cause.js';
-import { causeChain, describeHostLoss, describeState, type HealthCondition, nounOf } from '../health/condition.js';
+import { causeChain, describeHostLoss, type HealthCondition, nounOf, sayState } from '../health/condition.js';
 import type { Alarm } from '../health/evidence.js';
 
 /** The deepest cause along the dependencies is the one to remove. */
@@ -24,27 +24,33 @@ export function withChain(
   return chain === undefined ? cause : { ...cause, chain };
 }
 
-export function describeProblem(
-  lead: HealthCondition,
-  effects: readonly HealthCondition[],
-  all: readonly HealthCondition[],
-): Said {
+/** The text for an incident's record, with all its parts. */
+export function sayProblem(lead: HealthCondition, effects: readonly HealthCondition[], all: readonly HealthCondition[]): Said {
   const chain = causeChain(lead, all);
   const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
   const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
-  const cause = [
-    ...(origin === undefined || origin === lead ? [] : [describeState(origin)]),
-    ...(origin?.rootCause === undefined ? [] : [describeRootCause(origin.rootCause)]),
-  ].join(': ');
-  const also = describeEffects(effects.filter((each) => each !== origin));
-  return {
-    code: lead.code,
-    text: `${describeState(lead)}: ${cause === '' ? '' : `${cause}; `}${lead.reason}${also}${describeChain(rootCauseOf(lead, all))}${describeLosses(lost)}`,
-  };
+  const state = origin === undefined || origin === lead ? undefined : sayState(origin);
+  const cause = origin?.rootCause && sayRootCause(origin.rootCause);
+  const why = state && cause ? say('term.because', { state, cause }) : (state ?? cause);
+  const own = { text: lead.reason, ...codeAndValues(lead) };
+  return say('incident.condition', {
+    state: sayState(lead),
+    reason: why === undefined ? own : joined([why, own]),
+    effects: sayEffects(effects.filter((each) => each !== origin)),
+    rest: `${describeChain(rootCauseOf(lead, all))}${describeLosses(lost)}`,
+  });
 }
 
-export const describeEffects = (effects: readonly HealthCondition[]): string =>
-  effects.length === 0 ? '' : `. Also, ${effects.map(describeState).join(', ')}`;
+/** The text for a further page, which has the code of its condition. */
+export const describeProblem = (lead: HealthCondition, all: readonly HealthCondition[]): Said => ({
+  code: lead.code,
+  text: sayProblem(lead, [], all).text,
+});
+
+const sayEffects = (effects: readonly HealthCondition[]): Wording =>
+  effects.length === 0 ? '' : say('term.also', { states: effects.map(sayState) });
+
+export const describeEffects = (effects: readonly HealthCondition[]): string => textOf(sayEffects(effects));
 
 export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly HealthCondition[]): string {
   const lead = all.find(({ id }) => id === ids[0]);

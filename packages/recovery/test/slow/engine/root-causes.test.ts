@@ -1,109 +1,23 @@
 // What the engine does with a root cause: which repair it chooses, what it never delays, and what the pages say.
 import { describe, expect, it } from 'vitest';
-import type { Examination, Outlook, Page, Policy, RootCause, SubjectNotice } from '../../../src/index.js';
+import type { Policy, RootCause } from '../../../src/index.js';
 import { nextCommand } from '../../../src/model/advice.js';
-import { components, failing } from '../../support/components.js';
+import { failing } from '../../support/components.js';
+import { ALL, DISK, LEAK, SLOW, site } from '../../support/examined-programs.js';
 import { fleet, hostsOf, stored } from '../../support/fleet.js';
 
-const DISK: RootCause = {
-  name: 'disk-full',
-  summary: 'the disk of /srv is full',
-  confidence: 'confirmed',
-  location: 'host',
-  restartCures: false,
-  evidence: [{ source: 'system', text: '0 of 40 GB free' }],
-  nextStep: 'free space on /srv',
-};
-const LEAK: RootCause = { ...DISK, name: 'leak', summary: 'it leaks descriptors', location: 'process', restartCures: true };
-const SLOW: RootCause = {
-  ...DISK,
-  name: 'dependency-slow',
-  summary: 'n3 is slow',
-  location: 'dependency',
-  blamed: { kind: 'component', name: 'n3' },
-};
-const ALL = ['n1', 'n2', 'n3'];
 const ONE_PROGRAM = () => ({ group: 'web' });
 
-interface Options {
-  readonly policy?: (subject: string) => Partial<Policy>;
-  readonly restartCures?: boolean;
-  readonly hidesCrash?: boolean;
-  readonly examinationMs?: number;
-  /** Whom each program is seen to call, and names in its errors. */
-  readonly callees?: Readonly<Record<string, string>>;
-  /** Its examinations never end. */
-  readonly stuck?: string;
-  readonly isPartial?: boolean;
-}
-
-/** By default there are three programs with one instance each. A restart destroys the evidence of a cause inside the process. */
-async function site({ policy, restartCures = true, examinationMs = 300, hidesCrash, callees, stuck, isPartial }: Options = {}) {
-  const causes = new Map<string, RootCause>();
-  const notices: SubjectNotice[] = [];
-  const pages: Page[] = [];
-  const outlookOf = (subject: string): Outlook => ({
-    signs: {
-      state: made.ill.has(subject) ? 'failing' : 'passing',
-      clues: [],
-      isWaiting: false,
-      isPartial,
-      ownCause: causes.get(subject) === LEAK ? 'says' : undefined,
-    },
-    calls: [{ address: callees?.[subject] ?? '', sign: 'named', isKnown: true, connections: 1, usualConnections: 1, ports: [] }],
-    words: [],
-  });
-  const examine = (subject: string): Promise<Examination> =>
-    new Promise((resolve) => {
-      const { clock } = made.world;
-      if (subject === stuck) return;
-      clock.after(examinationMs, () => {
-        const rootCause = causes.get(subject);
-        resolve({
-          at: clock.wall(),
-          unavailable: [],
-          history: [{ at: clock.wall(), descriptors: 7 }],
-          ...(rootCause && { rootCause }),
-          ...(callees && { outlook: outlookOf(subject) }),
-          ...(hidesCrash && { hidesCrash }),
-        });
-      });
-    });
-  const made = await components(
-    {
-      actions: [],
-      checks: ['identity', 'probe', 'soak', 'metrics'],
-      examine,
-      traffic: (subject) => callees && { listens: [subject], calls: [callees[subject] ?? ''] },
-      notices: (subject) => notices.filter((notice) => notice.subject === subject),
-      policy: (subject) => ({ group: subject, voters: undefined, ...policy?.(subject) }),
-    },
-    (subject) => {
-      if (causes.get(subject) === LEAK) causes.delete(subject);
-      return restartCures;
-    },
-    {
-      recordsElsewhere: true,
-      hasHealth: true,
-      pages: [{ name: 'test', resolved: true, send: async (page) => void pages.push(page) }],
-    },
-  );
-  const { world, ill } = made;
-  return {
-    ...made,
-    causes,
-    notices,
-    pages,
-    pass: (seconds: number) => world.clock.advance(seconds * 1000),
-    restarted: () => world.starts.slice(ALL.length).map(({ subject }) => subject),
-    conditionOf: (name: string) => world.agent?.engine.conditions().find(({ id }) => id === `component/${name}`),
-    crash: (code = 1) => world.end(world.living('n1')!.identity.pid, { code }),
-    fail(subject: string, cause?: RootCause) {
-      ill.add(subject);
-      if (cause !== undefined) causes.set(subject, cause);
-    },
-  };
-}
+it('an incident follows the faults of a deployment as they are corrected one by one', async () => {
+  const { fail, pass, world } = await site({ restartCures: false });
+  const variable = (name) => ({ ...DISK, name: 'missing-variable', location: 'deployment', values: { name } });
+  const file = { ...DISK, name: 'missing-file', location: 'deployment', confidence: 'likely' };
+  for (const cause of [variable('A'), variable('B'), file]) {
+    fail('n1', cause);
+    await pass(20);
+    expect(world.agent.engine.incidents().filter(({ subject }) => subject === 'n1')).toMatchObject([{ rootCause: cause }]);
+  }
+});
 
 describe('a confirmed cause that would keep the next process from starting', () => {
   it('gets one page and no restart, each time that it comes', async () => {

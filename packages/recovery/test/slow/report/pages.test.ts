@@ -1,4 +1,5 @@
 // Three engines that exchange their reports once a second, as gossip does.
+import { render } from '@reknit/base/codes';
 import { describe, expect, it } from 'vitest';
 import { type HostEvidence, type HumanPage, healthOf, type PageChannel, type Policy } from '../../../src/index.js';
 import { isFence } from '../../../src/model/incident.js';
@@ -68,6 +69,18 @@ async function linkedFleet(policy: Partial<Policy> = {}, channel: Partial<PageCh
     restartAgent: (host: string) => agents.set(host, agents.get(host).restart()),
   };
 }
+
+it('the incident of a condition has codes from which its texts can be made in any language', async () => {
+  const { agents, apart, within, pages } = await linkedFleet();
+  apart.add('a');
+  await within(120_000);
+  const { phase, cause } = agents
+    .get('b')
+    .engine.incidents()
+    .find(({ subject }) => subject === 'host/a');
+  expect([render(phase), render(cause)]).toEqual([phase.reason, cause.evidence]);
+  expect(pages.find(({ host }) => host === 'b')).toMatchObject({ code: 'host.lost', text: phase.reason });
+});
 
 it('a host that stops everything does not report the instances of other hosts as stopped', async () => {
   const { world, agents } = await linkedFleet();

@@ -66,7 +66,9 @@ export function decideApply(fleet: Fleet, request: FleetApply, shares: readonly 
     const isKnown = known !== undefined && isSame(rules, known, share);
     // A host that could not take the last revision would stay behind, although it runs what is asked for now.
     const isSettled = hosts.some(({ host }) => host === share.host) && fleet.reports.get(share.host)?.problem === undefined;
-    return isKnown || isSettled ? [] : [{ kind: 'refreshed', subjects: [], causes: [`host ${share.host}`] }];
+    return isKnown || isSettled
+      ? []
+      : [{ kind: 'refreshed', awaitedHost: share.host, subjects: [], causes: [`host ${share.host}`] }];
   });
   const declaration = wholeOf(shares);
   const decision = decide(

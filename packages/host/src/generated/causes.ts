@@ -1,0 +1,54 @@
+// Generated from the types of the reports by scripts/report-schemas.mjs. Change the type, and run  npm run docs
+import * as v from 'valibot';
+import { CODED, described, list } from '../agent/commands/fields.js';
+
+export const CAUSE_EVIDENCE = v.object({
+  ...v.object(CODED).entries,
+  source: described(v.string(), "log, probe, system, history, database, driver; a later version may add others"),
+  text: v.string(),
+});
+
+export const CHAIN_LINK = v.object({
+  ...v.object(CODED).entries,
+  subject: v.string(),
+  component: v.string(),
+  host: v.string(),
+  text: v.string(),
+  confidence: described(described(v.string(), "confirmed, likely; a later version may add others"), "That of this instance's own finding."),
+});
+
+export const ROOT_CAUSE = v.object({
+  ...v.object(CODED).entries,
+  name: described(v.string(), "A name of the catalogue, such as `disk-full`, or one of a custom driver."),
+  summary: described(v.string(), "It completes \"web is down: \", as in \"the disk of /srv/files is full\"."),
+  confidence: described(described(v.string(), "confirmed, likely; a later version may add others"), "`confirmed`: the state of the system agrees. `likely`: the program says so, and nothing refutes it."),
+  location: described(v.string(), "process, deployment, host, dependency; a later version may add others"),
+  blamed: v.optional(described(v.object({ kind: described(v.string(), "component, address, process; a later version may add others"), name: v.string() }), "Who is at fault, if not the subject: a declared component, the address of another service, or a foreign process.")),
+  sharedKey: v.optional(described(v.string(), "It is the same in all causes that lie in one disk, or in the refusals of one service. They share a page.")),
+  restartCures: described(v.boolean(), "Whether a restart of the subject is known to remove the cause, at least for a while."),
+  evidence: list(CAUSE_EVIDENCE),
+  nextStep: described(v.string(), "What a person should do, in the imperative."),
+  coded: v.optional(v.object({ nextStep: v.optional(v.object(CODED)) })),
+  chain: v.optional(described(list(CHAIN_LINK), "The instances from the symptom to the root, if the failure was followed into another one.")),
+});
+
+export const SUBJECT_NOTICE = v.object({
+  ...v.object(CODED).entries,
+  subject: v.string(),
+  kind: described(v.string(), "memory-growth, descriptor-growth, disk-filling, error-surge, output-stalled; a later version may add others"),
+  since: v.number(),
+  isWeak: v.optional(described(v.literal(true), "No limit is in sight and no work waits, so a healthy program may look the same. `status` leaves it out of its text.")),
+  summary: described(v.string(), "It completes \"web-1: \"."),
+  evidence: list(CAUSE_EVIDENCE),
+  nextStep: v.string(),
+  coded: v.optional(v.object({ nextStep: v.optional(v.object(CODED)) })),
+});
+
+export const HISTORY_SAMPLE = v.object({
+  at: v.number(),
+  memoryBytes: v.optional(v.number()),
+  descriptors: v.optional(v.number()),
+  cpuPercent: v.optional(described(v.number(), "100 is one busy processor.")),
+  probeMs: v.optional(v.number()),
+  errorsPerMinute: v.optional(v.number()),
+});
