@@ -1,5 +1,5 @@
 # The image that containers/Containerfile builds, in your registry.
-image: reknit-member:0.4.0
+image: reknit-member:0.5.0
 imagePullSecrets: []
 
 # Change this only by the procedure in docs/containers.md.
