@@ -107,6 +107,20 @@ scenario('the instances of a dead agent stay listed, and those of a dead host do
   expect(site.listed('a')).toHaveLength(3);
 });
 
+scenario(
+  'an instance stays if the host of its sibling is lost while it leaves the lists',
+  { instances: 2 },
+  async (site, world) => {
+    const restarting = world.command('b', { name: 'order', order: 'restart', subject: 'web-2' });
+    while (site.listed('b').includes('b:1112')) await world.wait(20);
+    await world.apply({ kind: 'lose-hosts', hosts: ['a'] });
+    const serves = async () => expect(await site.serving()).not.toEqual([]);
+    await site.watch(world.wait(7000), serves);
+    expect(site.listed('c')).toEqual(['b:1112']);
+    expect(await site.watch(restarting, serves)).toBe(true);
+  },
+);
+
 scenario('no list is emptied when the instances are fenced for a lost store', { whenCutOff: 'stop' }, async (site, world) => {
   await world.apply({ kind: 'lose-store' });
   await world.apply({ kind: 'cut-off', host: 'c' });

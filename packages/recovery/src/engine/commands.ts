@@ -80,10 +80,12 @@ export function carryOut(
 }
 
 /** Every orderly stop passes through here, so this is where an instance leaves its proxies. */
-function stop({ host, supervisor: { subject } }: Task, process: ProcessIdentity): Promise<Results['stop']> {
+function stop({ host, supervisor }: Task, process: ProcessIdentity): Promise<Results['stop']> {
+  const { subject } = supervisor;
+  const mayStay = (): boolean => supervisor.state.kind === 'stopping' && supervisor.state.next === 'go-on';
   const signal = (): Promise<Results['stop']> => host.driver.stop(subject, process, host.settings.stopGraceMs);
   const isGone = (): boolean => host.driver.state(process) === 'gone';
-  const withdrawal = host.upstreams?.withdraw(subject, process, isGone);
+  const withdrawal = host.upstreams?.withdraw(subject, process, isGone, mayStay);
   return withdrawal?.then(() => (isGone() ? 'already-gone' : host.hasEnded ? 'still-there' : signal())) ?? signal();
 }
 

@@ -71,9 +71,13 @@ export class OwnBackends {
     return this.#slots.get(subject)?.candidate;
   }
 
-  /** This process is never admitted again. */
+  /** Only `readmit` brings this process back. */
   withdraw(subject: string, process: ProcessIdentity): void {
     if (this.#slots.has(subject)) this.#slots.set(subject, { process, isWithdrawn: true });
+  }
+
+  readmit(backend: Backend, process: ProcessIdentity): void {
+    if (this.#slots.has(backend.subject)) this.#slots.set(backend.subject, { process, backend });
   }
 
   update(instances: readonly OwnInstance[]): void {
