@@ -87,6 +87,13 @@ export function withMove({ view }: Step, ladder: Ladder): Ladder {
   return isWorthIt ? [...ladder.slice(0, -1), ['relocate'], ...ladder.slice(-1)] : ladder;
 }
 
+/** An ordered move has no further rung. If its new process exits, that is restarted like the process of an ordered restart. */
+export function planAfterOrderedMove({ subject, policy, incident, state }: Step): Plan | undefined {
+  const hasMoved = incident.phase.kind === 'verifying' && lastRun(incident)?.action === 'relocate';
+  if (incident.request === undefined || !hasMoved || state.kind === 'living' || policy.restart === 'never') return undefined;
+  return planFor({ subject, policy, ladder: [['restart']] });
+}
+
 export function nextMove(step: Step, diagnosis: Diagnosis | undefined): Move {
   const { incident } = step;
   const { plan, phase } = incident;

@@ -43,6 +43,8 @@ export function goOn(step: Step): void {
   const run = underWay(step.incident);
   if (run !== undefined) return resume(step, run);
   const { diagnosis } = step.incident;
+  const next = course.planAfterOrderedMove(step);
+  if (next !== undefined) record.planned(step, next);
   take(step, course.nextMove(step, diagnosis), diagnosis);
 }
 

@@ -172,6 +172,23 @@ describe('what cannot be replaced at its address', () => {
 });
 
 describe('what has no spare', () => {
+  it.each([
+    ['once', 1, 'resolved'],
+    ['again and again', 50, 'escalated'],
+  ])('is restarted if it crashes %s after an ordered move', async (_, crashes, end) => {
+    const { world, agents } = await fleet({}, { actions: [] });
+    const { id } = await agents.get('a')!.engine.mend('n1', { action: 'replace', by: 'the test', force: false });
+    const incident = () => stored(world).find((each) => each.id === id);
+    await world.clock.until(() => incident()?.phase.kind === 'verifying');
+    for (let left = crashes; left > 0 && incident().phase.kind !== 'escalated'; left--) {
+      await world.clock.until(() => world.living('n1') !== undefined);
+      world.end(world.living('n1').identity.pid, { code: 1 });
+      await world.clock.advance(500);
+    }
+    await world.clock.until(() => ['resolved', 'escalated'].includes(incident().phase.kind));
+    expect([incident().phase.kind, ...stepsOf(incident()).slice(0, 2)]).toEqual([end, 'relocate succeeded', 'restart succeeded']);
+  });
+
   it('runs on another host when an operator has it replaced', async () => {
     const { world, agents } = await fleet({}, { actions: [] });
     await agents.get('a')!.engine.mend('n1', { action: 'replace', by: 'the test', force: false });
