@@ -91,8 +91,8 @@ async function checkSeed({ seed, directory }) {
   try {
     const onKept = (kept) => hints.push(`logs: ${kept}`);
     const run = () => (world === 'real' ? runReal(plan, { launcher, onKept }) : runVirtual(plan));
-    const history = await (values.nonsense ? withNonsense(run) : run());
-    const violations = judge(history);
+    const judged = () => run().then((history) => [history, judge(history)]);
+    const [history, violations] = await (values.nonsense ? withNonsense(judged) : judged());
     const kinds = [...new Set(violations.map(({ kind }) => kind))].join(', ');
     const { steps, statuses, restores, pages } = history;
     return {

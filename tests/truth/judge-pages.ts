@@ -1,4 +1,5 @@
 // Compares the pages with what was true: each outage has one, nothing else has, and each is resolved when its outage ends. Pure.
+import { say } from '@reknit/base/codes';
 import { type Faults, isOff, isRunning, isTroubled } from './faults.js';
 import {
   BACKUP_LAG_MS,
@@ -316,7 +317,7 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
         timeline.stateOf(id, timeline.moments.findLast(({ from }) => from <= time)!) === state,
     );
   const isMilder = ({ text, receivedAt, outage }: ReceivedPage): boolean =>
-    (text.includes(' is degraded: ') && page.text.includes(' is down: ')) ||
+    (text.includes(wordsFor('degraded')) && page.text.includes(wordsFor('down'))) ||
     (outage !== true && was('degraded', receivedAt) && was('down', at));
   const earlier = openPages(pages.slice(0, pages.indexOf(page)), at).filter((each) => !isMilder(each));
   const first = earlier.find((each) => deserved.length > 0 && deserved.every((id) => hasSameCause(timeline, id, each, at)));
@@ -325,6 +326,12 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
       { kind: 'duplicate-page', at, text: `${describe(page)} came ${seconds(at - first.receivedAt)} after ${describe(first)}` },
     ];
   return deserved.length > 0 ? [] : [{ kind: 'needless-page', at, text: `nothing called for ${describe(page)}` }];
+}
+
+/** Returns words such as " is down: ", also while the texts are nonsense. */
+function wordsFor(name: 'degraded' | 'down'): string {
+  const state = say('term.state', { noun: '|', state: say(`term.${name}`) });
+  return say('incident.condition', { state, reason: '|', effects: '', rest: '' }).text.split('|')[1]!;
 }
 
 /** Whether an earlier page that is still open already told of the cause for which `id` fails at a time. */
