@@ -27,14 +27,19 @@ interface Sites {
  * The sites for each database. A fault and the return of redundancy take from 15 s with Reknit to 55 s with Sentinel's defaults.
  * More sites would measure the wait for a processor, and so would all contenders at once.
  */
-const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, 'reknit-fastest': 1, default: 4, fastest: 3 };
+const SITES: Readonly<Record<Contender['system'], number>> = { reknit: 1, 'reknit-fastest': 1, default: 3, fastest: 2 };
 const LEASE_MS: Readonly<Partial<Record<Contender['system'], number>>> = { reknit: 10_000, 'reknit-fastest': 3000 };
 const PROXY_RUN = { rounds: 3, seconds: 3 };
 /** A contender whose sites fail this often is given up. */
 const FAILURES_MAX = 3;
-const WAVES: readonly (readonly Contender[])[] = (['reknit', 'reknit-fastest', 'fastest', 'default'] as const).map((system) =>
-  (['postgres', 'redis'] as const).map((database) => ({ database, system })),
-);
+const withBoth = (system: Contender['system']): readonly Contender[] =>
+  (['postgres', 'redis'] as const).map((database) => ({ database, system }));
+/** A site of Reknit has three members and three proxies too, and keeps two cores busy during a fault. So it runs alone. */
+const WAVES: readonly (readonly Contender[])[] = [
+  ...[...withBoth('reknit'), ...withBoth('reknit-fastest')].map((contender) => [contender]),
+  withBoth('fastest'),
+  withBoth('default'),
+];
 
 interface Run {
   readonly series: readonly FailoverSeries[];
