@@ -418,10 +418,8 @@ export class Engine {
 
   async #begin(subjects: readonly string[]): Promise<void> {
     this.#host.upstreams?.update();
-    for (const subject of subjects) {
-      const incident = this.#host.incidents().findLast((each) => each.subject === subject && !isFinal(each));
-      this.#executor.send(subject, { kind: 'begin', incident });
-    }
+    for (const subject of subjects)
+      this.#executor.send(subject, { kind: 'begin', incident: this.#reporter.takeLeftOpen(subject) });
     await Promise.all(subjects.map((subject) => this.#executor.until(subject, ({ state }) => state.kind !== 'looking')));
     await this.#replication?.refresh();
   }

@@ -1,10 +1,10 @@
 // Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
 
-import { said, textOf, type Wording, withCode } from '@reknit/base/codes';
+import { said, say, textOf, type Wording, withCode } from '@reknit/base/codes';
 import { SKEW_MIN_MS } from '../detect/stamp.js';
 import { commandByHand, lastWordsOf } from '../model/advice.js';
 import { formatSeconds } from '../model/format.js';
-import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../model/incident.js';
+import { BACKUP_SUBJECT, enter, type Incident, isClosed, isFinal } from '../model/incident.js';
 import { compareProgress } from '../model/merge-incidents.js';
 import { Publisher } from '../report/incidents/publisher.js';
 import { endOf, type Notice, Pager, type PageScope, withRootCause } from '../report/pages/pager.js';
@@ -87,6 +87,20 @@ export class Reporter {
     // An engine without the model of health holds no page.
     if (this.screen === undefined) for (const page of this.pager.held()) this.pager.release(page, {});
     this.pager.begin();
+  }
+
+  /**
+   * Returns the incident that an earlier agent has left open. A power failure may have taken the end of an older one from the
+   * journal, and nobody else would close that. One that has moved belongs to another host.
+   */
+  takeLeftOpen(subject: string): Incident | undefined {
+    const open = this.#host.incidents().filter((each) => each.subject === subject && !isFinal(each));
+    for (const older of open.slice(0, -1).filter(({ runs }) => runs.at(-1)?.action !== 'relocate')) {
+      const { text: reason, code } = say('incident.superseded');
+      const expired = enter(older, { kind: 'expired', at: this.#host.stamp(), reason, code });
+      this.publish(expired, 'phase', `${subject}: closed without action: ${reason}`);
+    }
+    return open.at(-1);
   }
 
   /** Reports what no supervisor does: the end of what was paged, and a wall clock that was set. */
