@@ -1,4 +1,5 @@
 // What it means that an instance serves, and the guard that rollouts and moves ask before they stop one that does.
+import { componentOf } from '../model/subject.js';
 import { type HostEvidence, isFresh, isReporting, type SubjectReport } from '../report/health/evidence.js';
 
 /** This is the word of its host. An instance that has just begun to hang still counts, so the guard also probes it. */
@@ -17,10 +18,24 @@ export interface PlannedStop {
   readonly others: readonly string[];
   /** Instances that no host reports are not waited for. */
   readonly ignoresUnheard?: boolean;
+  /** A host may declare only its own instance of a database, so the others are taken from the reports instead. */
+  readonly isReplica?: boolean;
 }
 
 /** Has the host probe its instance now. Resolves with undefined if it takes no such request, and then its report counts. */
 type Confirm = (host: HostEvidence, subject: string) => Promise<boolean | undefined>;
+
+/** While all hosts report, the change itself may be why the others fail, and then nothing must hold up its way back. */
+function siblingsIfAnyIsLost({ subject }: PlannedStop, hosts: readonly HostEvidence[]): readonly string[] {
+  const siblingsOn = ({ report }: HostEvidence): readonly string[] =>
+    (report?.subjects ?? [])
+      .filter(
+        (each) => each.subject !== subject && each.activity !== 'elsewhere' && componentOf(each.subject) === componentOf(subject),
+      )
+      .map((each) => each.subject);
+  const isAnyLost = hosts.some((host) => !isFresh(host) && host.hasLeft !== true && siblingsOn(host).length > 0);
+  return isAnyLost ? hosts.flatMap(siblingsOn) : [];
+}
 
 /** Returns the instances of which one has to serve before the stop. If there are none, the stop may begin. */
 export async function awaitedBy(stop: PlannedStop, hosts: readonly HostEvidence[], confirm: Confirm): Promise<readonly string[]> {
@@ -36,7 +51,7 @@ export async function awaitedBy(stop: PlannedStop, hosts: readonly HostEvidence[
     (await confirm(host, report.subject).catch(() => false)) ?? isServing(report);
   // The agents of the first release send no reports.
   const ignoresUnheard = stop.ignoresUnheard === true || hosts.some((host) => isFresh(host) && host.report === undefined);
-  const awaited = stop.others.filter((subject) =>
+  const awaited = (stop.isReplica ? siblingsIfAnyIsLost(stop, hosts) : stop.others).filter((subject) =>
     copiesOf(subject).length === 0 ? !ignoresUnheard : !copiesOf(subject).every(({ report }) => isKeptDown(report)),
   );
   if (own === undefined || awaited.length === 0) return [];

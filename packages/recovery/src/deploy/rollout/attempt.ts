@@ -229,10 +229,18 @@ export class Attempt {
   #askGuard(view: RolloutView): Next | undefined {
     const { declaration, rollout, fleet } = this.#context;
     const others = standInsFor(this.#step, rollout.isOfFleet ? fleet!.declaration : declaration, view.rules);
-    if (this.#mayStop || this.#traffic.isDrained || this.#seen?.state !== 'living' || others.length === 0) return undefined;
+    const { subject, action, isRestoring } = this.#step;
+    if (this.#mayStop || this.#traffic.isDrained || this.#seen?.state !== 'living') return undefined;
+    // A change also goes back when the primary's host is lost meanwhile. A replica may then be all that serves.
+    const isReplica =
+      isRestoring === true &&
+      action === 'restart' &&
+      !this.#seen.isPrimary &&
+      view.instances().policy(subject).replication !== undefined;
+    if (others.length === 0 && !isReplica) return undefined;
     // Without a quorum no instance of a lost host comes back, and an operator must still be able to change this host.
     const ignoresUnheard = !rollout.isOfFleet && !rollout.isCatchUp && view.status().controller === undefined;
-    return { command: { kind: 'guard', subject: this.#step.subject, others, ignoresUnheard } };
+    return { command: { kind: 'guard', subject, others, ignoresUnheard, ...(isReplica && { isReplica }) } };
   }
 
   #guarded(view: RolloutView, awaited: readonly string[]): Next {
