@@ -21,6 +21,7 @@ function judgeEntry(timeline: Timeline, proxy: Host, instance: string, host: Hos
   const isListed = ({ listed }: Moment): boolean => listed?.[proxy]?.includes(`${instance}@${host}`) === true;
   const isMissed = (moment: Moment): boolean => moment.serving[instance] === host && runs(moment, host) && !isListed(moment);
   const isStale = (moment: Moment): boolean => {
+    if (moment.servingCopies?.includes(`${instance}@${host}`)) return false;
     const home = moment.serving[instance];
     // A sample names one host for an instance, and a lost host may have a second copy.
     if (!isListed(moment) || home === host || (home !== undefined && !runs(moment, home))) return false;

@@ -35,6 +35,8 @@ export class Operator {
   readonly #knowledge: Knowledge;
   #edition: Edition = FIRST_EDITION;
   #orders = 0;
+  /** The hosts of the commands that still run, although the operator has stopped watching them. */
+  readonly #late: Map<Promise<unknown>, Host> = new Map();
 
   constructor(world: World, knowledge: Knowledge) {
     this.#world = world;
@@ -81,7 +83,15 @@ export class Operator {
       if (!isReachable(host)) return 'away';
       if (ended) return ended.result;
     }
+    this.#late.set(ending, host);
+    const forget = (): boolean => this.#late.delete(ending);
+    void ending.then(forget, forget);
     return 'late';
+  }
+
+  /** Such a command may be the reason why the next one is refused. */
+  get hasLateCommand(): boolean {
+    return [...this.#late.values()].some((host) => this.#knowledge.isReachable(host));
   }
 
   /** The open incidents of a component and its instances, with the host that has each. */

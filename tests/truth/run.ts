@@ -169,7 +169,7 @@ class Run {
       id === 'store' || id.startsWith('host/') || components.some((name) => id === `component/${name}`);
     await this.#until(async () => {
       const { stored, serving } = this.recording.samples.at(-1)!;
-      if (!stored || !instances.every((instance) => instance in serving)) return false;
+      if (!stored || this.#operator.hasLateCommand || !instances.every((instance) => instance in serving)) return false;
       const conditions = (await this.#askHosts()).flatMap(({ status }) => status.conditions ?? []);
       return conditions.every(({ id, state }) => state === 'ok' || !matters(id));
     });

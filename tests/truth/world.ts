@@ -222,6 +222,8 @@ export interface Reality {
   /** The pid of each instance and member that answers: `{ 'web-1': 7, 'member/a': 8 }`. */
   readonly processes?: Readonly<Record<string, number>>;
   readonly data?: Data | undefined;
+  /** Every copy that serves, as `web-1@a`. With `whenCutOff: run`, an instance may have two. */
+  readonly servingCopies?: readonly string[] | undefined;
   /** What the upstream file of each host lists: `{ a: ['web-1@a'] }`. */
   readonly listed?: Readonly<Partial<Record<Host, readonly string[]>>> | undefined;
   /** The versions whose migration has finished. */

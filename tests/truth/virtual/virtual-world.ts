@@ -252,6 +252,7 @@ export class VirtualWorld implements World {
         ...serving.map(({ subject, process }) => [subject, process.identity.pid]),
         ...members.map((host) => [`member/${host}`, this.#hosts[host].member!.pid]),
       ]),
+      servingCopies: serving.map(({ subject, host }) => `${subject}@${host}`),
       listed: this.#plan.hasProxy ? Object.fromEntries(hosts.map((host) => [host, this.#listedOn(host)])) : undefined,
       migrated: this.#plan.workload === 'jobs' ? HOSTS.flatMap((host) => this.#hosts[host].migrated) : undefined,
       data: await this.#data?.look(),
