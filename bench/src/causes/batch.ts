@@ -112,6 +112,8 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
       cwd: directory,
       env,
       maxBuffer: 2 ** 26,
+      // A command that hangs fails its batch, instead of holding up the run for ever.
+      timeout: 300_000,
     }).catch((error) => error);
   const sites = faults.map((fault, index) => new FaultSite(fault, index, directory));
   const components = {};
