@@ -25,6 +25,7 @@ const EXIT_CODE_OF: Readonly<Record<OperationErrorCode, ExitCode>> = {
 /** Throws an operation's error as a CliError, and any other as it is. */
 export function rethrow(error: unknown): never {
   if (!(error instanceof OperationError)) throw error;
-  const { code, message, stack, cause } = error;
-  throw Object.assign(new CliError('', '', EXIT_CODE_OF[code], cause === undefined ? {} : { cause }), { message, stack });
+  const { code, message, stack, cause, detail } = error;
+  const converted = new CliError('', '', EXIT_CODE_OF[code], cause === undefined ? {} : { cause });
+  throw Object.assign(converted, { message, stack }, detail && { detail });
 }
