@@ -44,7 +44,7 @@ export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
   /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
   readonly component?: string;
-  /** The change is that this host, which is away or has refused a revision, catches up. */
+  /** A host that is away or has refused a revision, and takes this one once it can. */
   readonly awaitedHost?: string;
   /** The instances that it starts, stops or touches. */
   readonly subjects: readonly string[];

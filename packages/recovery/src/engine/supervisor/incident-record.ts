@@ -151,7 +151,7 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
   }
 }
 
-/** A program needs only so many of these. The values of other causes, such as paths, may change at every examination. */
+/** With these, another missing name is another fault. A missing file is left out, because its path may differ at each request. */
 const MISSING_BY_NAME: readonly string[] = ['missing-variable', 'missing-module', 'missing-library', 'missing-program'];
 
 /** No restart hides a fault of the deployment. So if another one shows instead, the first has been corrected. */

@@ -6,7 +6,7 @@
 //  3. Both waits are bounded, and leave out the hosts that are silent and the proxies whose reload fails.
 //  4. A restart that such a proxy could not follow is refused.
 //  5. If the last other instance fails during these waits, this one returns to the lists until another serves, but not for ever.
-import type { Millis } from '@reknit/base';
+import { type Millis, pollFor } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, sleep, type Timer } from '@reknit/runtime';
 import { type HostEvidence, isReporting } from '../../report/health/evidence.js';
 import type { Backend, FileReport, UpstreamsReport } from '../../report/health/upstreams-report.js';
@@ -172,8 +172,8 @@ export class Upstreams {
     log.log('warn', `${subject} has become the last instance that serves, so its stop waits for another one`, { subject });
     this.#own.readmit(backend, process);
     this.update();
-    for (const deadline = clock.now() + WAIT_MS.standIn; isNeeded() && clock.now() < deadline; )
-      await sleep(clock, UPDATE_EVERY_MS);
+    const deadline = clock.now() + WAIT_MS.standIn;
+    await pollFor(() => !isNeeded(), { pause: () => sleep(clock, UPDATE_EVERY_MS), isOver: () => clock.now() >= deadline });
     if (!this.#hasEnded) await this.#withdraw(backend, process, isGone);
   }
 
