@@ -67,7 +67,6 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   failover  PostgreSQL and Redis beside Patroni and Sentinel: fault → clients write again; needs root
   drill    crash or hang of a member → detected, acted on, mitigated and repaired
   diagnosis  how many root causes of real faults are named; needs root and half an hour, and runs only when it is named
-  drill    a member fails under an agent → detected, acted on, mitigated, repaired
 
   --rounds N          rounds, kills of each system, or faults of each kind (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), reknit-tuned, zookeeper, h2load, or none

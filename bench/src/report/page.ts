@@ -1,5 +1,6 @@
 // This file generates docs/bench.md from the published results alone.
 import { fileURLToPath } from 'node:url';
+import { withoutDetails } from './details.js';
 import { figureTable } from './figures.js';
 import type { Kind, Result, Results } from './results.js';
 import { counts } from './samples.js';
@@ -25,13 +26,16 @@ export function describeRun({ machine, systems, startedAt }: Result): string {
   return `${processor}, ${cores} cores, ${memoryGigabytes} GB, ${disk}, ${kernel}, Node.js ${node}; ${versions}; commit ${commit}; ${startedAt}; load average before: ${loadBefore}`;
 }
 
+/** The page names the machine and the commit of most results once. Any other result names its own. */
 export function renderPage(results: readonly Result[]): string {
-  const machines = unique(results.map(machineOf));
-  const letterOf = (machine: string): string => String.fromCharCode('A'.charCodeAt(0) + machines.indexOf(machine));
+  const machine = commonest(results.map(machineOf));
+  const commit = commonest(results.map(commitOf));
+  const captionOf = (result: Result): string =>
+    [roundsOf(result), ...[commitOf(result), machineOf(result)].filter((text) => text !== commit && text !== machine)].join(' ');
   const sections = unique(results.map(({ kind }) => kind)).map((kind) => {
     const tables = results
       .filter((result) => result.kind === kind)
-      .map((result) => `${captionOf(result, letterOf(machineOf(result)))}\n\n${renderTable(result.kind, result)}`);
+      .map((result) => `${captionOf(result)}:\n\n${renderTable(result.kind, withoutDetails(result))}`);
     return `## ${SECTIONS[kind].title}\n\n${SECTIONS[kind].how}\n\n${tables.join('\n\n')}\n`;
   });
   const versions = unique(
@@ -39,31 +43,37 @@ export function renderPage(results: readonly Result[]): string {
   );
   return `# Benchmarks
 
-\`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round. [The method](../bench/README.md) is the same for all
-systems: the members and the load share one machine. Figures are medians, and the ratio is Reknit's figure divided by etcd's.
-Each table comes from one run. Absolute figures depend on the machine, so compare them only within a table.
+These figures of ${new Intl.ListFormat('en-GB').format(versions)} were measured ${commit},
+${machine}.
 
-Measured with ${new Intl.ListFormat('en-GB').format(versions)} on:
+[The method](../bench/README.md) is the same for all systems: the members and the load share the machine.
+Figures are medians, and the ratio is Reknit's figure divided by etcd's.
+Each table comes from one run. The speed of a virtual machine drifts, so compare figures only within a table.
 
-${machines.map((machine) => `- machine ${letterOf(machine)}: ${machine}`).join('\n')}
+\`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round and more rows.
 
 ${sections.join('\n')}`;
 }
 
 const unique = <T>(values: readonly T[]): readonly T[] => [...new Set(values)];
 
-const machineOf = ({ machine: { processor, cores, disk, node } }: Result): string =>
-  `${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
-
-function captionOf(result: Result, machine: string): string {
-  const rounds = roundsOf(result);
-  const origin = `on machine ${machine}, at commit ${result.machine.commit}`;
-  return rounds === undefined ? `Measured ${origin}.` : `${rounds} ${rounds === 1 ? 'round' : 'rounds'} ${origin}:`;
+function commonest(texts: readonly string[]): string | undefined {
+  const countOf = (text: string): number => texts.filter((other) => other === text).length;
+  return texts.toSorted((left, right) => countOf(right) - countOf(left))[0];
 }
 
-/** The tables of failovers give their own numbers. */
-function roundsOf(result: Result): number | undefined {
-  if ('series' in result) return undefined;
+const machineOf = ({ machine: { processor, cores, disk, node } }: Result): string =>
+  `on ${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
+
+const commitOf = ({ machine }: Result): string => `at commit ${machine.commit}`;
+
+function roundsOf(result: Result): string {
+  const rounds = countRounds(result);
+  return `${rounds} ${rounds === 1 ? 'round' : 'rounds'}`;
+}
+
+function countRounds(result: Result): number {
+  if ('series' in result) return Math.max(...result.series.map(({ pausesMs }) => pausesMs.length));
   if ('phases' in result) return 1;
   if ('rounds' in result)
     return result.rounds.length / unique(result.rounds.map(({ system, load }) => `${system} ${load}`)).length;

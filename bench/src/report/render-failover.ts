@@ -19,17 +19,10 @@ const DATABASES = {
 } as const;
 
 export function renderFailover(result: FailoverResult): string {
-  const { busyShare, machine } = result;
-  const load =
-    busyShare === undefined
-      ? `The load average before the run was ${machine.loadBefore} on ${machine.cores} cores.`
-      : `The measured sites kept the processors up to ${whole(100 * busyShare)} % busy on average.`;
   return [
     `The cells hold the median and the worst pause in seconds, and the number of faults. The programs are ${result.programs.join(', ')}.`,
-    load,
-    result.isProxied
-      ? "Reknit ran on its own three members, and its client went through the proxy. The peers' clients wrote to every instance directly."
-      : 'In this run Reknit used one member of etcd, and all clients wrote to every instance directly.',
+    `The measured sites kept the processors up to ${whole(100 * result.busyShare)} % busy on average.`,
+    "Reknit ran on its own three members, and its client went through the proxy. The peers' clients wrote to every instance directly.",
     pauseTable(result, 'postgres'),
     pauseTable(result, 'redis'),
     proxyTable(result),

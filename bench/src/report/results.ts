@@ -289,9 +289,7 @@ export interface FailoverResult extends Run {
   /** The versions of the databases and of Patroni. */
   readonly programs: readonly string[];
   /** The share of all processors' time that was used during the faults. */
-  readonly busyShare?: number;
-  /** Reknit ran on its own members, and its client went through the proxy. */
-  readonly isProxied?: true;
+  readonly busyShare: number;
   readonly series: readonly FailoverSeries[];
   readonly proxy: readonly ProxySample[];
   /** The faults that gave no sample, each with the reason. */

@@ -72,7 +72,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   hang: {
     title: 'How long do writes stop when the leader hangs?',
-    how: 'The leader gets SIGSTOP, so its sockets stay open. A tuned system has [shorter time-outs](operating.md#replace-a-hung-leader-sooner).',
+    how: 'The leader gets SIGSTOP, so its sockets stay open. A tuned system has [shorter time-outs](operating.md#replace-a-hung-leader-sooner). The two tuned systems are level: either may win a run.',
     unit: 'ms',
     figures: outageFigures,
     render: renderKill,
@@ -138,7 +138,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   scale: {
     title: 'What does much data cost?',
     how: [
-      'Less is better, and processor time is the sum over all members. There is one value of 100 KiB for every 100 keys, and one lease for every 20.',
+      'Less is better, and processor time is the sum over all members. There is one value of 100 KiB for every 100 keys.',
       '[The method](../bench/README.md#scale) describes the rows, and what bounds some of them.',
     ].join('\n'),
     render: renderScale,
@@ -154,6 +154,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     title: 'What do shards cost, and what do more members bring?',
     how: [
       'Shards have three replicas. A column for etcd stands for three clusters of three members, with hashing in the client.',
+      'One round is rough: idle shards add from 30 to 85 MB in different runs, and the p99 during a copy varies by a third.',
       '[The method](../bench/README.md#shards) describes the rows, and what bounds them.',
     ].join('\n'),
     render: renderShards,

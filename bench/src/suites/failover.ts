@@ -86,7 +86,6 @@ export async function measureFailovers(options: Common): Promise<Body<'failover'
     return {
       programs,
       busyShare,
-      isProxied: true,
       series: runs.flatMap(({ series }) => series),
       proxy,
       failures: runs.flatMap(({ failures }) => failures),
