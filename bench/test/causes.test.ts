@@ -34,6 +34,13 @@ test("another program's pid file is not blamed for a locked database", () => {
   expect(findRootCause({ ...facts, paths })?.summary).toBe('its database file is locked');
 });
 
+test('a loop that paused during one of four looks is not called idle', () => {
+  const { facts } = RECORDINGS.find(({ name }) => name === 'unused-full-disk')!;
+  const causeAt = (runnableShare: number) => findRootCause({ ...facts, process: { ...facts.process!, runnableShare } })?.name;
+  expect(causeAt(0)).toBe('deadlock');
+  expect(causeAt(0.75)).not.toBe('deadlock');
+});
+
 test('the guide to adding a fault lists every cause', () => {
   const guide = readFileSync(new URL('../src/causes/README.md', import.meta.url), 'utf8');
   for (const { name } of CAUSES) expect(guide).toContain(`\`${name}\``);

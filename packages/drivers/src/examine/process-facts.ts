@@ -27,6 +27,7 @@ function stateOf(thread: string): string {
   return stat.charAt(stat.lastIndexOf(')') + 2);
 }
 
+const ENDED: readonly string[] = ['', 'Z', 'X'];
 const BY_STATE: Readonly<Record<string, ThreadWait>> = { R: 'running', T: 'stopped', t: 'stopped', D: 'disk' };
 const BY_CHANNEL: readonly (readonly [RegExp, ThreadWait])[] = [
   [/poll|select|accept|sigsuspend|sigtimedwait/, 'events'],
@@ -53,7 +54,10 @@ export function waitsOf(pids: readonly number[]): ThreadWaits {
 
 type Load = Pick<ProcessFacts, 'runningShare' | 'runnableShare' | 'isThrottled'>;
 
-async function loadOf(pids: readonly number[]): Promise<Load> {
+const IDLE: Load = { runningShare: 0, runnableShare: 0, isThrottled: false };
+
+/** A restart does not wait for this. The looks after the exit do not count, or a busy process would seem idle. */
+async function loadOf(pids: readonly number[], waits: ThreadWaits): Promise<Load> {
   const threads = threadsOf(pids);
   const cgroup = cgroupOf(pids[0]!, 'cpu') ?? cgroupOf(pids[0]!);
   const throttles = (): number => numberIn(readText(`${cgroup}/cpu.stat`), /nr_throttled (\d+)/);
@@ -61,12 +65,17 @@ async function loadOf(pids: readonly number[]): Promise<Load> {
     threads.reduce((sum, each) => sum + (Number.parseInt(readText(`${each}/schedstat`), 10) || 0) / 1e6, 0);
   const before = { at: performance.now(), ranMs: ranMs(), throttles: throttles() };
   let runnable = 0;
-  for (let look = 0; look < LOOKS; look++) {
+  let load = waits.running === undefined ? IDLE : undefined;
+  for (let look = 1; look <= LOOKS; look++) {
     await sleep(LOOK_EVERY_MS);
-    runnable += Number(threads.some((thread) => stateOf(thread) === 'R'));
+    const runningShare = Math.max(0, ranMs() - before.ranMs) / (performance.now() - before.at);
+    const states = threads.map(stateOf);
+    if (states.every((state) => ENDED.includes(state))) break;
+    runnable += Number(states.includes('R'));
+    load = { runningShare, runnableShare: runnable / look, isThrottled: throttles() > before.throttles };
   }
-  const runningShare = Math.max(0, ranMs() - before.ranMs) / (performance.now() - before.at);
-  return { runningShare, runnableShare: runnable / LOOKS, isThrottled: throttles() > before.throttles };
+  if (load === undefined) throw new Error('they ended before their load was measured');
+  return load;
 }
 
 function memoryOf(pid: number): UsedOfLimit | undefined {
@@ -129,7 +138,7 @@ export async function collectProcess(
 ): Promise<ProcessFacts> {
   const waits = waitsOf(pids);
   const isHung = probe === 'silent' && waits.stopped === undefined;
-  const load = isHung ? await loadOf(pids) : { runningShare: 0, runnableShare: 0, isThrottled: false };
+  const load = isHung ? await loadOf(pids, waits) : IDLE;
   // Any thread waits for a disk or a page now and then.
   const lasting = isHung && waits.disk !== undefined ? waitsOf(pids) : waits;
   return {

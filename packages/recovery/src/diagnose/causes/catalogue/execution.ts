@@ -63,6 +63,7 @@ export const signalled: CauseEntry = {
 
 const percent = (share: number): string => `${Math.min(100, Math.round(share * 100))} %`;
 const isBusy = ({ runnableShare }: ProcessFacts): boolean => runnableShare > 0.9;
+const isIdle = ({ runnableShare }: ProcessFacts): boolean => runnableShare <= 0.5;
 const hungProcess = (facts: CauseFacts): ProcessFacts | undefined => (isSilent(facts) ? facts.process : undefined);
 const moreThanUsual = ({ waits, usualWaits = waits }: ProcessFacts, wait: ThreadWait): number =>
   (waits[wait] ?? 0) - (usualWaits[wait] ?? 0);
@@ -149,7 +150,7 @@ export const deadlock: CauseEntry = {
         evidence: [system(say('evidence.futex', { count: process.waits.lock, usual: process.usualWaits?.lock ?? 0 }))],
       };
     // The kernel does not see the locks of goroutines and promises.
-    if (!isAlone || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
+    if (!isAlone || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
     const evidence = [system(say('evidence.idle'))];
     return { summary: say('cause.deadlock.internal'), support: 'guessed', evidence };
   },
