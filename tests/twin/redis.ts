@@ -58,8 +58,13 @@ const data: State = {
     const received = async (): Promise<number> => Number(/,offset=(\d+)/.exec(await ask(server, 'info'))?.[1] ?? offset);
     await expect.poll(received).toBeGreaterThanOrEqual(offset);
   },
-  read: (server) =>
-    askEach(server, 'dbsize', 'lrange queue 0 -1', 'hgetall cart', 'expiretime session', '-n 3 zscore scores ann'),
+  read: async (server) => {
+    // The known write of a backup lives for up to 10 s in a restored copy.
+    await expect.poll(() => ask(server, 'keys', 'reknit:backup:*'), { interval: 500 }).not.toContain('reknit:');
+    const keys = (await ask(server, 'keys', '*')).split('\n').sort();
+    const values = await askEach(server, 'lrange queue 0 -1', 'hgetall cart', 'expiretime session', '-n 3 zscore scores ann');
+    return [...keys, ...values];
+  },
 };
 
 const FILL = "for n = 1, 5000 do redis.call('set', 'ballast:' .. n, string.rep('x', 1000)) end";
