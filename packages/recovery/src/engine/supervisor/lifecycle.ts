@@ -16,6 +16,7 @@ import { noteWatchdogFence } from './fences.js';
 import * as gate from './gate.js';
 import * as record from './incident-record.js';
 import { ENDS_BY_ORDER, severityOf, TAKES_DOWN, whyHumanIsNeeded } from './ladder-position.js';
+import * as newData from './new-data.js';
 import * as repair from './repair.js';
 import * as starts from './starts.js';
 import type { Step } from './step.js';
@@ -65,7 +66,7 @@ export function foundDown(step: Step): void {
   }
   if (step.open !== undefined) {
     noteUnseenEnd(step);
-    return hasNewData(step.open) ? starts.launch(step) : goOnDown(step);
+    return newData.hasNewData(step.open) ? starts.launch(step) : goOnDown(step);
   }
   if (process === undefined) return halt === undefined ? starts.launch(step) : starts.halt(step, halt);
   const exitedAt = step.view.exitedAt(process);
@@ -75,12 +76,6 @@ export function foundDown(step: Step): void {
     evidence: say('detected.gone-unwatched', { subject: step.subject, pid: process.pid }),
     patient: patientOf({ process, boot }),
   });
-}
-
-/** A loss of power during the verification says nothing against the repair, which need not be made again. */
-function hasNewData(incident: Incident): boolean {
-  const run = lastRun(incident);
-  return incident.phase.kind === 'verifying' && run?.outcome === 'succeeded' && ['rebuild', 'replace'].includes(run.action);
 }
 
 /** The process has ended while no agent watched, during an incident or a planned stop. Its after-stop hook is still due. */
@@ -116,7 +111,7 @@ export function exited(step: Step, process: ProcessIdentity, end: ProcessEnd): v
     return repair.resume(step, run);
   }
   if (exit?.code === 0 && !isAlwaysRestarted(step)) return finish(step, process, state.kind === 'starting' ? state.by : 'engine');
-  if (open !== undefined && open.phase.kind !== 'suspected') return exitedAgain(step, process, end);
+  if (open !== undefined && open.phase.kind !== 'suspected') return exitedAgain(step, state, process, end);
   if (state.kind === 'starting' && isRetryAfterPage(step, state)) return retryFailed(step, process, end);
   detectExit(step, {
     onset: step.now,
@@ -141,11 +136,12 @@ function detectExit(step: Step, opening: Opening): void {
   investigate(step);
 }
 
-function exitedAgain(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
+function exitedAgain(step: Step, before: Step['state'], process: ProcessIdentity, { exit }: ProcessEnd): void {
   starts.noteGone(step, process, exit, 'unexpected');
   step.tell(`pid ${process.pid} is gone: ${describeExit(exit)}, before incident ${step.incident.id} was resolved`);
   record.keepExit(step, exit);
   record.keepLog(step);
+  if (newData.wasInterrupted(step, before, exit)) return newData.startAgain(step, exit);
   record.endRun(step, 'failed', sayExit(exit));
   goOnDown(step);
 }

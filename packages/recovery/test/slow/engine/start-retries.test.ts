@@ -119,3 +119,35 @@ describe('a retry that ends on damaged data', () => {
     expect(retries).toBe(1);
   });
 });
+
+describe.each(['starting', 'living'])('a process with rebuilt data that ends while it is %s', (state) => {
+  async function ended(exit: object, times: number) {
+    const all = await service({}, ['rebuild']);
+    const { world, agent } = all;
+    world.logs.set('n2', ['the write-ahead log in /data is damaged']);
+    world.end(world.living('n2')!.identity.pid, { code: 1 });
+    for (let start = 1; start <= times; start++) {
+      await world.clock.until(() => all.restarts() === start && agent.stateOf('n2') === state);
+      world.logs.set('n2', ['fetching a snapshot']);
+      world.end(world.living('n2')!.identity.pid, exit);
+    }
+    await world.clock.advance(90_000);
+    return { ...all, incidents: agent.engine.incidents() };
+  }
+
+  it.each([{ signal: 'SIGKILL' }, { code: 0 }, {}])('is started again after %j, and is not rebuilt twice', async (exit) => {
+    const { incidents, pages } = await ended(exit, 2);
+    expect(incidents).toMatchObject([{ phase: { kind: 'resolved' }, runs: [{ action: 'rebuild', outcome: 'succeeded' }] }]);
+    expect(pages).toEqual([]);
+  });
+
+  it('is left to a human after the fourth kill, with a page that names the kills', async () => {
+    const { pages, restarts } = await ended({ signal: 'SIGKILL' }, 4);
+    expect([pages, restarts()]).toEqual([[expect.stringMatching(/4.*SIGKILL.*fetching a snapshot/)], 4]);
+  });
+
+  it.each([{ code: 1 }, { signal: 'SIGBUS' }])('is not started again after its own failure with %j', async (exit) => {
+    const { pages, restarts } = await ended(exit, 1);
+    expect([pages.length, restarts()]).toEqual([1, 1]);
+  });
+});
