@@ -1,5 +1,5 @@
 // `reknit keyspace` and `reknit member drain` against four real members. The tests build on each other.
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { missingKeyspaces } from '@reknit/operations/keyspaces';
 import { Ajv2020 } from 'ajv/dist/2020.js';
@@ -100,11 +100,15 @@ test('a declared keyspace that differs only in case is not among those that woul
   await expect(missing('Orders')).rejects.toThrow('Orders differs only in case from orders');
 });
 
-test('a snapshot says which keyspaces it lacks', async () => {
+test('saving and restoring a snapshot say which keyspaces it lacks', async () => {
   const directory = scratchDirectory();
   const errors = vi.spyOn(console, 'error').mockImplementation(() => undefined);
   await expectRun(`backup now --output ${directory}/a.db`, 0, /is saved as/);
   expect(errors).toHaveBeenCalledWith('reknit: warning: the snapshot holds only the keyspace default, and not orders');
+  const file = `${directory}/reknit.yaml`;
+  writeFileSync(file, 'cluster: { nodes: 1, keyspaces: { orders: { shards: 2, replicas: 1 } } }');
+  expect(await runProgram(['restore', `${directory}/a.db`, '-f', file, '--data', `${directory}/data`])).toBe(0);
+  expect(errors).toHaveBeenCalledWith(expect.stringContaining('the keyspace orders was not restored, and will start empty'));
 });
 
 test('a drain shows its moves, does them, and can be taken back', async () => {

@@ -8,6 +8,7 @@ import { readSettingsFile } from '../cluster/settings.js';
 import { withRecordedHosts } from '../cluster/start-hosts.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import { warnings } from '../common/progress.js';
 import { restoreCluster } from './restore-cluster.js';
 
 type MemberFlags = Readonly<Partial<Record<'dataDir' | (typeof MEMBER_FLAGS)[number], string>>>;
@@ -81,11 +82,19 @@ async function restoreLocalCluster(source: RestoreSource, options: RestoreOption
     .filter(([name]) => Object.hasOwn(read.cluster ?? {}, name))
     .map(([name, value]) => [flagOf(name), value]);
   const flags = [['-f', file], ['--data', data], ['--host', host], ...overrides].filter(([, value]) => value !== undefined);
+  const restored = await restoreCluster(source, plan, force);
+  for (const { name } of read.cluster?.keyspaces ?? [])
+    if (!restored.keyspaces?.some((each) => each.name === name)) warnOfEmpty(name, source);
   return {
-    ...(await restoreCluster(source, plan, force)),
+    ...restored,
     directory: plan.dataDir,
     next: ['reknit up', ...flags.flat().map((word) => shellWord(`${word}`))].join(' '),
   };
+}
+
+function warnOfEmpty(keyspace: string, { keyspaces }: RestoreSource): void {
+  const cure = keyspaces === undefined ? '; a snapshot holds only default, so restore a continuous backup with --from' : '';
+  warnings.publish(`reknit: warning: the keyspace ${keyspace} was not restored, and will start empty${cure}`);
 }
 
 async function restoreMember(source: RestoreSource, dataDirectory: string, options: RestoreOptions): Promise<RestoreReport> {
