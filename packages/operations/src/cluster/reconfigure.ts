@@ -88,7 +88,7 @@ export function memberNamed({ members }: ClusterConfiguration, given: string): C
   const id = given.toLowerCase().replace(/^0x/, '').padStart(16, '0');
   const found = members.filter((member) => member.id === id || (member.name !== '' && member.name === given));
   if (found.length === 1) return found[0]!;
-  const known = members.map((member) => (member.name === '' ? member.id : `${member.name} (${member.id})`)).join(', ');
+  const known = members.map((member) => `${member.name || 'one that has not started'} (${member.id})`).join(', ');
   if (found.length > 1) throw invalidError(`several members are named ${given}`, `use the id: ${known}`);
   throw invalidError(`no member ${given} in this cluster`, `there are ${known}`);
 }

@@ -407,7 +407,7 @@ export class Snapshots {
     const { branch, index } = this.#space.applied;
     const isOwn = position.branch === branch;
     if (!isOwn || position.index <= index || position.index < receiving.least) {
-      this.#giveUp(isOwn ? 'it is older than this state or the offer' : 'it is of another history', isOwn);
+      this.#giveUp(isOwn ? 'the sender has not flushed a newer state yet' : 'it is of another history', isOwn);
       return false;
     }
     receiving.position = position;
