@@ -34,7 +34,7 @@ export function headlinesOf(results: readonly Result[]): readonly Headline[] {
     ...quote(all('put').flatMap(rateFigures), 'put, 1 in flight', whole),
     ...quote(all('put').flatMap(rateFigures), 'put, 100 in flight', whole),
     ...quote(all('range').flatMap(rateFigures), 'range, 100 in flight', whole),
-    ...quote(all('kill').flatMap(outageFigures), 'idle', whole, ['reknit', 'etcd', 'etcd-tuned']),
+    ...quote(all('kill').flatMap(outageFigures), 'idle', whole, ['reknit', 'reknit-tuned', 'etcd', 'etcd-tuned']),
     ...quote(all('hang').flatMap(outageFigures), 'idle', whole, ['reknit', 'reknit-tuned', 'etcd', 'etcd-tuned']),
     ...quote(memory, 'resident memory of the leader under reads: MB', whole),
     ...quote(all('idle').flatMap(idleFigures), 'a member', (value) => fixed(value, 1)),

@@ -4,7 +4,7 @@ import { table } from './table.js';
 
 export const renderDiagnosis = ({ samples }: DiagnosisResult): string =>
   table(
-    ['faults', 'named', 'decoys seen through', 'falsely confirmed', 'missed'],
+    ['faults', 'named', 'decoys seen through', 'falsely confirmed', 'faults and decoys missed'],
     samples.map(({ place, faults, decoys, falselyConfirmed, missed }) => [
       place,
       faults.join(' of '),

@@ -155,6 +155,8 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     how: [
       'Shards have three replicas. A column for etcd stands for three clusters of three members, with hashing in the client.',
       'One round is rough: idle shards add from 30 to 85 MB in different runs, and the p99 during a copy varies by a third.',
+      'The rates are those of bursts, while the CPU rows include the flush that follows, so a lasting rate is lower.',
+      'Expect no more than linear growth from more members. The copy rate limits each member, not their sum.',
       '[The method](../bench/README.md#shards) describes the rows, and what bounds them.',
     ].join('\n'),
     render: renderShards,
