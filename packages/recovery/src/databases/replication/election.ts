@@ -23,7 +23,7 @@ import { highestWatermark } from './watermark.js';
 const GATHER_MS: Millis = 500;
 /** Each better candidate gets this time to take the role. */
 const TURN_MS: Millis = 3000;
-/** A chosen successor that still reports gets this time, because its host may be busy. */
+/** A chosen successor or a fuller copy that still reports gets this time, because its host may be busy. */
 const SUCCESSOR_MS: Millis = 10_000;
 /** A primary that did not fail by itself gets at least this time to return. */
 const RETURN_MS: Millis = 10_000;
@@ -151,7 +151,8 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
   const awaited = awaitedPeer(step, own, ranking[0]!);
   if (awaited !== undefined) return say('promotion.awaits-data', { name: step.label(awaited) });
   const waitMs = delayOf(step, record, ranking, own);
-  if (objection === undefined && now - since >= waitMs) return take(step, own, current, failover);
+  if (objection === undefined && now - since >= waitMs && !yieldsToFullerCopy(step, record, own, heard))
+    return take(step, own, current, failover);
   if (objection === undefined) return say('promotion.awaits-candidate');
   // The last primary is never restrained, so the turn of a restrained candidate does not hold it back.
   if (ranking[0] !== own || now - since < Math.max(waitMs, ASK_OPERATOR_AFTER_MS)) return objection;
@@ -162,13 +163,32 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
 const leavesToRunningCopy = (own: Verdict, [best]: readonly Verdict[]): boolean =>
   own.grounds === 'most-advanced' && best?.grounds === 'within-max-lag';
 
-/** A better candidate gets its whole turn once it has appeared, and once it has nobody to wait for. */
+/**
+ * A copy that is ahead and could take the role has let its turn pass. Overtaking it would lose writes and need a person, so it gets
+ * more time. If its agent has restarted, it lacks the primary's last position to judge itself by, so that is recorded for it.
+ */
+function yieldsToFullerCopy(step: Step, record: RoleRecord, own: Verdict, heard: Reference | undefined): boolean {
+  const { self, now } = step;
+  const { election } = record;
+  if (own.fitness !== 'declared' || own.waivedBytes !== 0 || self.known === undefined) return false;
+  const { revision, since } = self.known;
+  if (heard !== undefined && election !== undefined && election.last === undefined) {
+    const afterMs = Math.round(election.afterMs + now - since);
+    const informed = { ...election, afterMs, last: heard, isFinal: undefined, awaitsPrimary: undefined };
+    step.write({ ...record, election: informed }, revision, 'expired');
+  }
+  if (self.yieldingSince < Math.max(since, self.firstTurn?.since ?? since)) self.yieldingSince = now;
+  return now - self.yieldingSince < SUCCESSOR_MS;
+}
+
+/** A better candidate gets its whole turn once it has appeared, has nobody to wait for, and the store answers. */
 function awaitedPeer(step: Step, own: Verdict, best: Verdict): string | undefined {
   const { self, now } = step;
   const isBest = own.fitness === 'lossless' || (own.fitness === 'declared' && own === best);
   const isCertain = own.grounds === 'chosen' || own.extent === undefined || (isBest && self.hasJoined);
   const awaited = isCertain ? undefined : loadingPeer(step);
-  if (awaited !== undefined || self.firstTurn?.name !== best.name) self.firstTurn = { name: best.name, since: now };
+  if (awaited !== undefined || self.storeFailure !== undefined || self.firstTurn?.name !== best.name)
+    self.firstTurn = { name: best.name, since: now };
   return awaited;
 }
 

@@ -135,6 +135,8 @@ export interface RoleState {
   lastCrashAt: Millis;
   /** The best candidate, and since when it could have taken the role. */
   firstTurn: { readonly name: string; readonly since: Millis } | undefined;
+  /** When its own turn came, and it left the role to a copy that is ahead. */
+  yieldingSince: Millis;
   failover: Failover | undefined;
   whyNotPromoted: Wording | undefined;
 
@@ -202,6 +204,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   failedTerms: 0,
   lastCrashAt: NEVER,
   firstTurn: undefined,
+  yieldingSince: NEVER,
   failover: undefined,
   whyNotPromoted: undefined,
   promised: undefined,
