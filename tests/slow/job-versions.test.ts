@@ -200,29 +200,53 @@ const round = fc.record({
   forMs: fc.constantFrom(3000, 30_000),
 });
 
+const deployUnderFaults = (seed, oncePerFleet, rounds) =>
+  withRuns(
+    { oncePerFleet },
+    async (fleet, runs) => {
+      const { world } = fleet;
+      for (const host of HOSTS) world.machineOn(host).jobMs = 2000;
+      for (const [at, { isBroken, fault, host, afterMs, forMs }] of rounds.entries()) {
+        const next = release(`v${at + 2}`, { oncePerFleet });
+        const deploy = fleet.apply(isBroken ? { ...next, web: release('crash').web } : next).catch(() => undefined);
+        await world.wait(afterMs);
+        await world.apply({ kind: fault, host, hosts: [host] } as Step);
+        await world.wait(forMs);
+        await world.apply(fault === 'cut-off' ? { kind: 'reconnect', host } : { kind: 'start-hosts', hosts: [host] });
+        await deploy;
+        await fleet.until(async () => (await fleet.versions()).length === 2);
+      }
+      expect([runs, [...fleet.early]]).toEqual([runs.toSorted(), []]);
+    },
+    seed,
+  );
+
 test('versions begin in the order of their deploys, wherever a fault hits', { timeout: 3_600_000 }, () =>
-  fc.assert(
-    fc.asyncProperty(fc.nat(), fc.boolean(), fc.array(round, { minLength: 3, maxLength: 4 }), (seed, oncePerFleet, rounds) =>
-      withRuns(
-        { oncePerFleet },
-        async (fleet, runs) => {
-          const { world } = fleet;
-          for (const host of HOSTS) world.machineOn(host).jobMs = 2000;
-          for (const [at, { isBroken, fault, host, afterMs, forMs }] of rounds.entries()) {
-            const next = release(`v${at + 2}`, { oncePerFleet });
-            const deploy = fleet.apply(isBroken ? { ...next, web: release('crash').web } : next).catch(() => undefined);
-            await world.wait(afterMs);
-            await world.apply({ kind: fault, host, hosts: [host] } as Step);
-            await world.wait(forMs);
-            await world.apply(fault === 'cut-off' ? { kind: 'reconnect', host } : { kind: 'start-hosts', hosts: [host] });
-            await deploy;
-            await fleet.until(async () => (await fleet.versions()).length === 2);
-          }
-          expect([runs, [...fleet.early]]).toEqual([runs.toSorted(), []]);
-        },
-        seed,
-      ),
-    ),
-    { endOnFailure: true, ...searchSize<object>({ short: { numRuns: 2, seed: 1 }, long: { numRuns: 60 } }) },
-  ),
+  fc.assert(fc.asyncProperty(fc.nat(), fc.boolean(), fc.array(round, { minLength: 3, maxLength: 4 }), deployUnderFaults), {
+    endOnFailure: true,
+    ...searchSize<object>({ short: { numRuns: 2, seed: 1 }, long: { numRuns: 60 } }),
+  }),
 );
+
+test('a loss of power right after an undone deploy does not run the earlier version', () =>
+  deployUnderFaults(15, false, [
+    { isBroken: true, fault: 'lose-hosts', host: 'b', afterMs: 7553, forMs: 30_000 },
+    { isBroken: true, fault: 'lose-hosts', host: 'c', afterMs: 7992, forMs: 3000 },
+    { isBroken: true, fault: 'cut-off', host: 'c', afterMs: 4779, forMs: 30_000 },
+  ]));
+
+test('a run that a loss of power has cut off is not resumed in the version of the way back', () =>
+  withRuns({ hosts: ['b'] }, async (fleet, runs) => {
+    const { world } = fleet;
+    world.machineOn('b').jobMs = 600_000;
+    const deploy = fleet.apply(release('v2', { hosts: ['b'] }));
+    await fleet.until(() => runs.length > 0);
+    await world.apply({ kind: 'lose-hosts', hosts: ['b'] });
+    await world.runOn('a', () => runCommand({ name: 'cancel' }, world.pathOf('reknit.yaml')));
+    await deploy;
+    for (const kind of ['start-hosts', 'lose-hosts', 'start-hosts'] as const) {
+      await world.apply({ kind, hosts: ['b'] });
+      await world.wait(10_000);
+    }
+    expect(runs).not.toContain('v1');
+  }));

@@ -201,7 +201,7 @@ export class LiveView implements SubjectView {
     return this.#host.releaseOf?.(this.#subject, start);
   }
 
-  skippedJob(cause: 'failover' | 'other'): SkippedJob | undefined {
+  skippedJob(cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined {
     return this.#host.jobs.skip(this.#subject, cause);
   }
 

@@ -49,6 +49,7 @@ export class Supervisor {
     hasBeenReady: false,
     refusal: undefined,
     isOperatorWaiting: false,
+    resumedStart: undefined,
     waitingStep: undefined,
     foreseen: undefined,
   };

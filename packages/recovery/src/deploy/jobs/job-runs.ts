@@ -68,11 +68,17 @@ export class JobRuns {
   }
 
   /** Returns why the engine leaves this start out. After a reboot a job may have to prepare its host, in any version. */
-  skip(subject: string, cause: 'failover' | 'other'): SkippedJob | undefined {
-    const isReboot = cause !== 'failover' && !this.#hasRunElsewhere(subject) && !this.#host.recall(subject).hasFinished;
+  skip(subject: string, cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined {
+    if (cause === 'resumed-order' && !this.#wasRolledBack(subject)) return undefined;
+    const isReboot = cause === 'other' && !this.#hasRunElsewhere(subject) && !this.#host.recall(subject).hasFinished;
     const goesBack = !isReboot && this.#isSuperseded(subject);
     const spent = goesBack ? 'superseded' : this.#host.policy(subject).oncePerFleet && this.spent(subject);
     return spent && { reason: `it is not run, because ${WHY_SPENT[spent]}`, runs: this.#newest(subject) };
+  }
+
+  /** An order was for the version that has begun. An earlier one may have been declared since. */
+  #wasRolledBack(subject: string): boolean {
+    return this.spent(subject) === 'superseded' && this.#newest(subject)?.begun !== this.#versionOf(subject)?.digest;
   }
 
   /** Returns the record of this host or that of the store, whichever is newer. */

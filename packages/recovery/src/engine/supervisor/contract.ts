@@ -348,7 +348,7 @@ export interface SubjectView {
   silence(): Silence | undefined;
   releaseOf(start: 'last' | 'next'): Incident['release'];
   /** Returns undefined if the engine may start this job by itself. */
-  skippedJob(cause: 'failover' | 'other'): SkippedJob | undefined;
+  skippedJob(cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined;
   /** Says whether the `first` examination of this failure is under way, or a `newer` one for its incident. */
   awaitedExamination(): 'first' | 'newer' | undefined;
 

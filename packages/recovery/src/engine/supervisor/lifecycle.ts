@@ -26,6 +26,7 @@ import * as stops from './stops.js';
 
 export function begin(step: Step, left: Incident | undefined): void {
   if (left !== undefined) record.resume(step, left);
+  if (left?.runs.some(({ action }) => action === 'restart')) step.self.resumedStart = left.id;
   step.enter({ kind: 'looking' });
   step.send({ kind: 'search' }, ['state']);
 }

@@ -27,8 +27,8 @@ export function arrive(step: Step, moved: Incident | undefined): void {
   if (step.state.kind !== 'held' && step.state.kind !== 'elsewhere') return;
   if (step.isFenced && moved !== undefined && !isFinal(moved)) record.expire(step, `continued as incident ${moved.id}`);
   const { open } = step;
-  // Its start was all that was waited for.
-  if (open !== undefined && underWay(open)?.action === 'restart') return launch(step);
+  // Its start was all that was waited for, unless a loss of power has left the incident of a finished job open.
+  if (open !== undefined && underWay(open)?.action === 'restart' && step.memory.halt?.isFinished !== true) return launch(step);
   if (moved === undefined || isFinal(moved) || open !== undefined) return foundDown(step);
   record.takeOver(step, moved);
   goOnDown(step);

@@ -49,7 +49,7 @@ export function launchAfter(step: Step, delayMs: Millis): void {
 
 /** While a start is not allowed, the subject stays down until it is. */
 export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?: Mender; asker?: Asker } = {}): void {
-  if (leaveIfMisplaced(step) || (asker === 'engine' && skipJob(step))) return;
+  if (leaveIfMisplaced(step) || skipJob(step, asker)) return;
   // The caller has waited out the back-off, by a timer that may fire a moment early.
   const reasons = step.whyNot('start', { retryAt: undefined }, asker);
   if (reasons.length > 0) return holdBack(step, reasons);
@@ -59,10 +59,12 @@ export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?:
 }
 
 /** An old migration fails on a newer schema. A job that is left out counts as finished, so its dependants start. */
-function skipJob(step: Step): boolean {
-  const { subject, policy, open, view } = step;
+function skipJob(step: Step, asker: Asker): boolean {
+  const { subject, policy, open, view, self } = step;
+  const isResumed = open !== undefined && open.id === self.resumedStart && !self.isOperatorWaiting;
+  if (asker !== 'engine' && !isResumed) return false;
   const isFailover = (): boolean => step.isFenced || (open !== undefined && open.id === view.movedFor());
-  const skipped = policy.oneShot && view.skippedJob(isFailover() ? 'failover' : 'other');
+  const skipped = policy.oneShot && view.skippedJob(asker !== 'engine' ? 'resumed-order' : isFailover() ? 'failover' : 'other');
   if (skipped === undefined) return false;
   const { reason, runs } = skipped;
   if (runs !== undefined) step.journal({ kind: 'budget', subject, budget: step.memory.budget, runs });

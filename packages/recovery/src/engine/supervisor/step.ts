@@ -34,6 +34,8 @@ export interface SupervisorState {
   refusal: string | undefined;
   /** An operator's `restart` waits for the outcome of this incident, or of the one that supersedes it. */
   isOperatorWaiting: boolean;
+  /** The incident for which an earlier agent had begun a start. */
+  resumedStart: string | undefined;
   /** The step that waits for its reasons to end. The reasons themselves are never stored. */
   waitingStep: { readonly wanted: WantedStep; readonly incident: string } | undefined;
   /** The trial restarts that were left out, because the next process could not have started. */
