@@ -80,7 +80,8 @@ export const SCENARIOS = {
     site.cut(site.primary.name, ['store']);
     await staysPrimary(site, 40_000);
   }),
-  'the promise of one replica does not keep a primary': scenario(ASYNC, async (site) => {
+  // A small maxLag would keep the cut-off replica from becoming a second primary.
+  'the promise of one replica does not keep a primary': scenario({ ...ASYNC, maxLagBytes: 1_000_000 }, async (site) => {
     site.cut(site.primary.name, ['store', replicas(site)[0]!.name]);
     site.cut(replicas(site)[1]!.name, ['store']);
     await site.world.run(60_000);
@@ -125,7 +126,12 @@ export const SCENARIOS = {
     site.clients.lagging.add(next.name);
     await site.world.run(1000);
     next.thaw();
-    await site.world.run(2000);
+    let wasAwaited = false;
+    const isRecorded = await site.world.runUntil(() => {
+      wasAwaited ||= old.database.replicas.synchronous.some(({ name }) => name === next.name);
+      return synchronous(site) === next;
+    }, 2000);
+    demand(wasAwaited && !isRecorded, 'commits wait for the lagging replica, and the record does not name it');
     old.powerOff();
     await site.world.run(20_000);
   }),
@@ -203,6 +209,16 @@ export const SCENARIOS = {
     await site.settle();
     demand(site.primary === old && site.approvals === 0, 'it needs no approval');
   }),
+  'a maxLag of zero does not delay the return of the fullest copy': scenario(
+    RESTORING,
+    async (site) => {
+      Object.assign(site.settings, { maxLagBytes: 0 });
+      for (const host of site.hosts) host.powerOff();
+      site.heal();
+      demand(await site.world.runUntil(() => !nobodyWrites(site), 8000), 'it waits for no fuller copy');
+    },
+    'as it is',
+  ),
   'a start without any data needs an approval': scenario(VOLATILE, async (site) => {
     for (const host of site.hosts) host.powerOff();
     site.heal();
@@ -312,6 +328,8 @@ export const SCENARIOS = {
     restore();
     await site.world.run(40_000);
     demand(nobodyWrites(site), 'nothing is promoted');
+    // The watermark alone would hold the former replica back here.
+    demand(site.record?.phase === 'serving', 'no election builds on the restored record');
   }),
   'restored data that are to be adopted come before an empty start': scenario(RESTORING, async (site) => {
     const { database } = site.hosts[2]!;

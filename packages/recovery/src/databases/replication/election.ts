@@ -151,7 +151,7 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
   const awaited = awaitedPeer(step, own, ranking[0]!);
   if (awaited !== undefined) return say('promotion.awaits-data', { name: step.label(awaited) });
   const waitMs = delayOf(step, record, ranking, own);
-  if (objection === undefined && now - since >= waitMs && !yieldsToFullerCopy(step, record, own, heard))
+  if (objection === undefined && now - since >= waitMs && now >= yieldToFullerCopy(step, record, own, heard))
     return take(step, own, current, failover);
   if (objection === undefined) return say('promotion.awaits-candidate');
   // The last primary is never restrained, so the turn of a restrained candidate does not hold it back.
@@ -165,20 +165,25 @@ const leavesToRunningCopy = (own: Verdict, [best]: readonly Verdict[]): boolean 
 
 /**
  * A copy that is ahead and could take the role has let its turn pass. Overtaking it would lose writes and need a person, so it gets
- * more time. If its agent has restarted, it lacks the primary's last position to judge itself by, so that is recorded for it.
+ * more time. Returns when this copy may take the role.
  */
-function yieldsToFullerCopy(step: Step, record: RoleRecord, own: Verdict, heard: Reference | undefined): boolean {
+function yieldToFullerCopy(step: Step, record: RoleRecord, own: Verdict, heard: Reference | undefined): Millis {
   const { self, now } = step;
-  const { election } = record;
-  if (own.fitness !== 'declared' || own.waivedBytes !== 0 || self.known === undefined) return false;
-  const { revision, since } = self.known;
-  if (heard !== undefined && election !== undefined && election.last === undefined) {
-    const afterMs = Math.round(election.afterMs + now - since);
-    const informed = { ...election, afterMs, last: heard, isFinal: undefined, awaitsPrimary: undefined };
-    step.write({ ...record, election: informed }, revision, 'expired');
-  }
+  if (own.isOutrun !== true) return now;
+  const since = self.known?.since ?? now;
+  if (heard !== undefined) recordLastPosition(step, record, heard);
   if (self.yieldingSince < Math.max(since, self.firstTurn?.since ?? since)) self.yieldingSince = now;
-  return now - self.yieldingSince < SUCCESSOR_MS;
+  return self.yieldingSince + SUCCESSOR_MS;
+}
+
+/** An agent that has restarted lacks the primary's last position, by which it judges its copy. */
+function recordLastPosition(step: Step, record: RoleRecord, last: Reference): void {
+  const { election } = record;
+  const { known } = step.self;
+  if (known === undefined || election === undefined || election.last !== undefined) return;
+  const afterMs = Math.round(election.afterMs + step.now - known.since);
+  const informed = { ...election, afterMs, last, isFinal: undefined, awaitsPrimary: undefined };
+  step.write({ ...record, election: informed }, known.revision, 'expired');
 }
 
 /** A better candidate gets its whole turn once it has appeared, has nobody to wait for, and the store answers. */

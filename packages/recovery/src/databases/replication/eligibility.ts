@@ -22,6 +22,8 @@ export interface Verdict {
   readonly extent?: Extent | undefined;
   /** How much the last primary may have beyond this copy. Without it, nothing. */
   readonly waivedBytes?: number;
+  /** Its loss is within what was declared, but another candidate would lose less. */
+  readonly isOutrun?: true;
   /** The ends of the other copies whose loss `loss` names. */
   readonly shown?: readonly Position[];
   /** It has none of the component's data, and would begin a new dataset. */
@@ -109,7 +111,7 @@ function compared(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdic
   const isOutrun = all.some(
     (other) => other.fitness !== 'unfit' && !ballot.unable.includes(other.name) && isAhead(other.extent, extent),
   );
-  if (verdict.fitness === 'declared' && isOutrun) return { ...verdict, waivedBytes: 0 };
+  if (verdict.fitness === 'declared' && isOutrun) return { ...verdict, waivedBytes: 0, isOutrun };
   if (verdict.fitness !== 'risky' || extent === undefined) return verdict;
   const richer = all.filter(
     (other) => other.extent && !reaches(extent, other.extent.position) && !ballot.kept.includes(other.name),
