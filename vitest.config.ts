@@ -106,8 +106,11 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   }));
 }
 
-/** A test with real processes mostly waits, so these tiers run more files at once than a small machine has processors. */
-const WORKERS: Readonly<Record<string, number>> = { gate: 3, release: 3, affected: 3 };
+/**
+ * A test with real processes mostly waits, so most tiers run more files at once than a small machine has processors.
+ * Each file of `systemd` builds the package in dist/, so they take turns.
+ */
+const WORKERS: Readonly<Record<string, number>> = { gate: 3, release: 3, affected: 3, systemd: 1 };
 
 export default defineConfig(({ mode }) => ({
   test: {
