@@ -136,7 +136,7 @@ export function addBackup(program: ReknitCommand): void {
     ),
   )
     .addOption(
-      new Option('--output <file>', 'write a plain etcd snapshot to this file instead').conflicts([
+      new Option('--output <file>', 'write a plain etcd snapshot to this file instead, replacing an existing one').conflicts([
         'storage',
         'file',
         'keyFile',
