@@ -2,7 +2,7 @@
 
 import { toHex } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { SkippedJob } from '../deploy/jobs/job-runs.js';
+import type { SkippedJob, StartCause } from '../deploy/jobs/job-runs.js';
 import { classOf } from '../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../diagnose/faults/shared/full-groups.js';
 import type { Action, Policy } from '../model/actions.js';
@@ -201,7 +201,7 @@ export class LiveView implements SubjectView {
     return this.#host.releaseOf?.(this.#subject, start);
   }
 
-  skippedJob(cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined {
+  skippedJob(cause: StartCause): SkippedJob | undefined {
     return this.#host.jobs.skip(this.#subject, cause);
   }
 

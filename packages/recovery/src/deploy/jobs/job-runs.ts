@@ -14,6 +14,9 @@ export const WHY_SPENT: Readonly<Record<SpentJob, string>> = {
   done: 'it has finished once for the fleet',
 };
 
+/** A resumed order is an operator's start that an earlier agent had begun. */
+export type StartCause = 'failover' | 'resumed-order' | 'other';
+
 export interface SkippedJob {
   readonly reason: string;
   /** This host takes the record over, so that it outlasts the store. */
@@ -68,7 +71,7 @@ export class JobRuns {
   }
 
   /** Returns why the engine leaves this start out. After a reboot a job may have to prepare its host, in any version. */
-  skip(subject: string, cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined {
+  skip(subject: string, cause: StartCause): SkippedJob | undefined {
     if (cause === 'resumed-order' && !this.#wasRolledBack(subject)) return undefined;
     const isReboot = cause === 'other' && !this.#hasRunElsewhere(subject) && !this.#host.recall(subject).hasFinished;
     const goesBack = !isReboot && this.#isSuperseded(subject);

@@ -4,7 +4,7 @@
 import type { Millis } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { SkippedJob } from '../../deploy/jobs/job-runs.js';
+import type { SkippedJob, StartCause } from '../../deploy/jobs/job-runs.js';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../model/actions.js';
 import type { Answer, Check } from '../../model/check.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
@@ -348,7 +348,7 @@ export interface SubjectView {
   silence(): Silence | undefined;
   releaseOf(start: 'last' | 'next'): Incident['release'];
   /** Returns undefined if the engine may start this job by itself. */
-  skippedJob(cause: 'failover' | 'resumed-order' | 'other'): SkippedJob | undefined;
+  skippedJob(cause: StartCause): SkippedJob | undefined;
   /** Says whether the `first` examination of this failure is under way, or a `newer` one for its incident. */
   awaitedExamination(): 'first' | 'newer' | undefined;
 
