@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type Client, type ConfigurationChange, createClient, EtcdError, type ShardDescription } from '@reknit/client';
 import type { Protocol } from '@reknit/operations/cluster';
 import { formatElapsed, type OnStep, OperationError, plural, sleep } from '@reknit/operations/common';
+import type { Clock } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import type { Flags, Member, Members } from '../kit/index.js';
 import { CheckedLoad, describeViolations } from '../load/checked-load.js';
@@ -44,6 +45,7 @@ export class ShardsDemo {
   readonly #onStep: OnStep;
   readonly #client: Client;
   readonly #changes: Change[] = [];
+  readonly #clock: Clock = createNodeRuntime({ log: { log: () => undefined } }).clock;
   #isClosed = false;
 
   private constructor(cluster: Members, onStep: OnStep) {
@@ -68,8 +70,7 @@ export class ShardsDemo {
     const first = await this.#settled(() => true);
     this.#onStep('done', `keyspace ${name} has ${shards} shards with ${replicas} replicas each`);
 
-    const { clock } = createNodeRuntime({ log: { log: () => undefined } });
-    const load = new CheckedLoad({ endpoints, clock, keyspace: KEYSPACE, clients: 10, keys: 64 });
+    const load = new CheckedLoad({ endpoints, clock: this.#clock, keyspace: KEYSPACE, clients: 10, keys: 64 });
     const writes = new KeyspaceWrites(this.#client.keyspace(name));
     await writes.start();
     load.start();
@@ -99,7 +100,7 @@ export class ShardsDemo {
     await lost.kill();
     lost.erase();
     this.#onStep('begun', `${name} is killed and its disk is erased; it is removed, so that nobody waits five minutes for it`);
-    const began = performance.now();
+    const began = this.#clock.now();
     await this.#change({ kind: 'remove', member: id });
     // A removed member loses its name, so what it still holds is found by counting what the others hold.
     const heldByOthers = (shards: Placement): number => members.reduce((sum, each) => sum + heldBy(each.name, shards), 0);
@@ -110,7 +111,7 @@ export class ShardsDemo {
 
   async #add(node: Member, before: Placement): Promise<Placement> {
     this.#onStep('begun', `${node.name} is added`);
-    const began = performance.now();
+    const began = this.#clock.now();
     await this.#change({ kind: 'add', peerUrls: [node.peerUrl] });
     this.#cluster.members.push(this.#start(node));
     await this.#restartRebalancerDuringMoves(before);
@@ -123,7 +124,7 @@ export class ShardsDemo {
   async #drain(before: Placement): Promise<void> {
     const { name } = this.#cluster.members[0]!;
     this.#onStep('begun', `${name} is drained`);
-    const began = performance.now();
+    const began = this.#clock.now();
     await this.#until('the drain', () => this.#client.keyspaces.drain(name));
     const after = await this.#settled((shards) => heldBy(name, shards) === 0);
     this.#record({ what: 'drained', member: name, ...compareReplicas(before, after, name, 'leaves') }, began);
@@ -173,7 +174,7 @@ export class ShardsDemo {
   /** Repeats an attempt until it returns something. A cluster refuses changes for a moment after a fault. */
   async #until<T>(what: string, attempt: () => Promise<T | undefined>): Promise<T> {
     let failure = '';
-    for (const end = performance.now() + STEP_MS_MAX; performance.now() < end && !this.#isClosed; await sleep(LOOK_EVERY_MS)) {
+    for (const end = this.#clock.now() + STEP_MS_MAX; this.#clock.now() < end && !this.#isClosed; await sleep(LOOK_EVERY_MS)) {
       const exited = this.#cluster.members.find(({ isRunning }) => !isRunning);
       if (exited !== undefined) throw new OperationError(`${exited.name} has exited`, `its log is in ${this.directory}`);
       try {
@@ -190,7 +191,7 @@ export class ShardsDemo {
   #record(change: Change, began: number): void {
     this.#changes.push(change);
     const held = Object.entries(change.replicas).map(([name, count]) => `${name} ${count}`);
-    const time = formatElapsed(performance.now() - began);
+    const time = formatElapsed(this.#clock.now() - began);
     this.#onStep('done', `${plural(change.moved, 'replica')} moved in ${time}; replicas now: ${held.sort().join(', ')}`);
   }
 
