@@ -24,7 +24,7 @@ export interface SqlClient {
 
 const { Client } = createRequire(import.meta.url)('pg') as { Client: new (options: object) => SqlClient };
 
-export const call: Call = { signal: new AbortController().signal, onProgress: () => undefined };
+export const call: Call = { signal: { aborted: false, addEventListener: () => undefined }, onProgress: () => undefined };
 
 /** They have the characters that SQL, connection strings and password files treat specially. */
 export const PASSWORDS = { POSTGRES_PASSWORD: `sup3r'se:cr\\et "ü`, REPLICATION_PASSWORD: 'r3pl:i\\ca $x' } as const;
