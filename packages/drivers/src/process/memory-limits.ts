@@ -99,17 +99,18 @@ export class MemoryLimits {
 
   async #pollAll(): Promise<void> {
     for (const managed of this.#options.bySubject.values()) {
-      const limitBytes = this.#polledLimit(managed);
-      if (limitBytes === undefined) continue;
+      if (this.#polledLimit(managed) === undefined) continue;
       await nextTurn();
-      await this.#poll(managed, limitBytes);
+      await this.#poll(managed.instance.subject);
     }
   }
 
-  async #poll(managed: ManagedInstance, limitBytes: number): Promise<void> {
-    const { subject } = managed.instance;
+  /** The limit and the process are read in one turn, or a new process could inherit the exemption from an old limit. */
+  async #poll(subject: string): Promise<void> {
+    const managed = this.#options.bySubject.get(subject);
+    const limitBytes = managed && this.#polledLimit(managed);
     const process = this.#options.processOf(subject);
-    if (process === undefined || this.#hasEnded) return;
+    if (managed === undefined || limitBytes === undefined || process === undefined || this.#hasEnded) return;
     const bytes = await anonymousBytesAbove(limitBytes, this.#options.trees?.trackedPids(subject) ?? []);
     const known = this.#readings.get(subject);
     const last = sameProcess(known?.process, process) ? known : undefined;

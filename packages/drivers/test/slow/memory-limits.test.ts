@@ -2,6 +2,7 @@
 import type { Runtime } from '@reknit/runtime';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { anonymousBytesAbove } from '../../src/process/anonymous-memory.js';
+import { MemoryLimits } from '../../src/process/memory-limits.js';
 import { DriverBench, SUBJECT, shell } from '../support/driver-bench.js';
 
 beforeEach(() => void vi.stubEnv('REKNIT_CGROUPS', 'off'));
@@ -44,4 +45,32 @@ it('only reports a program that was above its limit at the upgrade, until the li
   const successor = bench.driver(declared(6e6), hurried(bench));
   successor.watch(SUBJECT, driver.leaderOf(SUBJECT)!, () => undefined)();
   await expect.poll(() => successor.signals(SUBJECT)).toMatchObject([{ breached: true }]);
+});
+
+it('holds a new process to the new limit, although the poll began under the old one', async () => {
+  const { directory, runtime } = new DriverBench();
+  const limitedTo = (memoryBytes: number) => ({
+    instance: { subject: SUBJECT, limits: { memoryBytes } },
+    component: { policy: {} },
+  });
+  const bySubject = new Map([[SUBJECT, limitedTo(5e6)]]);
+  let running = { pid: 1 };
+  const polls: (() => void)[] = [];
+  const limits = new MemoryLimits({
+    runtime: { ...runtime, clock: { ...runtime.clock, after: (_, poll) => polls.push(poll) } },
+    directory,
+    bySubject,
+    trees: { hasMemoryLimit: () => false, trackedPids: () => [process.pid] },
+    processOf: () => running,
+  });
+  const beginPolls = async (count: number) => {
+    for (let at = 0; at < count; at++) (await vi.waitUntil(() => polls.shift(), 120_000))();
+  };
+  limits.noteProcess(bySubject.get(SUBJECT));
+  await beginPolls(4);
+  expect(limits.describeSpared(SUBJECT)).toMatch(/before the upgrade/);
+  bySubject.set(SUBJECT, limitedTo(6e6));
+  running = { pid: 2 };
+  await beginPolls(3);
+  expect(limits.signals(SUBJECT)).toMatchObject([{ breached: true }]);
 });
