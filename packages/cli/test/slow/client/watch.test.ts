@@ -35,7 +35,7 @@ test('a watch sees each event once and in order while one member after the other
   })();
   let killing = true;
   const written = (async () => {
-    for (let count = 0; killing; count++) await eventually(() => put(`k${count % 7}`, String(count)));
+    for (let count = 0; killing || count <= 10; count++) await eventually(() => put(`k${count % 7}`, String(count)));
   })();
   for (const node of cluster.nodes) {
     await node.kill();
