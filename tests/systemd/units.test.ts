@@ -52,7 +52,8 @@ const servesItsData = () => expect.poll(stored, SLOWLY).toContain('"value":"dg==
 /** Waits until systemd has started another main process, and that has said that it is ready. */
 async function replacesMain(signal: string): Promise<void> {
   const before = await show('MainPID');
-  await machine.run(`kill -${signal} ${before}`);
+  // The watchdog's minute passes by the machine's clock, which lags far behind on a busy host.
+  await machine.run(`kill -${signal} ${before}; timeout 90 tail --pid=${before} -f /dev/null`);
   await expect.poll(() => show('MainPID,SubState').then((text) => text.split('\n')), SLOWLY).not.toContain(before);
   await expect.poll(() => show('SubState'), SLOWLY).toMatch(/^(running|failed)$/);
   expect(await show('SubState')).toBe('running');
@@ -113,7 +114,7 @@ test("systemd's watchdog replaces a frozen main process, and nothing else", asyn
   await replacesMain('STOP');
   expect(await machine.run('journalctl -b -u reknit -o cat')).toContain('Watchdog timeout');
   expect(await children()).toBe(before);
-});
+}, 1_800_000);
 
 test('a mistake in the file does not part the unit from what runs, so a stop ends everything in order', async () => {
   const before = await children();
