@@ -5,7 +5,7 @@ import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, writeFileSyn
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { api, CORE, create } from './control-plane.mjs';
-import { IMAGE, logged, publishLate, Sandbox } from './sandbox.mjs';
+import { IMAGE, logged, publishLate, Sandbox, until } from './sandbox.mjs';
 
 export class Nodes {
   /** By name. */
@@ -116,6 +116,8 @@ class Pod {
     if (this.isEnding) return;
     this.isEnding = true;
     await this.#report(false);
+    // A pod may be deleted as soon as it is made. A signal ends a program that is still loading, which tells nothing about its stop.
+    await until(`${this.metadata.name} answers`, () => this.passes(this.container.livenessProbe));
     const { pid } = this.#process.child;
     process.kill(Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10), 'SIGTERM');
     const ended = await Promise.race([this.#process.ended(), sleep(this.spec.terminationGracePeriodSeconds * 1000)]);
