@@ -7,6 +7,7 @@ const LIST = [
   { version: '0.2.0', commit: '31ad1f43', level: 5 },
   { version: '0.3.0', commit: '37911e51', level: 6 },
   { version: '0.4.0', commit: '9fe69d7b', level: 7 },
+  { version: '0.5.0', commit: '03f88ce7', level: 8 },
 ] as const;
 
 type Version = (typeof LIST)[number]['version'];

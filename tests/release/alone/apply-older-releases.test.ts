@@ -26,4 +26,5 @@ describe.concurrent('a declaration', () => {
 
   testHalfAppliedRollout(RELEASES['0.1.0']);
   testHalfAppliedRollout(RELEASES['0.3.0']);
+  testHalfAppliedRollout(RELEASES['0.4.0']);
 });
