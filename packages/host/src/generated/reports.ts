@@ -103,6 +103,7 @@ export const EXTENT = v.object({
 export const FILE_SCAN = v.object({
   extent: v.optional(EXTENT),
   isDamaged: v.optional(v.boolean()),
+  hasOutsideWrites: v.optional(v.boolean()),
 });
 
 export const VOLUME = v.object({
@@ -123,6 +124,8 @@ export const OBSERVATION = v.object({
   replicas: v.optional(list(v.object({ name: v.string(), offset: time, mayEndInRecord: v.optional(v.boolean()) }))),
   synchronous: v.optional(list(v.string())),
   isRestored: v.optional(v.boolean()),
+  hasLog: v.optional(v.boolean()),
+  isUnrecorded: v.optional(v.boolean()),
   fault: v.optional(v.string()),
   unappliedBytes: v.optional(time),
   replayBlockedBy: v.optional(v.string()),

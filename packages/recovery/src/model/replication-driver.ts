@@ -64,11 +64,17 @@ export interface Volume {
   readonly mount: string;
 }
 
+/** Files that have no extent and are not damaged could not be judged, and may hold anything. */
 export interface FileScan {
   /** For a running instance it describes what the process has loaded. Data that only memory holds have none. */
   readonly extent?: Extent | undefined;
   /** A part of the files cannot be read. Their extent, if they have one, ends there. */
   readonly isDamaged?: boolean | undefined;
+  /**
+   * A server that Reknit did not start has written them, so they may hold writes that no offset shows. It lasts until they are
+   * promoted or replaced.
+   */
+  readonly hasOutsideWrites?: boolean | undefined;
 }
 
 declare const CLEARED: unique symbol;
@@ -85,6 +91,8 @@ export interface Clearance {
   readonly isInDoubt?: boolean | undefined;
   /** Neither streaming nor a rewind would remove all that it has to give up. */
   readonly needsClone?: boolean | undefined;
+  /** An operator has given the copy up, so nothing of it needs to be saved. */
+  readonly isDiscarded?: boolean | undefined;
 }
 
 export interface Observation extends FileScan {
@@ -118,6 +126,10 @@ export interface Observation extends FileScan {
   readonly synchronous?: readonly string[] | undefined;
   /** Its incarnation ends with its process, but it has read its data back from its own disk. */
   readonly isRestored?: boolean | undefined;
+  /** It has read them from a log of its writes, and not from a snapshot that may be much older. */
+  readonly hasLog?: boolean | undefined;
+  /** They have no extent because none was recorded: an older version has left them, or their server exited during a full copy. */
+  readonly isUnrecorded?: boolean | undefined;
   /** Why this one copy cannot take writes, whatever its role, for example a full disk. A primary hands over for it. */
   readonly fault?: string | undefined;
   /** For a replica, how much of its position it has received but not applied yet. A promotion waits for that. */
