@@ -40,11 +40,12 @@ function witnesses() {
   return Object.fromEntries(files.map((file) => [relative(fileURLToPath(home), file), statSync(file).mtimeMs]));
 }
 
-/** Whoever starts right now reads the old file or the new one whole. */
+/** Whoever starts right now reads the old file or the new one whole. Two builds may run at once, so each has its own draft. */
 function replace({ fileName, code }) {
   const file = fileURLToPath(new URL(fileName, home));
-  writeFileSync(`${file}.new`, code);
-  renameSync(`${file}.new`, file);
+  const draft = `${file}.${process.pid}.new`;
+  writeFileSync(draft, code);
+  renameSync(draft, file);
 }
 
 if (!isCurrent(home)) {
@@ -67,5 +68,5 @@ if (!isCurrent(home)) {
     for (const chunk of output.filter(({ isEntry }) => !isEntry)) replace(chunk);
     replace(output.find(({ isEntry }) => isEntry));
   }
-  writeFileSync(stamp, JSON.stringify(seen, null, 2));
+  replace({ fileName: 'stamp.json', code: JSON.stringify(seen, null, 2) });
 }
