@@ -8,6 +8,7 @@ export { isLinear } from './expressions/is-linear.js';
 export { guardedFs } from './files/guarded-fs.js';
 export { UnsafePath } from './files/pinned-path.js';
 export { KINDS } from './kinds/built-in.js';
+export { unloadedClients } from './kinds/client-libraries.js';
 export { type Expansion, expandKind } from './kinds/expand-kind.js';
 export { ADDRESS_VARIABLE } from './kinds/kind.js';
 export { backupObstacle, kindObstacle } from './kinds/kind-obstacle.js';

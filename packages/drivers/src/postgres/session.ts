@@ -4,6 +4,7 @@ import { type Millis, pollFor } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import type Client from 'pg/lib/client.js';
 import { answerTimeout } from '../answer-timeout.js';
+import { loadClient } from '../kinds/client-libraries.js';
 import { REPLICATION_USER } from './names.js';
 
 export interface SessionOptions {
@@ -69,7 +70,7 @@ export class Session {
     { as, name = 'reknit', password, isEncrypted, keepsReadOnly, ...to }: SessionOptions,
     limit: Limit,
   ): Promise<Session> {
-    const { default: PgClient } = await import('pg/lib/client.js');
+    const PgClient = await loadClient('PostgreSQL', async () => (await import('pg/lib/client.js')).default);
     const options = [
       ...OPTIONS,
       ...(keepsReadOnly === true ? [] : ['default_transaction_read_only=off']),

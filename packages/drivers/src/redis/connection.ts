@@ -3,6 +3,7 @@ import { messageOf } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
+import { loadClient } from '../kinds/client-libraries.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { causeOf } from './refusals.js';
 
@@ -35,14 +36,17 @@ export const textOfEndpoint = ({ address, port }: Endpoint): string =>
 
 const CONNECT_MS_MAX = 2000;
 
-let library: Promise<{ readonly Redis: typeof Redis }> | undefined;
+let library: Promise<typeof Redis> | undefined;
 
 /** The client reads DEBUG when it loads, and with `DEBUG=*` would log every command with its password. */
-async function loadLibrary(): Promise<{ readonly Redis: typeof Redis }> {
+async function loadLibrary(): Promise<typeof Redis> {
   const { DEBUG } = process.env;
   delete process.env.DEBUG;
   try {
-    return await import('ioredis');
+    return await loadClient('Redis', async () => (await import('ioredis')).Redis);
+  } catch (error) {
+    library = undefined;
+    throw error;
   } finally {
     if (DEBUG !== undefined) process.env.DEBUG = DEBUG;
   }
@@ -129,7 +133,7 @@ export class Connection {
 
   async #open(): Promise<Redis> {
     library ??= loadLibrary();
-    const { Redis } = await library;
+    const Redis = await library;
     if (this.#isClosed) throw new RedisError('closed', `the connection to ${textOfEndpoint(this.#endpoint)} was closed`);
     const client = new Redis({
       host: this.#endpoint.address,

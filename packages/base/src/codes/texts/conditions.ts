@@ -15,6 +15,8 @@ export const CONDITIONS = {
     'its agent has not been heard yet; check the machine and the network, and that Reknit runs there with the same secret',
 
   'agent.degraded': '{reason}',
+  'agent.client-not-loaded':
+    'it cannot load its client for {database} ({reason}), so it cannot check, promote or back up these servers; install Reknit again, and replace the agent with  kill -9 {pid} , which leaves the programs running',
   'agent.installation-changed':
     '{changes}; restart its service, or end  reknit up  or its keeper with  kill -9 , run  kill {pid} , and start  reknit up  again, which leaves the programs running',
   'agent.no-fencing': 'no database with replicas is promoted here, and a singleton may run twice, because {reason}',

@@ -2,7 +2,7 @@
 
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { ProcessComponent } from '@reknit/drivers';
+import { type ProcessComponent, unloadedClients } from '@reknit/drivers';
 import type { AgentReport, Problem } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { lockWarning } from '@reknit/runtime/node';
@@ -33,7 +33,11 @@ export function createAgentGuards(runtime: Runtime, dataDir: string, checkProces
       ...say('agent.no-fencing', { reason: fencing.failure }),
       next: 'findmnt -R /proc',
     };
-    problems = [...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess()];
+    const unloaded = unloadedClients().map(({ database, reason }) => ({
+      ...say('agent.client-not-loaded', { database, reason, pid: process.pid }),
+      next: 'reknit logs agent',
+    }));
+    problems = [...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess(), ...unloaded];
     checkedAt = clock.now();
     for (const { text } of problems) if (!before.includes(text)) log.log('warn', `the agent is degraded: ${text}`);
   };
