@@ -2,16 +2,17 @@
 import { instantiate } from '@reknit/drivers';
 import { expect, test, vi } from 'vitest';
 import { componentOf } from '../src/commands/run-component.js';
-import { runProgram } from '../src/program.js';
-
-const told = vi.hoisted(() => vi.fn((..._: readonly unknown[]) => Promise.resolve(0)));
-vi.mock('../src/commands/run.js', () => ({ run: told }));
+import { createProgram } from '../src/program.js';
 
 test.each([
   ['behind two dashes', ['run', '--name', 'web', '--', 'node', 'server.js', '--port', '3000', '--name', 'x']],
   ['without them', ['run', '--name', 'web', 'node', 'server.js', '--port', '3000', '--name', 'x']],
 ])('options behind the program are its own, %s', async (_, words) => {
-  expect(await runProgram(words)).toBe(0);
+  const [told, exited] = [vi.fn((_command, _options) => Promise.resolve(0)), vi.fn()];
+  const program = createProgram(exited);
+  program.commands.find((command) => command.name() === 'run').runs((command, options) => told(command, options));
+  await program.parseAsync(words, { from: 'user' });
+  expect(exited).toHaveBeenLastCalledWith(0);
   expect(told).toHaveBeenLastCalledWith(['node', 'server.js', '--port', '3000', '--name', 'x'], { name: 'web' });
 });
 

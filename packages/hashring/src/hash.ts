@@ -1,6 +1,6 @@
 // A 64-bit hash of strings in two 32-bit lanes: no BigInt, no bytes, no allocation. It reads UTF-16 units in pairs, each lane
 // mixing them with its own multipliers as MurmurHash3 does, and ends in MurmurHash3's cross-over of lanes. Only 32-bit integer
-// operations, which ECMAScript defines to the bit: the same on every engine and processor (test/hash.test.ts has vectors).
+// operations, which ECMAScript defines to the bit: the same on every engine and processor (test/slow/hash.test.ts has vectors).
 //
 // It does not resist an adversary. An attacker who chooses the keys can make them collide; a secret seed makes that harder, not
 // impossible.

@@ -1,5 +1,5 @@
 // A drop-in for npm's `hashring` 3.2: the same constructor, the same methods, the same answers (Ketama: MD5 points of
-// 32 bits). test/ketama.test.ts holds both side by side.
+// 32 bits). test/slow/ketama.test.ts holds both side by side.
 //
 // What differs: it runs in a browser; a key like `constructor` does not upset its cache; deprecated names do not warn; and of
 // the digests named by a string there are md5 and sha1. Any other comes as a function:

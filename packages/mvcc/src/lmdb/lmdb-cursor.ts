@@ -1,5 +1,5 @@
 // A cursor that seeks again and again. lmdb's ranges open a native cursor for each seek, and making and collecting that object costs
-// several times as much as the seek. test/suite/pages.test.ts covers every outcome of a seek.
+// several times as much as the seek. test/slow/suite/pages.test.ts covers every outcome of a seek.
 import type { Transaction } from 'lmdb';
 import { ScratchBytes } from '../scratch-bytes.js';
 import { internalsOf, type NativeCursor, native, type Table, type TableInternals } from './native.js';
