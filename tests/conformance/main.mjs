@@ -1,4 +1,4 @@
-// Checks the etcd API of Reknit, etcd or any endpoint. It hands its flags to conformance.test.ts as variables.
+// Checks the etcd API of Reknit, etcd or any endpoint. It hands its flags to the test files beside it as variables.
 import { parseArgs } from 'node:util';
 
 const HELP = `Checks that a server answers as etcd does, over gRPC, the JSON gateway and the health routes.
@@ -60,7 +60,8 @@ if (flags.endpoint !== undefined) {
   );
 }
 const { startVitest } = await import('vitest/node');
-const vitest = await startVitest('test', ['tests/conformance/'], { mode: 'gate', run: true, env, testNamePattern: flags.only });
+const files = flags.endpoint === undefined ? 'tests/conformance/' : 'tests/conformance/peer.test.ts';
+const vitest = await startVitest('test', [files], { mode: 'gate', run: true, env, testNamePattern: flags.only });
 if (process.exitCode) process.exit(1);
 const passed = vitest.state.getTestModules().flatMap((module) => [...module.children.allTests('passed')]);
 if (passed.length === 0) exit(2, 'No check ran. Try another pattern for --only.');

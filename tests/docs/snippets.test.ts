@@ -1,29 +1,15 @@
-import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+// Compiles every TypeScript block of the documents, and runs those of the README. other-snippets.test.ts runs the rest.
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
-import {
-  allPages,
-  compile,
-  examplesOfSources,
-  extract,
-  home,
-  inPages,
-  manualPages,
-  root,
-  scriptOf,
-  snippetsOf,
-} from './snippets.js';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { compile, expectToRun, extract, home, manualPages, root, titledSnippets } from './snippets.js';
 
-const RUN_MS_MAX = 180_000;
-
-const snippets = [...allPages().flatMap(snippetsOf), ...examplesOfSources()];
+const titled = titledSnippets();
 let errors = '';
 beforeAll(() => {
-  errors = compile(snippets);
+  errors = compile(titled.map(([, snippet]) => snippet));
 });
-
-const titled = snippets.map((snippet) => [`${snippet.page}:${snippet.line}`, snippet] as const);
+afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 test('the TypeScript blocks of a page are found with their places', () => {
   const text = 'Prose\n\n```ts\nconst a = 1;\n```\n```sh\nls\n```\n```ts no-run\nb();\n```\n';
@@ -51,19 +37,9 @@ test.each(titled)('%s compiles', (_title, { page, line, code }) => {
   expect(mine).toEqual([]);
 });
 
-const runNode = (...words: string[]) =>
-  new Promise((resolve) => {
-    const child = execFile(process.execPath, words, { cwd: home, timeout: RUN_MS_MAX }, (_error, _output, stderr) =>
-      resolve({ status: child.exitCode, stderr }),
-    );
-  });
-
-test.each(titled.filter(([, { use }]) => use === 'run'))('%s runs', async (_title, snippet) => {
-  const first = await runNode(scriptOf(snippet));
-  // Source maps are dear to load, and only an error needs them.
-  const mapped = first.stderr === '' ? first : await runNode('--enable-source-maps', scriptOf(snippet));
-  expect(first, inPages(mapped.stderr)).toEqual({ status: 0, stderr: '' });
-});
+test.each(titled.filter(([, { use, page }]) => use === 'run' && page === 'README.md'))('%s runs', (_title, snippet) =>
+  expectToRun(snippet),
+);
 
 test('the compiler has nothing else to say', () => {
   expect(errors.split('\n').filter((text) => text.includes('error') && !/^[^:]+\.(md|ts):\d+/.test(text))).toEqual([]);

@@ -1,12 +1,14 @@
 // Finds the TypeScript blocks of the documents and compiles them all in one run of the compiler. Each block keeps its line
 // numbers (blank lines stand where the prose was), so an error at line 40 of a snippet is at line 40 of its page.
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 
 export const root: string = join(import.meta.dirname, '../..');
-/** Snippets are compiled and run here; what they leave behind stays here. */
-export const home: string = join(root, 'tmp/snippets');
+/** Snippets are compiled and run here; what they leave behind stays here. Two test files may do that at once. */
+export const home: string = join(root, `tmp/snippets-${process.pid}`);
+const RUN_MS_MAX = 180_000;
 
 export interface Snippet {
   /** Of the page, from the root. */
@@ -41,7 +43,7 @@ export function allPages(): readonly string[] {
   return pages.filter((page) => existsSync(join(root, page)));
 }
 
-export function snippetsOf(page: string): readonly Snippet[] {
+function snippetsOf(page: string): readonly Snippet[] {
   return extract(page, readFileSync(join(root, page), 'utf8'));
 }
 
@@ -55,7 +57,7 @@ export function extract(page: string, text: string): readonly Snippet[] {
 }
 
 /** The examples of doc comments, of all sources that have some. */
-export function examplesOfSources(): readonly Snippet[] {
+function examplesOfSources(): readonly Snippet[] {
   return readdirSync(join(root, 'packages'))
     .map((name) => `packages/${name}/src`)
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)))
@@ -65,8 +67,12 @@ export function examplesOfSources(): readonly Snippet[] {
     .flatMap(({ path, text }) => extract(path, text.replace(/^ *\* ?/gm, '')));
 }
 
+/** Every snippet, after its title. */
+export const titledSnippets = (): readonly (readonly [string, Snippet])[] =>
+  [...allPages().flatMap(snippetsOf), ...examplesOfSources()].map((snippet) => [`${snippet.page}:${snippet.line}`, snippet]);
+
 const sourceOf = ({ page, line }: Snippet): string => `${page}.L${line}.ts`;
-export const scriptOf = (snippet: Snippet): string => join(home, 'out', sourceOf(snippet).replace(/ts$/, 'js'));
+const scriptOf = (snippet: Snippet): string => join(home, 'out', sourceOf(snippet).replace(/ts$/, 'js'));
 
 const settings = {
   extends: '../../tsconfig.base.json',
@@ -102,8 +108,23 @@ export function compile(snippets: readonly Snippet[]): string {
 }
 
 /** Replaces the places of snippets by those of their pages: `docs/a.md:40`. */
-export const inPages = (text: string): string =>
+const inPages = (text: string): string =>
   text
     .replaceAll(`file://${home}/`, '')
     .replaceAll(`${home}/`, '')
     .replace(/\.L\d+\.ts(?:\((\d+),(\d+)\))?/g, (_all, line, column) => (line === undefined ? '' : `:${line}:${column}`));
+
+const runNode = (...words: string[]): Promise<{ status: number | null; stderr: string }> =>
+  new Promise((resolve) => {
+    const child = execFile(process.execPath, words, { cwd: home, timeout: RUN_MS_MAX }, (_error, _output, stderr) =>
+      resolve({ status: child.exitCode, stderr }),
+    );
+  });
+
+/** The snippet must be compiled. */
+export async function expectToRun(snippet: Snippet): Promise<void> {
+  const first = await runNode(scriptOf(snippet));
+  // Source maps are dear to load, and only an error needs them.
+  const mapped = first.stderr === '' ? first : await runNode('--enable-source-maps', scriptOf(snippet));
+  expect(first, inPages(mapped.stderr)).toEqual({ status: 0, stderr: '' });
+}

@@ -1,6 +1,6 @@
-// Runs every check on etcd and on Reknit under each protocol, those of keys on a sharded keyspace too, or all on the endpoint that main.mjs was given.
+// The checks of one target: etcd, Reknit under a protocol, a sharded keyspace, or the endpoint that main.mjs was given.
 import { execFileSync } from 'node:child_process';
-import { Members, reknitNode } from '@reknit/drill/kit';
+import { Members } from '@reknit/drill/kit';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { createClient } from '../../packages/client/src/index.js';
 import { LAUNCHER } from '../support/reknit-command.js';
@@ -55,16 +55,13 @@ interface Needs {
   readonly ownServers?: boolean;
 }
 
-const { CONFORMANCE_ENDPOINT, CONFORMANCE_WHOLE_CLUSTER } = process.env;
-const OWN_TARGETS: readonly Target[] = [
-  { name: 'etcd', command: ['etcd'] },
-  ...['raft', 'paxos', 'zab'].map((protocol) => ({
-    name: `reknit-${protocol}`,
-    command: [process.execPath, LAUNCHER, 'node', `--protocol=${protocol}`],
-    hasEveryFeature: true,
-  })),
-  { name: 'reknit-keyspace', command: reknitNode(LAUNCHER), hasEveryFeature: true, isRelayed: true },
-];
+const { CONFORMANCE_WHOLE_CLUSTER } = process.env;
+
+export const reknitWith = (protocol: string): Target => ({
+  name: `reknit-${protocol}`,
+  command: [process.execPath, LAUNCHER, 'node', `--protocol=${protocol}`],
+  hasEveryFeature: true,
+});
 
 /** The other sections are about the cluster, which a keyspace shares with `default`. */
 const KEYSPACE_SECTIONS: readonly string[] = ['KV', 'Txn', 'Watch', 'Lease', 'Lock', 'Election', 'Compact'];
@@ -141,6 +138,6 @@ function describeTarget({ name, command, hasEveryFeature, isRelayed }: Target): 
     if (!isRelayed || KEYSPACE_SECTIONS.includes(section)) describe(section, () => register(checksWith(section, {})));
 }
 
-for (const target of CONFORMANCE_ENDPOINT ? [{ name: CONFORMANCE_ENDPOINT }] : OWN_TARGETS) {
+export function describeConformance(target: Target): void {
   describe(target.name, () => describeTarget(target));
 }

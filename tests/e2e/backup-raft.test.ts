@@ -1,0 +1,3 @@
+import { testBackupUnderLoad } from '../scenarios/backup-under-load.js';
+
+testBackupUnderLoad('raft');
