@@ -1,7 +1,9 @@
 // A test's place decides its tier, and each tier is a mode. CONTRIBUTING.md has the table, and scripts/run-tests.mjs runs a tier.
-import { readdirSync, readFileSync } from 'node:fs';
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
-import { tierOf } from './scripts/testing/tiers.mjs';
+import { findTestFiles } from './scripts/testing/test-files.mjs';
+import { tierOf, WORKERS } from './scripts/testing/tiers.mjs';
 import { SHORT_RUN_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
@@ -13,14 +15,6 @@ type Group = 'pure' | 'virtual' | 'mocked' | 'isolated' | 'unit' | 'real' | 'alo
 const ROOT = new URL('.', import.meta.url);
 
 setCertificatesAside();
-
-function testFilesIn(folder: string): string[] {
-  return readdirSync(new URL(folder, ROOT), { withFileTypes: true }).flatMap((entry) => {
-    const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory()) return ['dist', 'node_modules', 'src'].includes(entry.name) ? [] : testFilesIn(path);
-    return path.endsWith('.test.ts') ? [path] : [];
-  });
-}
 
 const contains = (path: string, pattern: RegExp): boolean => pattern.test(readFileSync(new URL(path, ROOT), 'utf8'));
 
@@ -40,7 +34,8 @@ function groupOf(path: string): Group {
   if (/^tests\/(smoke|.+\/alone)\//.test(path)) return 'alone';
   if (PURE.test(path)) return 'pure';
   if (/^tests\/(?!slow\/).+\//.test(path)) return 'real';
-  if (path.startsWith('tests/slow/') && contains(path, /\/(truth\/virtual\/|(virtual|moving)-fleet\.js)/)) return 'virtual';
+  if (path.startsWith('tests/slow/') && contains(path, /\/(truth\/virtual\/|(virtual|moving)-fleet\.js|mutants\.js)/))
+    return 'virtual';
   // A slow file would gain little from a shared process, and may leave much behind in it.
   return path.includes('/slow/') || contains(path, CHANGES_PROCESS) || contains(path, MEASURES_TIME) ? 'isolated' : 'unit';
 }
@@ -79,7 +74,7 @@ function isIn(mode: string, path: string): boolean {
 }
 
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
-  const files = ['bench', 'packages', 'tests'].flatMap(testFilesIn).filter((path) => isIn(mode, path));
+  const files = findTestFiles().filter((path) => isIn(mode, path));
   const groups = files.map(groupOf);
   return Object.entries(GROUPS).map(([name, options]) => ({
     extends: true,
@@ -93,11 +88,9 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       bail: mode === 'systemd' ? 1 : 0,
       env: {
         SUDO_USER: '',
-        ...(mode === 'long' && { REKNIT_TESTS: 'long' }),
         ...(mode !== 'test' && { TESTS_BUILT: 'true' }),
-        ...(mode === 'gate' && { TESTS_SHORT_LIVED: 'true' }),
       },
-      setupFiles: ['tests/support/each-file.ts', ...(mode === 'long' ? [] : ['tests/support/fixed-seed.ts'])],
+      setupFiles: ['tests/support/each-file.ts', 'tests/support/property-seed.ts'],
       // This defers to the root, which alone gets --maxWorkers.
       maxWorkers: 0,
       execArgv: SHORT_RUN_FLAGS,
@@ -106,23 +99,28 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   }));
 }
 
-/**
- * A test with real processes mostly waits, so most tiers run more files at once than a small machine has processors.
- * Each file of `systemd` builds the package in dist/, so they take turns.
- */
-const WORKERS: Readonly<Record<string, number>> = { gate: 3, release: 3, affected: 3, systemd: 1 };
+/** Each project reads this file again, so the seed is kept in the environment. Setting TESTS_SEED repeats a run. */
+function searchFar(): void {
+  process.env.REKNIT_TESTS = 'long';
+  if (process.env.TESTS_SEED !== undefined) return;
+  process.env.TESTS_SEED = `${randomInt(1e6, 1e9)}`;
+  console.log(`TESTS_SEED=${process.env.TESTS_SEED}`);
+}
 
-export default defineConfig(({ mode }) => ({
-  test: {
-    projects: projectsOf(mode),
-    environment: 'node',
-    pool: 'forks',
-    experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
-    sequence: { sequencer: LongestFirst },
-    maxWorkers: WORKERS[mode] ?? '100%',
-    // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
-    testTimeout: 600_000,
-    hookTimeout: 300_000,
-    expect: { poll: { timeout: 120_000 } },
-  },
-}));
+export default defineConfig(({ mode }) => {
+  if (mode === 'long') searchFar();
+  return {
+    test: {
+      projects: projectsOf(mode),
+      environment: 'node',
+      pool: 'forks',
+      experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
+      sequence: { sequencer: LongestFirst },
+      maxWorkers: WORKERS[mode] ?? '100%',
+      // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
+      testTimeout: 600_000,
+      hookTimeout: 300_000,
+      expect: { poll: { timeout: 120_000 } },
+    },
+  };
+});

@@ -221,21 +221,14 @@ async function main() {
   const repeats = Number(values.repeats ?? values.hunts ?? (values.quick || values.sample || values.rest ? 1 : 5));
   const results = await runAll(mutants, repeats, Number(values.workers), names === undefined);
   const failed = results.filter(({ passed }) => !passed);
-  writeResults(values, results);
+  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, undefined, 2)}\n`);
   console.log(
     failed.length === 0 ? `all ${mutants.length} mutants are found` : `failed: ${failed.map(({ name }) => name).join(', ')}`,
   );
   return failed.length === 0 ? 0 : 1;
 }
 
-/** In CI a failed job gets a second try, as test files do (run-tests.mjs). */
-async function attempt(job) {
-  const run = () => job.run().catch((error) => ({ name: job.name, passed: false, line: reasonOf(error) }));
-  const first = await run();
-  if (first.passed || process.env.CI === undefined) return first;
-  const second = await run();
-  return { ...second, flaky: second.passed };
-}
+const attempt = (job) => job.run().catch((error) => ({ name: job.name, passed: false, line: reasonOf(error) }));
 
 /** The longest jobs start first. */
 async function runAll(mutants, repeats, workers, andUnchanged) {
@@ -255,20 +248,6 @@ async function runAll(mutants, repeats, workers, andUnchanged) {
   };
   await Promise.all(Array.from({ length: workers }, work));
   return results;
-}
-
-function writeResults({ json, sample }, results) {
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, undefined, 2)}\n`);
-  if (process.env.CI === undefined) return;
-  const folder = join(root, 'tmp/test-results');
-  mkdirSync(folder, { recursive: true });
-  const files = results.map(({ name, passed, flaky }) => ({
-    path: `mutant: ${name}`,
-    outcome: flaky ? 'flaky' : passed ? 'passed' : 'failed',
-    passedTests: Number(passed),
-    failedTests: Number(!passed),
-  }));
-  writeFileSync(join(folder, `mutation${sample ? '-sample' : ''}.json`), JSON.stringify({ files }));
 }
 
 process.exitCode = await main();

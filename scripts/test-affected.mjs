@@ -1,9 +1,9 @@
 // Builds, and runs the tests of the quick tier and the gate that a change can affect.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
 import { buildIfStale } from '../packages/cli/bin/build-if-stale.mjs';
 import { affectedTests } from './testing/affected.mjs';
+import { readCommandLine, refuse } from './testing/command-line.mjs';
 import { tierOf } from './testing/tiers.mjs';
 
 const USAGE = `npm run test:affected -- [FILE...] [--since COMMIT] [--quick] [--list] [--workers N]
@@ -18,24 +18,9 @@ Examples
   npm run test:affected
   npm run test:affected -- --since main --quick`;
 
-function refuse(message) {
-  console.error(`${message}\nSee npm run test:affected -- --help.`);
-  process.exit(2);
-}
-
 function git(command, ...words) {
   const { status, stdout, stderr } = spawnSync('git', [command, '-z', ...words], { encoding: 'utf8' });
   return status === 0 ? stdout.split('\0').slice(0, -1) : refuse(stderr?.split('\n')[0] ?? 'git is not installed');
-}
-
-function readArguments() {
-  const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
-  const options = { since: string, workers: string, quick: boolean, list: boolean, help: boolean };
-  try {
-    return parseArgs({ options, allowPositionals: true });
-  } catch (error) {
-    return refuse(error.message);
-  }
 }
 
 function findTests({ since = 'HEAD', quick }, named) {
@@ -58,7 +43,7 @@ function run(tests, workers) {
   return spawnSync(process.execPath, words, { stdio: 'inherit' }).status ?? 1;
 }
 
-const { values, positionals } = readArguments();
-if (values.help) console.log(USAGE);
-else if (values.list) console.log(findTests(values, positionals).join('\n'));
+const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
+const { values, positionals } = readCommandLine(USAGE, { since: string, workers: string, quick: boolean, list: boolean });
+if (values.list) console.log(findTests(values, positionals).join('\n'));
 else process.exitCode = run(findTests(values, positionals), values.workers);

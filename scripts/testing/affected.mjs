@@ -33,12 +33,16 @@ function sourcesOf(path) {
 function usersByPath(files, read) {
   const entries = entryPoints(files, read);
   const users = new Map();
+  const addUser = (path, file) => users.set(path, (users.get(path) ?? new Set()).add(file));
   for (const file of files.filter((each) => CODE.test(each))) {
     const text = read(file).replaceAll(/^(import|export) type \{[^}]*\} from .*/gm, '');
     for (const [, name] of text.matchAll(/['"`}]\/?([\w@-]*[./][\w./-]+)(?=['"`])/g)) {
       const paths = entries.has(name) ? [entries.get(name)] : [join(dirname(file), name), name].flatMap(sourcesOf);
-      for (const path of paths) users.set(path, (users.get(path) ?? new Set()).add(file));
+      for (const path of paths) addUser(path, file);
     }
+    // A computed name may mean any file of its folder.
+    for (const [, folder] of text.matchAll(/`(tests\/[\w/-]+\/)\$\{/g))
+      for (const path of files) if (path.startsWith(folder)) addUser(path, file);
   }
   return users;
 }
@@ -53,12 +57,23 @@ function readersOf(path, files, read) {
   return files.filter((file) => /(^|\/)tests?\//.test(file) && CODE.test(file) && isReader(file));
 }
 
+/** Returns a function that finds the tests which name some changed files, directly or through others. */
+export function dependentTests({ files, read }) {
+  const users = usersByPath(files, read);
+  const tests = files.filter((file) => file.endsWith('.test.ts'));
+  return (changed) => {
+    const reached = new Set(changed.flatMap((path) => [path, ...readersOf(path, files, read)]));
+    for (const path of reached) for (const user of users.get(path) ?? []) reached.add(user);
+    const isAll = reached.has(CONFIG) || changed.some((path) => SETTINGS.test(path));
+    return isAll ? tests : tests.filter((file) => reached.has(file));
+  };
+}
+
+export const readsWholeTree = (test) => SCANNING.test(test);
+
 /** All paths are relative to the repository's root. `changed` may name deleted files. */
 export function affectedTests({ changed, files, read }) {
   if (changed.length === 0) return [];
-  const users = usersByPath(files, read);
-  const reached = new Set(changed.flatMap((path) => [path, ...readersOf(path, files, read)]));
-  for (const path of reached) for (const user of users.get(path) ?? []) reached.add(user);
-  const isAll = reached.has(CONFIG) || changed.some((path) => SETTINGS.test(path));
-  return files.filter((file) => file.endsWith('.test.ts') && (isAll || reached.has(file) || SCANNING.test(file)));
+  const dependent = new Set(dependentTests({ files, read })(changed));
+  return files.filter((file) => dependent.has(file) || readsWholeTree(file));
 }

@@ -1,12 +1,12 @@
 // The backup of a database while its place fails, in virtual time.
 import { Prng } from '@reknit/runtime/simulated';
 import { expect, test } from 'vitest';
-import { searchSize } from '../support/search-size.js';
+import { searchSize, seedsFrom } from '../support/search-size.js';
 import { PLACE_FAULTS, SENT_FOR_DATABASE_BACKUPS } from '../truth/database-backup.js';
 import { inSite } from '../truth/virtual/backed-up-site.js';
 import { HOSTS, type Host } from '../truth/world.js';
 
-const SEEDS = Array.from({ length: searchSize({ short: 2, long: 12 }) }, (_, at) => at + 1);
+const SEEDS = seedsFrom(1, searchSize({ short: 2, long: 12 }));
 
 test.each(SEEDS)(
   'status promises no more than a restore returns, whatever happens to the place (seed %i)',

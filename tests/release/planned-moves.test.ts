@@ -2,11 +2,11 @@
 import { drainHost } from '@reknit/operations/moves';
 import { expect, it } from 'vitest';
 import { MovingFleet, moveThroughFault } from '../support/moving-fleet.js';
-import { searchSize } from '../support/search-size.js';
+import { searchSize, seedsFrom } from '../support/search-size.js';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
 import { HOSTS, type Host } from '../truth/world.js';
 
-const SEEDS = Array.from({ length: searchSize({ short: 30, long: 300 }) }, (_, at) => at + 1);
+const SEEDS = seedsFrom(1, searchSize({ short: 30, long: 300 }));
 
 const drain = ({ world }: VirtualFleet, host: Host) => world.runOn('c', () => drainHost(host, { by: 'operator' }));
 

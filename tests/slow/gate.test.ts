@@ -1,11 +1,12 @@
 // Runs .ci/run with stand-ins for npm, the suites and the installers. They record their calls, and fail where a test says so.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { createVitest } from 'vitest/node';
+import { tierOf } from '../../scripts/testing/tiers.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -26,13 +27,14 @@ const STAND_INS = {
     if [ "$1" = cit ]; then call "cit, ignore-scripts=$npm_config_ignore_scripts" && script test; else script "$2" "$4"; fi`,
   node: `
     case $1 in
-      scripts/run-tests.mjs) suite "$2" ;;
-      scripts/mutation-tests.mjs) suite "mutation\${2#-}" ;;
+      scripts/shipped-node.mjs) shift; NODE=shipped exec "$@" ;;
+      scripts/run-tests.mjs) name=$2; shift 2; echo "\${NODE:-own} $*" > "$name.words"; suite "$name" ;;
+      scripts/gate-files.mjs) cd '${ROOT}' && exec '${process.execPath}' "$@" ;;
       scripts/sum-results.mjs) exec '${process.execPath}' "$@" ;;
     esac`,
   tsc: 'call build',
   biome: 'call lint',
-  knip: '',
+  knip: 'call knip',
   micromamba: '',
   postgres: '',
   reknit: '',
@@ -44,7 +46,10 @@ const STAND_INS = {
 interface Run {
   readonly status: number | null;
   readonly lastLine: string | undefined;
+  readonly output: string;
   readonly calls: readonly string[];
+  /** Which Node.js has run a suite, and then its arguments. */
+  wordsOf(suite: string): string[];
 }
 
 function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
@@ -58,41 +63,73 @@ function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
   const env = { PATH: `${home}/bin:${process.env.PATH}`, FAILING: failing, POSTGRES_17_BIN: `${home}/bin` };
   const { status, stdout } = spawnSync('sh', ['-c', command], { cwd: home, env, encoding: 'utf8' });
   const lines = (text: string): string[] => text.trimEnd().split('\n');
-  return { status, lastLine: lines(stdout).at(-1), calls: lines(readFileSync(join(home, 'calls'), 'utf8')) };
+  const read = (name: string): string => (existsSync(join(home, name)) ? readFileSync(join(home, name), 'utf8') : '');
+  const wordsOf = (suite: string): string[] => read(`${suite}.words`).trim().split(' ');
+  return { status, output: stdout, lastLine: lines(stdout).at(-1), calls: lines(read('calls')).filter(Boolean), wordsOf };
 }
 
-const testSteps = ({ calls }: Run): string[] => calls.filter((call) => !/^(cit|apt-get|build|lint)/.test(call)).sort();
+const testSteps = ({ calls }: Run): string[] => calls.filter((call) => !/^(cit|apt-get|build|lint|knip)/.test(call)).sort();
 
-async function filesOf(suite: string): Promise<string[]> {
-  const [mode, ...project] = suite.split(':');
-  const vitest = await createVitest('test', { root: ROOT, mode, project, watch: false });
-  try {
-    return (await vitest.globTestSpecifications()).map(({ moduleId }) => relative(ROOT, moduleId));
-  } finally {
-    await vitest.close();
-  }
-}
-
-test('the gate calls npm cit without install scripts, and with test:release it runs every test file and mutant exactly once', async () => {
-  const run = runGate();
-  const steps = [...testSteps(run), ...testSteps(runGate('', 'npm run test:release'))];
-  expect(run).toMatchObject({ status: 0, lastLine: `${testSteps(run).length} passed, 0 failed` });
-  expect(run.calls).toEqual(expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'apt-get install']));
-
+/** The files that vitest finds for the suites of a run. */
+async function filesOf(run: Run): Promise<string[]> {
   const files: string[] = [];
-  for (const suite of steps.filter((step) => !step.startsWith('mutation'))) files.push(...(await filesOf(suite)));
-  const listing = ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.ts', ':!tests/systemd'];
-  expect(files.sort()).toEqual(execFileSync('git', listing, { cwd: ROOT, encoding: 'utf8' }).trimEnd().split('\n').sort());
+  for (const suite of testSteps(run)) {
+    const [mode, ...project] = suite.split(':');
+    const filters = run.wordsOf(suite).filter((word) => word.endsWith('.test.ts'));
+    const vitest = await createVitest('test', { root: ROOT, mode, project, watch: false });
+    try {
+      files.push(...(await vitest.globTestSpecifications(filters)).map(({ moduleId }) => relative(ROOT, moduleId)));
+    } finally {
+      await vitest.close();
+    }
+  }
+  return files.sort();
+}
 
+const filesOfTiers = (...tiers: string[]): string[] =>
+  execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.ts'], { cwd: ROOT, encoding: 'utf8' })
+    .trimEnd()
+    .split('\n')
+    .filter((path) => tiers.includes(tierOf(path)))
+    .sort();
+
+test('the gate calls npm cit without install scripts, runs the linters, and runs the other tests on the shipped Node.js', () => {
+  const run = runGate();
+  expect(run).toMatchObject({ status: 0, lastLine: '3 passed, 0 failed' });
+  expect(run.calls).toEqual(expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'knip', 'apt-get install']));
+  expect(testSteps(run).map((suite) => run.wordsOf(suite)[0])).toEqual(['shipped', 'shipped', 'own']);
+});
+
+test('the gate runs the quick tier and what --list prints, and counts the files that were not drawn', async () => {
+  const list = runGate('', 'bash .ci/run --list');
+  expect(list).toMatchObject({ status: 0, calls: [] });
+  const run = runGate();
+  const files = await filesOf(run);
+  expect(files).toEqual([...filesOfTiers('quick'), ...list.output.match(/\S+\.test\.ts$/gm)!].sort());
+  const leftOut = filesOfTiers('quick', 'gate').length - files.length;
+  expect(leftOut).toBeGreaterThan(0);
+  expect(run.output).toContain(`; ${leftOut} files were not drawn\n`);
+});
+
+test('with --all the gate runs each of its files once', async () => {
+  const run = runGate('', 'bash .ci/run --all');
+  expect(await filesOf(run)).toEqual(filesOfTiers('quick', 'gate'));
+  expect(run.output).toContain('; 0 files were not drawn\n');
+});
+
+test('the gate refuses an unknown argument, and runs nothing', () => {
+  expect(runGate('', 'bash .ci/run --al')).toMatchObject({ status: 2, calls: [] });
+});
+
+test('the sample of the mutants and their rest are all of them', () => {
   const mutants = (...words: string[]): string[] =>
     execFileSync(process.execPath, ['scripts/mutation-tests.mjs', '--list', ...words], { cwd: ROOT, encoding: 'utf8' })
       .trimEnd()
       .split('\n\n');
-  const flags = steps.filter((step) => step.startsWith('mutation')).map((step) => step.replace('mutation', '-'));
-  expect(flags.flatMap((flag) => mutants(flag)).sort()).toEqual(mutants().sort());
+  expect([...mutants('--sample'), ...mutants('--rest')].sort()).toEqual(mutants().sort());
 });
 
-test.each(['lint', 'quick', 'apt-get install', 'gate:pure:virtual', 'gate:mocked:isolated:real:alone'])(
+test.each(['lint', 'knip', 'quick', 'apt-get install', 'gate:pure:virtual', 'gate:mocked:isolated:real:alone'])(
   'a failure of %s fails the gate and skips no test',
   (step) => {
     const run = runGate(step);

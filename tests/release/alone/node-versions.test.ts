@@ -1,4 +1,5 @@
-// Runs the smoke tests on later versions of Node.js, whose binaries come from the npm registry.
+// Runs the smoke tests on the oldest supported Node.js and on later ones, whose binaries come from the npm registry. All other tests
+// of the release run use the version that is shipped.
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -9,13 +10,13 @@ import { useBench } from '../../support/reknit-command.js';
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const run = promisify(execFile);
 
-test.each([22, 24, 26])('the smoke tests pass on Node.js %i', async (major) => {
+test.each(['20.19', '22', '26'])('the smoke tests pass on Node.js %s', async (version) => {
   const bench = useBench();
   const here = { cwd: bench.directory, env: registryEnvironment() };
-  const packed = await run('npm', ['pack', '--silent', '--prefer-offline', `node-linux-${process.arch}@${major}`], here);
+  const packed = await run('npm', ['pack', '--silent', '--prefer-offline', `node-linux-${process.arch}@${version}`], here);
   await run('tar', ['-xzf', packed.stdout.trim(), 'package/bin/node'], here);
   const options = { cwd: ROOT, env: { ...process.env, PATH: `${bench.path('package/bin')}:${process.env.PATH}` } };
-  expect((await run('node', ['--version'], options)).stdout).toContain(`v${major}.`);
+  expect((await run('node', ['--version'], options)).stdout).toContain(`v${version}.`);
   expect(
     (await run('node', ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'affected', 'tests/smoke', 'alone/demo'], options))
       .stdout,

@@ -1,11 +1,12 @@
 // Seeded faults, the same for every protocol. CONSENSUS_SEEDS and CONSENSUS_FIRST_SEED widen the search:
 // `CONSENSUS_SEEDS=20000 npx vitest run packages/consensus/test/raft/random`.
 import { describe, expect, it } from 'vitest';
+import { SEED_OFFSET } from '../../../../tests/support/search-size.js';
 import type { Protocol } from '../../src/index.js';
 import { randomRun } from './random-run.js';
 import { walk } from './walk.js';
 
-const FIRST_SEED = Number(process.env.CONSENSUS_FIRST_SEED ?? 1);
+const FIRST_SEED = Number(process.env.CONSENSUS_FIRST_SEED ?? SEED_OFFSET + 1);
 const STEPS = 4_000;
 /** Fewer may do without a snapshot. */
 const SEEDS_COUNTED_MIN = 30;

@@ -17,11 +17,10 @@ let budget: number | undefined;
 let quietLooks = 0;
 let copyThreads = 0;
 
-/** The compiling takes seconds, which a member wins back only after minutes. Tests start hundreds that live less, and turn it off. */
+/** The compiling takes seconds, which a member wins back only after minutes. */
 export function tuneCompiler(): void {
   if (!process.versions.node.startsWith('20.')) return;
   budget = BUDGETS.usual;
-  if (process.env.TESTS_SHORT_LIVED !== undefined) return;
   let last = performance.eventLoopUtilization();
   setInterval(() => {
     const now = performance.eventLoopUtilization();

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { OperationError, reasonOf } from '../common/operation-error.js';
 
-const NODE_VERSION = '24.23.0';
+export const NODE_VERSION = '24.23.0';
 export const NODE_INTEGRITY: Readonly<Record<string, string>> = {
   arm64: 'sha512-euCt+PpVaiZapyRTTZ7ehk/ZXW87OXFwa+Of9vUYGZd2gln5Pk2mm71ZSAi3kSEvXcHS2LA7GlwVhe4Z8k4VPA==',
   x64: 'sha512-BNunewhA+DHFQc/rmP+ZPwut5kK7Pqq+z7j/TOA9jaWQSC6IKsI0UTlHQ7IQd6pPPaV0yM7GktjlU+SQ2R3dLg==',
@@ -54,8 +54,13 @@ export async function addRuntime(standalone: Standalone): Promise<void> {
   writeFileSync(join(home, 'bin/reknit'), LAUNCHER, { mode: 0o755 });
   await addDependencies(standalone, { source: root, target: home });
   if (node !== undefined) return cpSync(node, join(home, 'node/bin/node'));
-  const [spec, files] = [`node-linux-${arch}@${NODE_VERSION}`, ['package/bin/node', 'package/LICENSE']];
-  await fetchPackage(spec, { integrity: NODE_INTEGRITY[arch], target: join(home, 'node'), files });
+  await fetchNode({ arch, target: join(home, 'node') });
+}
+
+/** Puts the Node.js that Reknit ships at `bin/node` of the target. @throws OperationError */
+export async function fetchNode({ arch, target }: Record<'arch' | 'target', string>): Promise<void> {
+  const files = ['package/bin/node', 'package/LICENSE'];
+  await fetchPackage(`node-linux-${arch}@${NODE_VERSION}`, { integrity: NODE_INTEGRITY[arch], target, files });
 }
 
 async function addDependencies(standalone: Standalone, dependant: Record<'source' | 'target', string>): Promise<void> {

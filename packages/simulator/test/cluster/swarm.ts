@@ -2,6 +2,7 @@
 // the protocols share the cores.
 import { describeReport, runSimulation, WORKLOAD_KINDS } from '@reknit/simulator';
 import { describe, expect, it } from 'vitest';
+import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
 import { REGRESSIONS } from './regressions.js';
 
 type Protocol = 'raft' | 'paxos' | 'zab';
@@ -64,7 +65,9 @@ export function swarm(protocol: Protocol): void {
     it(
       'breaks no rule, and has been through what it should survive',
       () => {
-        const reports = Array.from({ length: SEEDS }, (_, at) => run({ seed: FIRST_SEED + at }));
+        const known = Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at);
+        const fresh = seedsFrom(FIRST_SEED, searchSize({ short: 0, long: SEEDS }));
+        const reports = [...known, ...fresh].map((seed) => run({ seed }));
         for (const report of reports) expect(report.violations, describeReport(report).join('\n')).toEqual([]);
         const sum = (count: keyof (typeof reports)[0]['coverage']): number =>
           reports.reduce((total, { coverage }) => total + coverage[count], 0);

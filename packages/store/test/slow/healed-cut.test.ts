@@ -1,6 +1,6 @@
 // Cuts that drop packets silently, on a network that retransmits as TCP does.
 import { describe, expect, it } from 'vitest';
-import { searchSize } from '../../../../tests/support/search-size.js';
+import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
 import { bytes } from '../support/etcd-calls.js';
 import { type Answer, TestCluster, type TestMember } from '../support/test-cluster.js';
 
@@ -35,7 +35,7 @@ const CUTS: Readonly<Record<string, (cluster: TestCluster) => void>> = {
 
 describe.each(['raft', 'paxos', 'zab'] as const)('%s', (protocol) => {
   it.each(Object.keys(CUTS))('every member takes writes within a second after a cut %s', (kind) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seedsFrom(1, SEEDS)) {
       const cluster = new TestCluster(3, { protocol }, { seed, network: TCP }).started();
       for (const length of [300, 700, 1500, 3100, 14_000]) {
         cluster.run(1500);

@@ -1,6 +1,6 @@
 // Instances that must not run twice go on without the store while all other hosts promise not to replace them.
 import { describe, expect, it } from 'vitest';
-import { searchSize } from '../../../../../tests/support/search-size.js';
+import { searchSize, seedsFrom } from '../../../../../tests/support/search-size.js';
 import { hostKey, leaseKey, placeKey } from '../../../src/fleet/placement/place.js';
 import { type Incident, verdictOf } from '../../../src/index.js';
 import { controllerOf, hostsOf } from '../../support/fleet.js';
@@ -217,7 +217,7 @@ describe('a fence', () => {
   });
 });
 
-it.each(Array.from({ length: searchSize({ short: 6, long: 1000 }) }, (_, index) => index + 1))(
+it.each(seedsFrom(1, searchSize({ short: 6, long: 1000 })))(
   'no instance runs twice through stalls, one-sided cuts, restarts and new or older agents (seed %i)',
   async (seed) => expect(await walkThroughStalls(seed)).toBeUndefined(),
 );

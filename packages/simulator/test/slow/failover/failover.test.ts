@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { searchSize } from '../../../../../tests/support/search-size.js';
+import { searchSize, seedsFrom } from '../../../../../tests/support/search-size.js';
 import { STORE } from '../../../src/failover/world.js';
 import { FailoverSite, runFailover } from '../../../src/index.js';
 import { SCENARIOS } from '../../failover/scenarios.js';
@@ -11,7 +11,7 @@ test.each(Object.entries(SCENARIOS))('%s', async (_, run) => {
 /** This many seeds in a row cover each kind of database with both leases. */
 const BATCH = 14;
 
-test.each(Array.from({ length: searchSize({ short: 1, long: 100 }) }, (_, at) => at * BATCH))(
+test.each(seedsFrom(0, searchSize({ short: 1, long: 100 }), BATCH))(
   'random faults never give two primaries or an undeclared loss, and the database becomes whole again (from seed %i)',
   async (first) => {
     let promotions = 0;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { searchSize } from '../../../../../tests/support/search-size.js';
+import { searchSize, seedsFrom } from '../../../../../tests/support/search-size.js';
 import { runMishaps } from '../../../src/failover/run-mishaps.js';
 
 const BATCH = 50;
 
-test.each(Array.from({ length: searchSize({ short: 1, long: 40 }) }, (_, at) => at * BATCH))(
+test.each(seedsFrom(0, searchSize({ short: 1, long: 40 }), BATCH))(
   'failing disks cost no acknowledged write that lay on another one, unless its loss was allowed (from seed %i)',
   async (first) => {
     let advised = 0;

@@ -3,6 +3,7 @@
 import { utf8Decode } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import { expect, it } from 'vitest';
+import { SEED_OFFSET } from '../../../../../tests/support/search-size.js';
 import { addedNodeId, nodeIdOf } from '../../../src/cluster/identity.js';
 import type { Change } from '../../../src/configuration/changes.js';
 import { settled } from '../../support/changes.js';
@@ -11,7 +12,7 @@ import { type Answer, TestCluster, type TestMember } from '../../support/test-cl
 
 /** More of them, and others, by the environment. */
 const SEEDS = Number(process.env.RECONFIGURATION_SEEDS ?? 4);
-const FIRST = Number(process.env.RECONFIGURATION_FIRST ?? 1);
+const FIRST = Number(process.env.RECONFIGURATION_FIRST ?? SEED_OFFSET + 1);
 const CHANGES = 7;
 const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
 

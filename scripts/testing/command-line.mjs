@@ -1,0 +1,19 @@
+// The arguments of the scripts that run tests.
+import { parseArgs } from 'node:util';
+
+export function refuse(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+/** Prints the usage and exits for `--help` or a mistake. @param usage it begins with the command */
+export function readCommandLine(usage, options) {
+  try {
+    const parsed = parseArgs({ options: { ...options, help: { type: 'boolean' } }, allowPositionals: true });
+    if (!parsed.values.help) return parsed;
+  } catch (error) {
+    refuse(`${error.message}\nSee ${usage.split(' -- ')[0]} -- --help.`);
+  }
+  console.log(usage);
+  process.exit(0);
+}
