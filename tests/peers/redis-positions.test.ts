@@ -1,5 +1,15 @@
 // What the driver says that a real Redis holds, across restarts and mishaps to its files.
-import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, utimesSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { newestLevel } from '@reknit/base';
 import { reaches } from '@reknit/recovery';
@@ -124,7 +134,10 @@ test.each(['mounted over', 'copied into'])(
 test('damaged files are proven so, and stay until the new copy streams', async () => {
   const { a, b } = await pair();
   await b.stop();
-  appendFileSync(logOf(b), Buffer.alloc(512));
+  appendFileSync(logOf(b), `${'\0'.repeat(512)}*2\r\n$3\r\nDEL\r\n$5\r\nfirst\r\n\0`);
+  const damaged = readFileSync(logOf(b));
+  await b.driver.prepareStart(call());
+  expect(readFileSync(logOf(b))).toEqual(damaged);
   expect(await b.driver.scan!(call())).toMatchObject({ isDamaged: true, extent: { position: (await extentOf(a)).position } });
   await b.driver.resync(a.peer, '', 'clone', call());
   await b.start();
@@ -133,6 +146,62 @@ test('damaged files are proven so, and stay until the new copy streams', async (
   await b.driver.discardOldData(call());
   expect(readdirSync(b.data).join()).not.toContain('reknit-old-');
 });
+
+test.each([
+  ['zeros', '\0'.repeat(1024)],
+  ['zeros inside a value', `*3\r\n$3\r\nSET\r\n$5\r\nfirst\r\n$9\r\ntorn${'\0'.repeat(7)}`],
+])('%s at the end of an append-only file are saved and trimmed, and the copy keeps its position', async (_, torn) => {
+  const { a } = await pair();
+  // Redis's own checker takes a file with this key for a manifest.
+  await a.send('SET', 'file', '1');
+  await noted(a);
+  const { position } = await extentOf(a);
+  await a.stop();
+  appendFileSync(logOf(a), torn);
+  expect(await a.driver.scan!(call())).toMatchObject({ isDamaged: false, extent: { position } });
+  a.reopen();
+  expect((await a.start()).extent?.position).toEqual(position);
+  expect(await a.send('MGET', 'first', 'file')).toEqual(['1', '1']);
+  const saved = join(a.data, 'reknit-torn-end');
+  expect(readFileSync(saved, 'latin1')).toBe(torn);
+  utimesSync(saved, 0, 0);
+  await a.driver.inspect!(call());
+  expect(readdirSync(a.data)).not.toContain('reknit-torn-end');
+});
+
+test('a torn end stays if the settings forbid loading a truncated file', async () => {
+  const { a } = await pair({ 'aof-load-truncated': false });
+  await a.stop();
+  appendFileSync(logOf(a), '\0');
+  await a.driver.prepareStart(call());
+  expect(await a.driver.scan!(call())).toMatchObject({ isDamaged: true });
+});
+
+test('a snapshot with a function is sound, a cut one is damaged, and one of a later version is neither', async () => {
+  const { a } = await pair({ appendonly: false });
+  await a.send('FUNCTION', 'LOAD', "#!lua name=shop\nredis.register_function('one', function() return 1 end)");
+  await a.stop('SIGTERM');
+  const [file, scan] = [join(a.data, 'dump.rdb'), () => a.driver.scan!(call())];
+  const sound = readFileSync(file);
+  expect(await scan()).toMatchObject({ isDamaged: false });
+  writeFileSync(file, sound.subarray(0, -12));
+  expect(await scan()).toEqual({ isDamaged: true });
+  writeFileSync(file, Buffer.concat([Buffer.from('REDIS0999'), sound.subarray(9)]));
+  await expect(scan()).rejects.toThrow('cannot tell');
+});
+
+test.each([{}, { appendonly: false }])(
+  'a detached copy with %j is saved as the manual says, and keeps its position',
+  async (settings) => {
+    const { a, b } = await pair(settings);
+    await b.driver.detach(call());
+    const { position } = await extentOf(b);
+    await expect.poll(() => b.send('SAVE'), PATIENCE).toBe('OK');
+    expect(readFileSync(join(b.data, 'dump.rdb'), 'latin1')).toContain('first');
+    await a.stop();
+    expect((await restart(b)).position).toEqual(position);
+  },
+);
 
 test('the tail that an old primary gives up is saved for a week', async () => {
   const { a, b } = await pair();

@@ -6,13 +6,15 @@ import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { expireTail } from '../kinds/saved-tail.js';
 import { entriesWith } from '../kinds/scratch-disk.js';
+import { checkIncrements, isBaseDamaged } from './check-files.js';
 import { replicaCommand } from './command.js';
 import { DataDirectory, OLD } from './data-directory.js';
 import { type Loaded, LoadedData } from './loaded-data.js';
 import type { Info } from './observation.js';
 import { PositionKeeper } from './position-keeper.js';
-import { type Persistence, persistenceOf, type RedisSettings } from './settings.js';
-import { listStored, readablePartOf, saveTail, TAIL_FILE } from './stored-files.js';
+import { mayTrimLog, type Persistence, persistenceOf, type RedisSettings } from './settings.js';
+import { listStored, saveTail, TAIL_FILE } from './stored-files.js';
+import { looksTorn, TORN_FILE, trimTornEnd } from './torn-end.js';
 
 export class InstanceData {
   readonly directory: DataDirectory;
@@ -22,6 +24,8 @@ export class InstanceData {
   readonly positions: PositionKeeper | undefined;
   readonly #instance: ReplicatedInstance<RedisSettings>;
   readonly #persistence: Persistence;
+  /** A scan has found a torn end, which the last bytes may not show. */
+  #isTorn = false;
 
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     const { settings, launch } = instance;
@@ -46,9 +50,21 @@ export class InstanceData {
     const launch = this.#instance.launch();
     const [server = ''] = replicaCommand(this.#instance.settings, launch.cwd);
     const files = await listStored(this.directory, this.#persistence);
-    const readable = files && (await readablePartOf(files, server, launch));
-    const extent = await this.positions?.ofFiles((await this.directory.label())?.dataset, readable);
-    return { extent, isDamaged: readable !== files };
+    if (files === undefined) return { isDamaged: false };
+    if (await isBaseDamaged(files, server, launch)) return { isDamaged: true };
+    const { state, readable } = await checkIncrements(files.increments);
+    this.#isTorn = state === 'torn';
+    const extent = await this.positions?.ofFiles((await this.directory.label())?.dataset, { ...files, increments: readable });
+    return { extent, isDamaged: state === 'damaged' || (this.#isTorn && !mayTrimLog(this.#instance.settings)) };
+  }
+
+  /** It comes before each start, so it reads the whole file only if that seems torn. */
+  async trimTornEnd(call: Call): Promise<void> {
+    if (this.#persistence !== 'append-only' || !mayTrimLog(this.#instance.settings)) return;
+    const { increments = [] } = (await listStored(this.directory, this.#persistence)) ?? {};
+    if (this.#isTorn || (await looksTorn(increments)))
+      await trimTornEnd(this.directory, increments, this.#instance.launch().ids, call);
+    this.#isTorn = false;
   }
 
   /** The server then starts empty, and copies the data when it follows. */
@@ -71,7 +87,7 @@ export class InstanceData {
     );
   }
 
-  expireTail(): Promise<void> {
-    return expireTail(join(this.directory.path, TAIL_FILE)).catch(() => undefined);
+  async expireTail(): Promise<void> {
+    for (const name of [TAIL_FILE, TORN_FILE]) await expireTail(join(this.directory.path, name)).catch(() => undefined);
   }
 }

@@ -131,6 +131,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   prepareStart(call: Call): Promise<void> {
     return this.#whileStopped(call, async () => {
+      await this.#data.trimTornEnd(call);
       await this.#prepareFiles();
       this.#data.volume.noteStart();
       if (this.backup !== undefined || hasHomeFile(this.#directory.path))

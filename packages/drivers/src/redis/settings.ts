@@ -87,6 +87,10 @@ export function persistenceOf({ settings: { appendonly = true, save = 'default' 
   return [save].flat().at(-1) === '' ? 'none' : 'snapshots';
 }
 
+/** Whoever forbids Redis to drop an incomplete last command wants to look at the file first. */
+export const mayTrimLog = ({ settings }: RedisSettings): boolean =>
+  textsOf(settings, 'aof-load-truncated').at(-1)?.toLowerCase() !== 'no';
+
 /** Every byte that could end the word or the line is written as an escape. */
 const quote = (text: string): string =>
   `"${text.replace(/[^ -~]|["\\]/gu, (character) => Buffer.from(character).toString('hex').replace(/../g, '\\x$&'))}"`;

@@ -1,6 +1,4 @@
-// Describes the files that a server would load, proves them damaged, and saves the end of an append-only file.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+// Describes the files that a server would load, and saves the end of an append-only file.
 import { basename, join } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { MB } from '../files/disk.js';
@@ -13,7 +11,7 @@ import type { Persistence } from './settings.js';
 
 export const TAIL_FILE = 'reknit-tail.resp';
 /** The tail passes through the agent's memory. */
-const TAIL_BYTES_MAX: number = 16 * MB;
+export const TAIL_BYTES_MAX: number = 16 * MB;
 
 export interface Part {
   readonly path: string;
@@ -51,41 +49,6 @@ export async function listStored(directory: DataDirectory, persistence: Persiste
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
-}
-
-/**
- * Returns how many bytes of a damaged part can be read. The server's program checks a file when it runs under the checker's name.
- * Each part is checked by itself, because Valkey 9 rejects its own manifest. A file of a newer version is not damaged.
- */
-async function damageIn({ path }: Part, server: string, { env, ids }: Launch['options']): Promise<number | undefined> {
-  const isSnapshot = path.endsWith('.rdb') || (await readHeader(path)).savedAt !== undefined;
-  const options = {
-    argv0: isSnapshot ? 'redis-check-rdb' : 'redis-check-aof',
-    env: { PATH: env.PATH ?? process.env.PATH },
-    cwd: '/',
-    ...ids,
-  };
-  const checker = spawn(server, [path], { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
-  let output = '';
-  checker.stdout.setEncoding('latin1').on('data', (text: string) => (output = (output + text).slice(-8192)));
-  const [code] = await once(checker, 'close');
-  const isDamaged = code === 1 && /is not valid|RDB ERROR DETECTED/.test(output) && !/format version/.test(output);
-  const isForeign = isDamaged && /Wrong signature/.test(output) && (await readHeader(path)).savedAt !== undefined;
-  return isDamaged && !isForeign ? Number(/ok_up_to=(\d+)/.exec(output)?.[1] ?? 0) : undefined;
-}
-
-/** Returns the same files if they are whole, what comes before the damage, or undefined if that is nothing. */
-export async function readablePartOf(
-  files: StoredFiles,
-  server: string,
-  launch: Launch['options'],
-): Promise<StoredFiles | undefined> {
-  if ((await damageIn(files.base, server, launch)) !== undefined) return undefined;
-  for (const [at, part] of files.increments.entries()) {
-    const bytes = await damageIn(part, server, launch);
-    if (bytes !== undefined) return { ...files, increments: [...files.increments.slice(0, at), { ...part, bytes }] };
-  }
-  return files;
 }
 
 /** Saves the last commands of the append-only file. They are about as long there as in the stream. */
