@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
 import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-backup.js';
-import { ACCOUNT, call, PASSWORDS } from '../support/postgres-servers.js';
+import { ACCOUNT, call, eventually, PASSWORDS } from '../support/postgres-servers.js';
 
 const db = await BackedUp.use();
 
@@ -46,6 +46,18 @@ test('a restore in place brings back what was dropped, keeps the configuration, 
   expect(replaced()).toHaveLength(1);
   await db.backup.discard('replaced', call);
   expect(replaced()).toEqual([]);
+});
+
+test('a replica that somebody promotes by hand archives nothing, and the backup goes on', async () => {
+  const { other } = db;
+  await db.rejoin();
+  await other.sql('select pg_promote()');
+  await other.sql('insert into t default values; select pg_switch_wal()');
+  await eventually(() => other.log).toContain('Reknit has not promoted this server');
+  await db.expectStored();
+  await other.stop('SIGKILL');
+  await other.resync(db.primary, 'clone');
+  await other.catchUp(db.primary);
 });
 
 test('a moment that is not stored, and a directory that is in use, are refused', async () => {

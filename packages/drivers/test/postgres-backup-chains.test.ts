@@ -76,3 +76,14 @@ test('a timeline that Reknit has not begun is a rival, and is never restored', (
   expect(outline(stored)).toEqual([{ timeline: 1, from: 10, end: 3 }]);
   expect(rivalOf(stored.lineages[0]!, stored)).toBe(2);
 });
+
+test('a timeline that was begun by hand is no rival once it has archived nothing for ten minutes', () => {
+  const rivalAfter = (minutes: number, beginning: Beginning, backups = [backup(1, 1, 10)]) => {
+    const stored = contents(backups, { 1: ['', [1, 2]], 2: [fork('', 1, 2, beginning), [2, 3]] });
+    const storedAt = new Map([2, 1].map((timeline, at) => [timeline, 1000 + at * minutes * 60_000]));
+    return rivalOf(stored.lineages[0]!, { ...stored, storedAt });
+  };
+  expect([rivalAfter(9, {}), rivalAfter(10, {})]).toEqual([2, undefined]);
+  // A restore would follow these two.
+  expect([rivalAfter(10, { beganAt: 20 }), rivalAfter(10, {}, [backup(1, 1, 10), backup(2, 3, 20)])]).toEqual([2, 2]);
+});

@@ -95,7 +95,10 @@ export class Standby {
   async promote(call: Call): Promise<void> {
     const { layout } = this.#site;
     const status = await this.#server.statusIfUp(call);
-    if (status?.isStandby === false) return this.#admitClients(call);
+    if (status?.isStandby === false) {
+      layout.remove(readOnlyMark(layout));
+      return this.#admitClients(call);
+    }
     if (status === undefined || status.conninfo !== '' || status.hasReceiver) await this.detach(call);
     const timeline = status
       ? (await this.#identify(call)).timeline

@@ -3,7 +3,7 @@
 import { attempt, shellWord } from '@reknit/base';
 import { datasetOfCopy, HOME_FILE, hasHomeFile, homeOf, isHomeNoted } from '../../kinds/backup-histories.js';
 import type { Values } from '../config-file.js';
-import { datasetOf, readControl, writeGeneration } from '../data-directory.js';
+import { datasetOf, readControl, readOnlyMark, writeGeneration } from '../data-directory.js';
 import type { Layout } from '../layout.js';
 import type { Site } from '../site.js';
 import { asConfiguration } from './options.js';
@@ -51,6 +51,8 @@ export function pointArchiveAt(layout: Layout, place: Place): void {
   const script = [
     '# No recovery reads a partial segment, and two promotions can leave different ones of the same name.',
     'case $1 in *.partial) exit 0; esac',
+    '# The timeline of a replica that somebody has promoted by hand would compete with that of the primary.',
+    `if [ -e ${shellWord(readOnlyMark(layout))} ]; then echo 'Reknit has not promoted this server, so its WAL waits' >&2; exit 1; fi`,
     `push() { said=$(/usr/bin/env -i ${push.map(shellWord).join(' ')} "$@" 2>&1) && exit 0; }`,
     'push "$1"',
     `case $said in ${CANNOT_SYNC_FOLDERS}) push --repo1-type=cifs "$1"; esac`,

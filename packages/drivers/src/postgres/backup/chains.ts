@@ -2,9 +2,13 @@
 //
 // A restore in place begins a new *branch* of the history. Within a branch only the lineage of the latest timeline counts. A *chain*
 // is a stretch of that lineage without a missing segment, with the backups that lie on it.
+import type { Millis } from '@reknit/base';
 import type { StoredBackup } from '@reknit/recovery';
 import { segmentName } from '../archive/wal-files.js';
-import { findTimeline, type Lineage, tipOf } from '../timelines.js';
+import { findTimeline, type Lineage, type Timeline, tipOf } from '../timelines.js';
+
+/** A server that takes writes archives a segment every minute. */
+const ABANDONED_AFTER_MS: Millis = 10 * 60_000;
 
 export interface BaseBackup extends StoredBackup {
   /** The id of the full backup that it needs, which may be its own. */
@@ -23,6 +27,8 @@ export interface Contents {
   readonly lineages: readonly Lineage[];
   readonly segments: ReadonlySet<string>;
   readonly segmentBytes: number;
+  /** When the last file of each timeline was stored. */
+  readonly storedAt?: ReadonlyMap<number, number>;
 }
 
 export interface Chain {
@@ -98,11 +104,16 @@ export const roomFor = ({ end }: Chain, { restoredBytes, start }: BaseBackup, se
   restoredBytes + Math.min(2 ** 30, end - start + 2 * segmentBytes);
 
 /** Returns a timeline that another server has begun since this lineage became the primary's. */
-export function rivalOf(lineage: Lineage, { lineages, backups }: Contents): number | undefined {
+export function rivalOf(lineage: Lineage, { lineages, backups, storedAt }: Contents): number | undefined {
   const own = tipOf(lineage);
   const since = own.beganAt ?? backups.find(({ timeline }) => timeline === own.number)?.time ?? 0;
+  // No restore follows a timeline that was begun by hand and has no backup, so it matters only while its server runs.
+  const isAbandoned = ({ number, beganAt }: Timeline): boolean =>
+    beganAt === undefined &&
+    backups.every(({ timeline }) => timeline !== number) &&
+    (storedAt?.get(own.number) ?? 0) - (storedAt?.get(number) ?? Number.POSITIVE_INFINITY) >= ABANDONED_AFTER_MS;
   return lineages
-    .filter((other) => !leadsTo(other, lineage))
+    .filter((other) => !leadsTo(other, lineage) && !isAbandoned(tipOf(other)))
     .map(tipOf)
     .find(({ number, beganAt }) => number === own.number || (beganAt === undefined ? number > own.number : beganAt > since))
     ?.number;

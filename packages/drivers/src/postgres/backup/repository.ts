@@ -168,6 +168,7 @@ export class RepositoryReader {
       control: Buffer.concat([Buffer.from(annotated(ANNOTATIONS.control) ?? '', 'hex')], CONTROL_BYTES),
       segments: new Set(segmentFiles.keys()),
       segmentFiles,
+      storedAt: lastStoredByTimeline(files),
       histories,
       lineages: [...histories].map(([number, text]) => parseLineage(number, text)),
     };
@@ -204,6 +205,15 @@ export class RepositoryReader {
     this.#histories = byStamp;
     return byTimeline;
   }
+}
+
+function lastStoredByTimeline(files: readonly StoredFile[]): ReadonlyMap<number, number> {
+  const times = new Map<number, number>();
+  for (const { path, time } of files.filter((file) => /^archive\/.*\/[0-9A-F]{8}[^/]+$/.test(file.path))) {
+    const timeline = timelineOf(basename(path));
+    times.set(timeline, Math.max(times.get(timeline) ?? 0, 1000 * time));
+  }
+  return times;
 }
 
 async function describeDamage(job: PlaceJob, stanza: string, label: string): Promise<string> {
