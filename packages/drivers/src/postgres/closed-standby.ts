@@ -8,6 +8,7 @@ import { childTitles, runningPostmaster } from './data-directory.js';
 import type { Site } from './site.js';
 import { parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
 import { readControlData } from './tools.js';
+import { UnreadWal } from './wal-dump.js';
 import { readWalEnd } from './wal-end.js';
 
 /** Replay that stays this long in one segment has most likely ended. If it has not, the position is still that of WAL on the disk. */
@@ -27,6 +28,7 @@ export class ClosedStandby {
   #replay: Replay | undefined;
   #lookedAt = Number.NEGATIVE_INFINITY;
   #found: { readonly replay: Replay; readonly extent: Extent | undefined } | undefined;
+  #told: string | undefined;
 
   constructor(site: Site) {
     this.#site = site;
@@ -56,8 +58,16 @@ export class ClosedStandby {
     const isDue = this.#found !== undefined || performance.now() - this.#lookedAt >= LOOK_EVERY_MS;
     const replay = isDue ? this.look() : undefined;
     if (replay === undefined || replay.hasReceiver || performance.now() - replay.since < SETTLED_MS) return undefined;
-    if (this.#found?.replay !== replay) this.#found = { replay, extent: await this.#readEnd(replay.segment, call) };
-    return this.#found.extent;
+    try {
+      if (this.#found?.replay !== replay) this.#found = { replay, extent: await this.#readEnd(replay.segment, call) };
+      return this.#found.extent;
+    } catch (error) {
+      if (!(error instanceof UnreadWal)) throw error;
+      // It can still follow a primary without a position. The WAL is read again once replay has settled anew.
+      if (error.message !== this.#told) call.tell?.(`its position is unknown, because ${error.message}`);
+      [this.#told, this.#replay] = [error.message, undefined];
+      return undefined;
+    }
   }
 
   async #readEnd(segment: string, call: Call): Promise<Extent | undefined> {
@@ -68,7 +78,7 @@ export class ClosedStandby {
     const lineage = readLineage(layout, Number.parseInt(segment.slice(0, 8), 16));
     const checkpoint = parseLsn(field('Latest checkpoint location'));
     const from = Math.max(tipOf(lineage).begin, checkpoint, segmentStart(segment, segmentBytes) - segmentBytes);
-    const extent = await readWalEnd(tools, layout, { lineage, from, segmentBytes });
+    const extent = await readWalEnd({ site: this.#site, call }, { lineage, from, segmentBytes });
     // Before this point the data files are not consistent, and a promotion would fail.
     return extent === undefined || extent.position.offset < reached.offset ? undefined : extent;
   }

@@ -94,7 +94,7 @@ export const usesTls = (site: Site): boolean => isOn(chosenSettings(site).get('s
 export interface Configured {
   readonly data: string;
   /** It is absent for the first copy, which replays no other server's WAL. */
-  readonly control?: ControlData;
+  readonly control?: ControlData | undefined;
   /** By default the settings of postgresql.conf in the data. */
   readonly base?: Values;
 }

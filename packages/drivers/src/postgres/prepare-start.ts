@@ -19,7 +19,7 @@ import type { Layout } from './layout.js';
 import type { Site } from './site.js';
 import { writeStandalone } from './standalone.js';
 import { contains, forgetTimeline, readLineage, timelinesAfter, tipOf } from './timelines.js';
-import { type ControlData, readControlData } from './tools.js';
+import { type ControlData, readControlIfIntact } from './tools.js';
 import { settleWalVolume } from './wal-volume.js';
 
 export async function prepareStart(site: Site, call: Call, as: 'replica' | 'primary'): Promise<void> {
@@ -31,7 +31,8 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
   await settleWalVolume(layout);
   await prepareAccessState(site, call);
   const tools = site.tools(call);
-  const control = await readControlData(tools, layout.data);
+  // The server refuses a damaged pg_control itself. Its failed starts lead to a scan, and so to a new copy.
+  const control = await readControlIfIntact(tools, layout.data);
   if (as === 'primary' && readControl(layout.data)?.isCleanPrimary !== true)
     throw new Error(`${layout.data} was not shut down cleanly as a primary: it must start as a replica`);
   for (const mark of [readOnlyMark(layout), layout.inData('standby.signal')])
@@ -39,7 +40,7 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
     else layout.write(mark, '');
   layout.remove(layout.inData('promote'));
   for (const name of listDirectory(layout.own).filter((each) => each.startsWith('.s.PGSQL.'))) fs.rmSync(layout.inOwn(name));
-  if (!fs.existsSync(layout.inData('backup_label'))) forgetUnreachableTimelines(layout, control);
+  if (control !== undefined && !fs.existsSync(layout.inData('backup_label'))) forgetUnreachableTimelines(layout, control);
   if (incarnationOf(layout) === undefined) renewIncarnation(layout);
   cleanAlterSystem(site);
   writeUpstream(site, undefined);

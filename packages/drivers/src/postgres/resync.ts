@@ -32,12 +32,12 @@ import {
   forgetTimeline,
   hasClash,
   type Lineage,
-  lsnText,
   readLineage,
   segmentStart,
   tipOf,
 } from './timelines.js';
-import { readControlData, ToolFailure, type ToolOptions, type Tools } from './tools.js';
+import { type ControlData, readControlData, ToolFailure, type ToolOptions } from './tools.js';
+import { readRecords, UnreadWal } from './wal-dump.js';
 import { settleWalVolume, withWalVolume } from './wal-volume.js';
 
 const CHECKPOINT_MS: Millis = 30 * 60_000;
@@ -142,7 +142,7 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   await saveWal(resync, { from: fork, to: reached.offset, segmentBytes: source.segmentBytes });
   if (hasClash(own, source.lineage) || control.field('wal_log_hints setting') !== 'on') return 'needs-clone';
   if (fork < source.oldest) return 'needs-clone';
-  if (contains(source.lineage, tipOf(own), reached.offset) && !(await hasRecordAt(tools, layout, reached.timeline, fork))) {
+  if (contains(source.lineage, tipOf(own), reached.offset) && (await endsBefore(resync, control, fork))) {
     if (reached.offset < source.oldest || reached.offset > source.flushed) return 'needs-clone';
     // The data have not diverged. They only headed for a timeline that was given up.
     renewIncarnation(layout);
@@ -191,13 +191,15 @@ function forkBetween(own: Lineage, other: Lineage): number {
   return Math.min(...[common, findTimeline(other, common)].map((each) => each?.end ?? Number.POSITIVE_INFINITY));
 }
 
-/** pg_control does not say where the WAL ends. */
-async function hasRecordAt(tools: Tools, { wal }: Layout, timeline: number, offset: number): Promise<boolean> {
-  if (!Number.isFinite(offset)) return false;
+/** Whether the WAL is proven to have no record from this offset on. pg_control does not say where it ends. */
+async function endsBefore(job: Resync, { reached: { timeline }, segmentBytes }: ControlData, from: number): Promise<boolean> {
+  if (!Number.isFinite(from)) return true;
+  let hasRecord = false;
   try {
-    return /\blsn: /.test(await tools.run('pg_waldump', ['-p', wal, '-t', `${timeline}`, '-s', lsnText(offset), '-n', '1']));
+    await readRecords(job, { timeline, from, segmentBytes, recordsMax: 1 }, () => (hasRecord = true));
+    return !hasRecord;
   } catch (error) {
-    if (error instanceof ToolFailure) return false;
+    if (error instanceof UnreadWal) return false;
     throw error;
   }
 }

@@ -18,6 +18,9 @@ const MAJOR_MIN = 13;
 const PROGRAMS = ['postgres', 'initdb', 'pg_basebackup', 'pg_rewind', 'pg_controldata', 'pg_waldump'] as const;
 const TOOL_VARIABLE = 'REKNIT_POSTGRES_TOOL';
 const OUTPUT_CHARACTERS_MAX = 16_384;
+const WRONG_CHECKSUM = /calculated CRC checksum does not match/i;
+/** A running server may be writing pg_control while it is read. */
+const CONTROL_READS_MAX = 3;
 /** The time of a tool grows with the data, so only its silence is limited. A checkpoint or a final sync prints nothing. */
 const SILENCE_MS_MAX: Millis = 30 * 60_000;
 
@@ -104,9 +107,8 @@ export class Tools {
   /** @returns the end of its output @throws ToolFailure if it has failed by itself */
   async run(program: (typeof PROGRAMS)[number], args: readonly string[], options: ToolOptions = {}): Promise<string> {
     const layout = this.#layout;
-    const isHarmless = program === 'pg_controldata' || program === 'pg_waldump';
     // The mark needs no sync, because no tool outlives the machine.
-    if (!isHarmless) ensureFile(toolMark(layout));
+    if (program !== 'pg_controldata') ensureFile(toolMark(layout));
     try {
       return await this.#spawn(join(this.directory, program), args, options);
     } finally {
@@ -171,10 +173,26 @@ export interface ControlData {
   readonly field: (label: string) => string;
 }
 
-export const readControlData = async (tools: Tools, data: string): Promise<ControlData> =>
-  parseControlData(await tools.run('pg_controldata', ['-D', data]));
+/** The checksum of pg_control is wrong, so none of its fields can be trusted. */
+class DamagedControl extends Error {}
 
+/** @throws DamagedControl, or another error if pg_controldata could not tell */
+export async function readControlData(tools: Tools, data: string): Promise<ControlData> {
+  for (let left = CONTROL_READS_MAX - 1; ; left--) {
+    const output = await tools.run('pg_controldata', ['-D', data]);
+    if (left === 0 || !WRONG_CHECKSUM.test(output)) return parseControlData(output);
+  }
+}
+
+export const readControlIfIntact = (tools: Tools, data: string): Promise<ControlData | undefined> =>
+  readControlData(tools, data).catch((error: unknown) => (error instanceof DamagedControl ? undefined : Promise.reject(error)));
+
+/** pg_controldata exits with 0 and prints all fields even if it knows them to be wrong. */
 export function parseControlData(output: string): ControlData {
+  if (/byte ordering mismatch/.test(output))
+    throw new Error('pg_control was written on a machine with another byte order: use the data on such a machine');
+  if (WRONG_CHECKSUM.test(output))
+    throw new DamagedControl('the checksum of global/pg_control is wrong: check the disk, and replace this copy');
   const lines = output.split('\n');
   const field = (label: string): string =>
     lines
@@ -189,5 +207,8 @@ export function parseControlData(output: string): ControlData {
   const recovered = point("Min recovery ending loc's timeline", 'Minimum recovery ending location');
   // The first is the start of a record and the second an end, so a checkpoint reaches at least one byte further.
   const reached = recovered.offset > checkpoint.offset ? recovered : { ...checkpoint, offset: checkpoint.offset + 1 };
-  return { reached, segmentBytes: Number(field('Bytes per WAL segment')), field };
+  const segmentBytes = Number(field('Bytes per WAL segment'));
+  if (!(reached.timeline > 0 && reached.offset > 0 && recovered.offset >= 0 && segmentBytes > 0))
+    throw new Error("the output of pg_controldata lacks the last checkpoint: check that the server's user can run it");
+  return { reached, segmentBytes, field };
 }

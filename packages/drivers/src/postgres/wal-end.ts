@@ -1,10 +1,11 @@
 // Finds the end of the last complete record of the WAL. Flushed WAL can end inside a record, which no replay would keep.
 import { ANCESTORS_MAX, type Call, type Extent, type FileScan } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import type { Layout } from './layout.js';
+import type { Job } from './backup/run-program.js';
 import type { Site } from './site.js';
-import { contains, type Lineage, lsnText, parseLsn, readLineage, timelinesAfter, tipOf } from './timelines.js';
-import { readControlData, ToolFailure, type Tools } from './tools.js';
+import { contains, type Lineage, parseLsn, readLineage, timelinesAfter, tipOf } from './timelines.js';
+import { readControlIfIntact } from './tools.js';
+import { readRecords, type WalRecord } from './wal-dump.js';
 
 const PAGE_BYTES = 8192;
 
@@ -31,42 +32,38 @@ interface Reading {
   readonly segmentBytes: number;
 }
 
-/** Returns undefined if there is no record. */
-export async function readWalEnd(
-  tools: Tools,
-  { wal }: Layout,
-  { lineage, from, segmentBytes }: Reading,
-): Promise<Extent | undefined> {
-  // pg_waldump reports the end of the WAL as an error.
-  const output = await tools
-    .run('pg_waldump', ['-p', wal, '-t', `${tipOf(lineage).number}`, '-s', lsnText(from)], { env: { TZ: 'UTC' } })
-    .catch((error: unknown) => {
-      const isRead = error instanceof ToolFailure && /pg_waldump: (error|fatal)/.test(error.output);
-      if (isRead && !/Permission denied|Input\/output error|could not open directory/.test(error.output)) return error.output;
-      throw error;
-    });
-  const [, bytes, lsn, rest = ''] = [...output.matchAll(/^rmgr: .*?\/ *(\d+), tx: +\d+, lsn: (\w+\/\w+)(.*)/gm)].at(-1) ?? [];
-  if (lsn === undefined) return undefined;
-  const end = recordEnd(parseLsn(lsn), Number(bytes), segmentBytes);
-  const committed = [...output.matchAll(/desc: COMMIT (\S+ \S+ UTC)/g)].at(-1)?.[1];
-  const offset = rest.includes('desc: SWITCH') ? Math.ceil(end / segmentBytes) * segmentBytes : end;
+/** Returns undefined if there is no record. @throws UnreadWal */
+export async function readWalEnd(job: Job, { lineage, from, segmentBytes }: Reading): Promise<Extent | undefined> {
+  let last: WalRecord | undefined;
+  let committed: string | undefined;
+  await readRecords(job, { timeline: tipOf(lineage).number, from, segmentBytes }, (record) => {
+    last = record;
+    committed = /^COMMIT (\S+ \S+ UTC)/.exec(record.description)?.[1] ?? committed;
+  });
+  if (last === undefined) return undefined;
+  const end = recordEnd(last.offset, last.bytes, segmentBytes);
+  const offset = last.description.startsWith('SWITCH') ? Math.ceil(end / segmentBytes) * segmentBytes : end;
   return extentAt(lineage, offset, committed === undefined ? {} : { writtenAt: Date.parse(committed) });
 }
 
-/** Reads how far stopped data reach. They are damaged if their WAL ends before the point on which their files depend. */
+/**
+ * Reads how far stopped data reach. They are damaged if their WAL ends before the point on which their files depend.
+ * @throws if a tool could not tell
+ */
 export async function scanFiles(site: Site, call: Call): Promise<FileScan> {
   const { layout } = site;
   // The result of a clone or a rewind may still have to fetch its WAL.
   if (fs.existsSync(layout.inData('backup_label'))) return {};
-  const tools = site.tools(call);
-  const { reached, segmentBytes, field } = await readControlData(tools, layout.data);
+  const control = await readControlIfIntact(site.tools(call), layout.data);
+  if (control === undefined) return { isDamaged: true };
+  const { reached, segmentBytes, field } = control;
   const checkpoint = parseLsn(field('Latest checkpoint location'));
   const own = tipOf(readLineage(layout, reached.timeline));
   for (const number of [...timelinesAfter(layout, own.number), own.number]) {
     const lineage = readLineage(layout, number);
     const from = Math.max(tipOf(lineage).begin, checkpoint);
     const extent = contains(lineage, own, reached.offset)
-      ? await readWalEnd(tools, layout, { lineage, from, segmentBytes })
+      ? await readWalEnd({ site, call }, { lineage, from, segmentBytes })
       : undefined;
     if (extent !== undefined) return extent.position.offset < reached.offset ? { isDamaged: true } : { extent };
   }

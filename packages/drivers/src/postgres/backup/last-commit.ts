@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { segmentName } from '../archive/wal-files.js';
 import { segmentStart } from '../timelines.js';
+import { reportingExit, requireEndOfPipedWal } from '../wal-dump.js';
 import type { PlaceJob } from './pgbackrest.js';
 import type { Repository } from './repository.js';
 import { LONG_SILENCE_MS, runProgram, splitOutput } from './run-program.js';
 import { download, fetchSegment, parseCommit, withDownloads } from './stored-wal.js';
 
-/** pg_waldump reports the end of the WAL as an error. */
-const TRANSACTIONS = '"$0" --rmgr=Transaction --path=. "$@" 2>/dev/null | cut -c -500';
+const TRANSACTIONS = `${reportingExit('"$0" --rmgr=Transaction --path=. "$@"')} | cut -c -500`;
 
 interface Search {
   readonly repository: Repository;
@@ -46,7 +46,9 @@ export async function lastCommitBefore(job: PlaceJob, search: Search): Promise<n
     }
     const program = join(job.site.tools(job.call, major).directory, 'pg_waldump');
     const options = { cwd: directory, env: { TZ: 'UTC' }, silenceMs: LONG_SILENCE_MS, onOutput };
-    if (files.length > 0) await runProgram(job, ['/bin/sh', '-c', TRANSACTIONS, program, files[0]!, files.at(-1)!], options);
+    if (files.length === 0) return;
+    const exit = await runProgram(job, ['/bin/sh', '-c', TRANSACTIONS, program, files[0]!, files.at(-1)!], options);
+    if (!isPassed) requireEndOfPipedWal(exit);
   });
   if (isPassed) return offset;
   throw new BackupError(

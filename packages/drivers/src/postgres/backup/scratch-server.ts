@@ -109,7 +109,8 @@ function settingsOfDatabase({ site, data }: RestoredFiles): Values {
 }
 
 async function limitsOf(files: RestoredFiles): Promise<Readonly<Record<string, string>>> {
-  const { field } = parseControlData((await runProgram(files, [join(files.binaries, 'pg_controldata'), files.data])).output);
+  const { output, errors } = await runProgram(files, [join(files.binaries, 'pg_controldata'), files.data]);
+  const { field } = parseControlData(`${output}\n${errors}`);
   return Object.fromEntries(Object.entries(OF_THE_CONTROL_FILE).map(([name, label]) => [name, field(label)]));
 }
 

@@ -9,6 +9,7 @@ import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { readControl } from '../data-directory.js';
 import { removeTree } from '../layout.js';
 import { parseLsn, segmentStart } from '../timelines.js';
+import { reportingExit, requireEndOfPipedWal } from '../wal-dump.js';
 import { type Chain, chainsOf } from './chains.js';
 import { DOWNLOAD_PREFIX } from './directories.js';
 import { type PlaceJob, pgBackRest } from './pgbackrest.js';
@@ -22,7 +23,7 @@ const CHECKED_AT_ONCE = 4;
 /** The primary commits every two seconds, so few segments in a row have no commit. */
 const SEARCHED_MAX = 64;
 
-const CHECKSUM_AND_LAST_COMMIT = `sha1sum <"$1" && "$0" --rmgr=Transaction "$1" 2>/dev/null | grep -a 'desc: COMMIT' | tail -n 1 | cut -c -300`;
+const CHECKSUM_AND_LAST_COMMIT = `sha1sum <"$1" && ${reportingExit('"$0" --rmgr=Transaction "$1"')} | grep -a 'desc: COMMIT' | tail -n 1 | cut -c -300`;
 
 /** A client waits for each of these records as for a commit. */
 const COMMIT_LINE =
@@ -110,8 +111,9 @@ export class StoredWal {
 async function readLocalCopy(job: PlaceJob, repository: Repository, name: string): Promise<Reading | undefined> {
   const { wal, data } = job.site.layout;
   if (!fs.existsSync(join(wal, name)) || attempt(() => readControl(data))?.dataset !== repository.origin) return undefined;
-  const reading = await readSegment(job, repository, { directory: wal, name });
-  return reading.isDamaged ? undefined : reading;
+  // The server may recycle it at any moment.
+  const reading = await readSegment(job, repository, { directory: wal, name }).catch(() => undefined);
+  return reading?.isDamaged === false ? reading : undefined;
 }
 
 export function download(job: PlaceJob, repository: Repository, name: string): Promise<Reading> {
@@ -156,11 +158,15 @@ async function readSegment(
   { directory, name }: Record<'directory' | 'name', string>,
 ): Promise<Reading> {
   const program = join(job.site.tools(job.call, major).directory, 'pg_waldump');
-  const { output } = await runProgram(job, ['/bin/sh', '-c', CHECKSUM_AND_LAST_COMMIT, program, join(directory, name)], {
+  const exit = await runProgram(job, ['/bin/sh', '-c', CHECKSUM_AND_LAST_COMMIT, program, join(directory, name)], {
     env: { TZ: 'UTC' },
   });
-  if (output === '' || !segmentFiles.get(name)!.path.includes(output.slice(0, 40))) return { isDamaged: true };
-  return { isDamaged: false, lastCommit: parseCommit(output) };
+  const checksum = /^[0-9a-f]{40}/.exec(exit.output)?.[0];
+  if (checksum === undefined)
+    throw new Error(`sha1sum has failed on the WAL segment ${name} (${exit.errors.trim()}): check that it is installed`);
+  if (!segmentFiles.get(name)!.path.includes(checksum)) return { isDamaged: true };
+  requireEndOfPipedWal(exit);
+  return { isDamaged: false, lastCommit: parseCommit(exit.output) };
 }
 
 /** @param line a line of pg_waldump, in UTC */
