@@ -116,6 +116,15 @@ test.runIf(process.getuid?.() === 0).each([
       code: 1,
       errors: expect.stringContaining('has no kept copy'),
     });
+    const declared = readFileSync(site.path('reknit.yaml'), 'utf8');
+    const settings = driver === 'redis' ? { timeout: 600 } : { work_mem: '9MB' };
+    site.write('reknit.yaml', declared.replace('"instances"', `"settings":${JSON.stringify(settings)},"instances"`));
+    for (const words of [
+      ['apply', '-f', 'reknit.yaml'],
+      ['restart', 'db'],
+    ])
+      expect(await run(...words)).toMatchObject({ code: 1, errors: expect.stringContaining('db-2 has a kept copy') });
+    site.write('reknit.yaml', declared);
     expect(await ask(3)).toEqual([1, 2]);
 
     expect(await run('copies', 'db', '--discard', 'db-3', '--yes')).toMatchObject({ code: 0 });

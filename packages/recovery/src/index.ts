@@ -73,7 +73,7 @@ export { EXAMINATION_MS_MAX } from './engine/examiner.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
 export type { MendRequest, ModeRequest, PauseRequest } from './engine/requests.js';
-export type { Copies, CopyOrder, CopyState } from './engine/roles/copy-order.js';
+export { type Copies, type CopyOrder, type CopyState, hasKeptCopy } from './engine/roles/copy-order.js';
 export type { ReplicationOptions } from './engine/roles/options.js';
 export type { ReadableReplica } from './engine/roles/readable-replica.js';
 export type { Primary } from './engine/roles/replication.js';

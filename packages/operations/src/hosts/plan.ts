@@ -5,7 +5,7 @@
 
 import type { ProcessComponent } from '@reknit/drivers';
 import type { RosterHost } from '@reknit/host/agent';
-import { lacksMajority } from '@reknit/recovery';
+import { hasKeptCopy, lacksMajority, type RoleReport } from '@reknit/recovery';
 import { hostsOf } from '../cluster/present-hosts.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
@@ -133,6 +133,10 @@ function stepsOfOld({ seen, isPerHost }: Situation, old: RosterHost): Texts {
   };
 }
 
+/** Of a host that is down, its last report counts. */
+const keptCopiesOn = ({ hosts }: Survey, old: RosterHost): readonly RoleReport[] =>
+  (hosts.find(({ name }) => name === old.name)?.report?.replicas ?? []).filter(hasKeptCopy);
+
 export function lastCopiesOn(situation: Situation, old: RosterHost): readonly LastCopy[] {
   const { seen } = situation;
   const [member, report] = [memberOn(seen, old), reportOf(seen, old.name)];
@@ -158,7 +162,12 @@ export function lastCopiesOn(situation: Situation, old: RosterHost): readonly La
       ({ component, activity }) => ['serving', 'impaired'].includes(activity) && volatile.some(({ name }) => name === component),
     )
     .map(({ subject: name }) => ({ name, text: `${name} keeps its state only in memory`, isLost: true }));
-  return [...shards, ...databases, ...memories];
+  const kept = keptCopiesOn(seen, old).map(({ subject: name }) => ({
+    name,
+    text: `${name} has a kept copy, which may hold writes that the primary lacks`,
+    isLost: true,
+  }));
+  return [...shards, ...databases, ...kept, ...memories];
 }
 
 function warningsOf(situation: Situation, old: RosterHost | undefined): readonly string[] {
@@ -204,6 +213,12 @@ export function refuseImpossible(situation: Situation): void {
       `${replace} , or change  hosts:  with  reknit apply --fleet  first`,
     );
   if (reportOf(seen, old.name) === undefined) return;
+  const kept = keptCopiesOn(seen, old)[0];
+  if (kept !== undefined)
+    throw new OperationError(
+      `host ${old.name} has a kept copy of ${kept.component}, which may hold writes that the primary lacks`,
+      `first promote or discard ${kept.subject} with  reknit copies ${kept.component}`,
+    );
   const shards = shardsOn(seen, memberOn(seen, old));
   const lack = whyNoMajorityWithout(situation, old);
   if (lack !== undefined)

@@ -41,6 +41,8 @@ export interface SubjectStatus {
   readonly whyUnsaved?: string;
   /** No primary serves, and its memory holds data that no other instance has. */
   readonly isLastCopy?: true;
+  /** Its copy may hold writes that the primary lacks, and waits for an operator's choice. */
+  readonly hasKeptCopy?: true;
   /** What the primary of its database has, and does not replicate. */
   readonly unreplicated?: readonly string[];
   /** It is a job that has not finished yet, so the engine runs it as it is declared now. */
@@ -50,7 +52,7 @@ export interface SubjectStatus {
   /** Not even a deploy runs it: it runs once for the fleet, and its declared version has finished before a later one. */
   readonly isPassedJob?: true;
   /** Its database has a primary, from which it does not stream yet. */
-  readonly joining?: { readonly text: string; readonly isFailing: boolean };
+  readonly joining?: { readonly text: string; readonly isFailing: boolean; readonly isKept?: true };
   /** It lives, but a proxy that should send it requests is not known to do so. `isFailing` blames the proxy. */
   readonly unlisted?: { readonly text: string; readonly isFailing: boolean };
   /** The number of restarts since the agent began. */

@@ -23,6 +23,7 @@ const RESTART = { kind: 'restart', ifRefused: 'fail' } as const;
 const STOP_FIRST = { kind: 'restart', ifRefused: 'stop-first' } as const;
 const [DONE, SKIPPED, FAILED] = (['done', 'skipped', 'failed'] as const).map((outcome) => ({ kind: 'finish', outcome }) as const);
 const joining = (isFailing: boolean): Partial<StepView> => ({ joining: { text: 'no stream', isFailing } });
+const KEPT: Partial<StepView> = { joining: { text: 'its copy is kept', isFailing: true, isKept: true } };
 const bad = (times: number): Partial<StepView> => ({ probes: { kind: 'bad', times, detail: '503' } });
 
 it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
@@ -43,6 +44,7 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['a replica is not done before it streams', 'restart', { ...joining(false), ageMs: 600_000 }, WAIT],
   ['a replica that is being copied is not skipped', 'start', { ...joining(false), state: 'held', ageMs: 600_000 }, WAIT],
   ['a replica that cannot stream fails the step', 'restart', { ...joining(true), ageMs: 31_000 }, FAILED],
+  ['a kept copy fails the step before it is restarted', 'restart', { isOutdated: true, ...KEPT }, FAILED],
   ['an exit fails the step, though the instance is back', 'restart', { failure: 'it exited' }, FAILED],
   ['new probes are asked before the soak is over', 'probe', { hasSoaked: false, probes: { kind: 'unasked' } }, ASK],
   ['new probes get a few tries', 'probe', bad(3), ASK],
@@ -69,4 +71,9 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
 it.each(['finished', 'halted', 'starting'] as const)('a job that is %s is not run again on the way back', (state) => {
   const view: StepView = { ...VERIFIED, isJob: true, state, isOutdated: true };
   expect(reconcile({ action: 'restart', subject: 'job-1', isRestoring: true }, view)).toMatchObject(SKIPPED!);
+});
+
+it('the way back leaves a kept copy as it is', () => {
+  const step: Step = { action: 'restart', subject: 'db-2', isRestoring: true };
+  expect(reconcile(step, { ...VERIFIED, isOutdated: true, ...KEPT })).toMatchObject(SKIPPED);
 });

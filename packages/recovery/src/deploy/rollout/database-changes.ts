@@ -65,6 +65,21 @@ export function whyErased(
 }
 
 /**
+ * A kept copy never streams, so its step could neither finish nor be undone, and a restart would erase one that is only in memory.
+ * A database may still be removed as a whole, which leaves its files.
+ */
+export function whyKeptCopyBlocks(changes: readonly Change[], subjects: readonly SubjectStatus[]): string | undefined {
+  const touched = changes
+    .filter(({ kind }) => kind === 'restarted' || kind === 'reloaded' || kind === 'scaled')
+    .flatMap((change) => change.subjects);
+  const kept = subjects.find(({ subject, hasKeptCopy }) => hasKeptCopy === true && touched.includes(subject))?.subject;
+  return (
+    kept &&
+    `${kept} has a kept copy, which may hold writes that the primary lacks; first promote or discard it with  reknit copies ${componentOf(kept)}`
+  );
+}
+
+/**
  * Marks the removals from a database that stays. If its primary leaves, they come before the new declaration, in which the replicas and
  * the proxies no longer know that primary. It goes last, so that its role passes to an instance that stays.
  */

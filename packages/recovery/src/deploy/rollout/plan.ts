@@ -2,7 +2,7 @@
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
-import { findDatabaseConflict, whyErased } from './database-changes.js';
+import { findDatabaseConflict, whyErased, whyKeptCopyBlocks } from './database-changes.js';
 import { difference, isSame } from './difference.js';
 import { findPortConflict, planSteps } from './plan-steps.js';
 import {
@@ -182,6 +182,7 @@ export function admit(
   }
   const ofDatabase =
     findDatabaseConflict(view.rules, record.declaration.components, declaration.components) ??
+    whyKeptCopyBlocks(changes, view.status().subjects) ??
     whyErased(declaration.components, changes, view.status().subjects);
   if (ofDatabase !== undefined) return { refusal: ofDatabase };
   // Ports conflict only within a host, and each has checked its own.
@@ -249,6 +250,8 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     .toSorted((a, b) => turnOf(a) - turnOf(b))
     .map((each): Step => ({ action: 'restart', subject: each.subject, replaces: processToReplace(each) }));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
+  const ofKeptCopy = whyKeptCopyBlocks(changes, view.status().subjects);
+  if (ofKeptCopy !== undefined) return { refusal: ofKeptCopy };
   // An operator who restarts the only copy in memory gives its data up.
   const isErased = component.policy.state === 'volatile' && component.replication?.peers.length === 1;
   const datasets = servedDatasets(view, isErased ? [] : changes);

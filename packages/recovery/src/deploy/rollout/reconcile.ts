@@ -113,6 +113,9 @@ const awaitsEarlierRun = (step: Step, { isJob, state, isOutdated, isOrdered }: S
 function bringUpToDate(step: Step, view: StepView): Decision {
   if (view.failure !== undefined) return failed(view.failure);
   if (view.state === 'elsewhere') return skipped('it is not on this host');
+  // Its copy was kept after the rollout began. It will not stream before an operator has chosen, so waiting is of no use.
+  if (view.joining?.isKept === true && step.action !== 'probe')
+    return step.isRestoring === true ? skipped('its copy is kept, and is left as it is') : failed(view.joining.text);
   const decision = (view.isOrdered ? undefined : order(step, view)) ?? verify(step, view);
   // The next instance of a database is not touched before this one is a replica again.
   const { joining } = view;

@@ -47,6 +47,9 @@ export interface Copies {
   readonly copies: readonly CopyState[];
 }
 
+/** An instance that waits for its volume has none. */
+export const hasKeptCopy = ({ kept }: RoleReport): boolean => kept !== undefined && kept.missingMount === undefined;
+
 const freshIn = ({ reports }: OrderContext): readonly RoleReport[] =>
   reports().flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));
 

@@ -13,7 +13,7 @@ import type { SubjectStatus } from '../../report/status.js';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
 import type { Reporter } from '../reporter.js';
-import { type Copies, type CopyOrder, orderCopies } from './copy-order.js';
+import { type Copies, type CopyOrder, hasKeptCopy, orderCopies } from './copy-order.js';
 import type { FailoverIncident } from './failover-incident.js';
 import type { ReplicationOptions } from './options.js';
 import { type ReadableReplica, readableReplica } from './readable-replica.js';
@@ -152,7 +152,10 @@ export class Replication implements RoleControl {
   /** Returns what a rollout must know of an instance's role. */
   statusOf(
     subject: string,
-  ): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining' | 'unreplicated' | 'whyUnsaved' | 'isLastCopy' | 'writes'> {
+  ): Pick<
+    SubjectStatus,
+    'isPrimary' | 'restartsInPlace' | 'joining' | 'unreplicated' | 'whyUnsaved' | 'isLastCopy' | 'hasKeptCopy' | 'writes'
+  > {
     const instance = this.#instances.get(subject);
     if (instance === undefined) return {};
     const own = instance.report();
@@ -160,7 +163,11 @@ export class Replication implements RoleControl {
     const why = whyUnsaved(own, others);
     const all = [own, ...others];
     const primary = all.find(({ term }) => term?.serves === true);
-    const common = { ...(why !== undefined && { whyUnsaved: why }), ...(primary && { writes: writesOf(primary) }) };
+    const common = {
+      ...(why !== undefined && { whyUnsaved: why }),
+      ...(primary && { writes: writesOf(primary) }),
+      ...(hasKeptCopy(own) && { hasKeptCopy: true as const }),
+    };
     if (instance.settings.peers.length < 2) return common;
     if (primary === undefined) return { ...common, ...(instance.role.isLastCopy() && { isLastCopy: true }) };
     const inspections = all.flatMap(({ inspection }) => inspection ?? []);
@@ -169,7 +176,8 @@ export class Replication implements RoleControl {
   }
 
   #placeOf(instance: RoleInstance, primary: RoleReport): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining'> {
-    const { observation, problem, activity } = instance.report();
+    const own = instance.report();
+    const { observation, problem, activity } = own;
     if (instance.role.servingEpoch() !== undefined)
       return {
         ...(instance.hasSuccessor && { isPrimary: true }),
@@ -179,7 +187,8 @@ export class Replication implements RoleControl {
     const isSeen = primary.observation?.replicas?.some(({ name }) => name === instance.self.name) ?? true;
     if (observation?.isStreaming === true && isSeen) return {};
     const isFailing = problem !== undefined && activity === undefined;
-    return { joining: { text: activity ?? problem ?? 'it does not stream from the primary yet', isFailing } };
+    const text = activity ?? problem ?? 'it does not stream from the primary yet';
+    return { joining: { text, isFailing, ...(hasKeptCopy(own) && { isKept: true }) } };
   }
 
   isOwedStart(subject: string): boolean {
