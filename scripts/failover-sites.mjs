@@ -1,4 +1,4 @@
-// Starts the sites of tests/failover and tests/copies.
+// Starts the sites of tests/failover, tests/copies and tests/power.
 // Each is a process with its own network, mounts and process ids, so sites never meet, and the kernel
 // removes all that a site has made when that process ends.
 import { spawn, spawnSync } from 'node:child_process';
@@ -28,7 +28,7 @@ export class Sites {
   #bundles = join(ROOT, 'tmp', `failover-${process.pid}-${Date.now()}`);
   #open = new Set();
 
-  /** @param {'failover' | 'copies'} harness a folder of tests */
+  /** @param {'failover' | 'copies' | 'power'} harness a folder of tests */
   static async create(harness = 'failover') {
     if (spawnSync('unshare', [...UNSHARE, 'true']).status !== 0)
       throw new Error('cannot make namespaces: run this as root, on Linux with util-linux and iproute2');

@@ -8,6 +8,7 @@ const SOAKS = {
   elections: 'counts the elections of a busy cluster',
   failover: 'fails PostgreSQL and Redis over',
   healing: 'runs seeds of the simulated agents',
+  power: 'cuts the power of PostgreSQL and Redis, and drops what was not synced',
   shards: 'moves shards of real members under faults',
   sim: 'runs seeds of the simulated store',
   stalls: 'stops a member while writes are sent to it',

@@ -1,6 +1,7 @@
 // The process of one site of the soak `copies`.
 import { serveSite } from '../failover/serve.js';
 import { runRound } from './round.js';
-import { CopySite } from './site.js';
+import { CopySite, type SiteOptions } from './site.js';
+import { Volumes } from './volumes.js';
 
-serveSite(CopySite.open, { round: runRound });
+serveSite((options: SiteOptions) => CopySite.open(options, Volumes), { round: runRound });

@@ -8,7 +8,7 @@ import { Reknit } from '../failover/systems/reknit.js';
 import { ETCD_PORT } from '../failover/systems/system.js';
 import { clientOf, type DataClient } from './clients.js';
 import type { Kind } from './draw.js';
-import { Volumes } from './volumes.js';
+import type { Volumes } from './volumes.js';
 
 /** It ends a wait that would never end, and says nothing about speed. */
 export const GIVE_UP_AFTER_MS = 150_000;
@@ -23,10 +23,10 @@ export interface SiteOptions {
   readonly leaseMs: number;
 }
 
-export class CopySite {
+export class CopySite<Disks = Volumes> {
   readonly kind: Kind;
   readonly machines: Machines;
-  readonly volumes: Volumes;
+  readonly volumes: Disks;
   readonly reknit: Reknit;
   /** The acknowledged writes that earlier rounds have left. */
   writes: readonly number[] = [];
@@ -35,18 +35,19 @@ export class CopySite {
   readonly #client: DataClient;
   #nextId = 1;
 
-  static async open(options: SiteOptions): Promise<CopySite> {
-    const site = new CopySite(await Machines.create(options.directory), options);
+  static async open<Disks>(options: SiteOptions, Disks: new (machines: Machines, kind: Kind) => Disks): Promise<CopySite<Disks>> {
+    const machines = await Machines.create(options.directory);
+    const site = new CopySite(machines, new Disks(machines, options.kind), options);
     site.boot();
     site.writes = await site.writeBatch(HOSTS);
     await site.waitFor('a healthy site', async () => (await site.complaints()).length === 0);
     return site;
   }
 
-  private constructor(machines: Machines, { kind, ...options }: SiteOptions) {
+  private constructor(machines: Machines, volumes: Disks, { kind, ...options }: SiteOptions) {
     this.kind = kind;
     this.machines = machines;
-    this.volumes = new Volumes(machines, kind);
+    this.volumes = volumes;
     this.#client = clientOf(kind);
     const pages = machines.path('pages.log');
     writeFileSync(pages, '');
@@ -71,10 +72,14 @@ export class CopySite {
       if (performance.now() > deadline) throw new Error(`waited ${GIVE_UP_AFTER_MS / 1000} s for ${what}`);
   }
 
+  newId(): number {
+    return this.#nextId++;
+  }
+
   /** Returns undefined if no host acknowledges it. */
   async write(hosts: readonly Host[] = HOSTS): Promise<number | undefined> {
     for (const host of hosts.toSorted((left, right) => Number(right === this.primary) - Number(left === this.primary))) {
-      const id = this.#nextId++;
+      const id = this.newId();
       if (
         await this.#client.write(this.machines.addressOf(host), id).then(
           () => false,
