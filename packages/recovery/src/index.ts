@@ -281,7 +281,7 @@ export {
 } from './report/health/evidence.js';
 export { reportOfLayout } from './report/health/keyspaces.js';
 export { markOf } from './report/health/revisions.js';
-export { describeRole } from './report/health/roles.js';
+export { describeRole, withRoles } from './report/health/roles.js';
 export type { Backend, FileReport, UpstreamsReport } from './report/health/upstreams-report.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './report/incidents/timeline.js';
 export type { Notice, PageChannel } from './report/pages/pager.js';

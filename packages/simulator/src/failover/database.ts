@@ -1,7 +1,7 @@
 // A model of one database instance. `durable` behaves like PostgreSQL. `volatile` and `restoring` behave like Redis without and
 // with persistence: they lose their own position with their process, and following overwrites their data.
-import type { Extent, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
-import { extentOf, type Files, type History, lineageUpTo, WRITE_BYTES } from './files.js';
+import type { Extent, FileScan, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import { extentOf, type Files, type History, lineageUpTo, type OutsideWrites, WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';
 
 export type DatabaseKind = 'durable' | 'volatile' | 'restoring';
@@ -17,6 +17,8 @@ export type AdminCommand = (typeof ADMIN_COMMANDS)[number];
  */
 export const COMMAND_FAULTS = ['is refused', 'loses its answer', 'times out', 'hangs'] as const;
 export type CommandFault = (typeof COMMAND_FAULTS)[number];
+
+const SOUND = { isDamaged: false, readable: undefined, isTorn: false, outside: undefined } as const;
 
 export class Database {
   readonly name: string;
@@ -56,6 +58,13 @@ export class Database {
   readonly staged: Map<string, readonly number[]> = new Map();
   hasDataAside = false;
   isDamaged = false;
+  readable: number | undefined;
+  isTorn = false;
+  outside: OutsideWrites | undefined;
+  /** Until then its sound files do not load, for example for lack of memory. */
+  failsToLoadUntil = 0;
+  /** Until then the tools that read its files fail. */
+  toolsFailUntil = 0;
   isMounted = true;
   /** The number of its volumes that are still to appear. */
   lateVolumes = 0;
@@ -84,7 +93,16 @@ export class Database {
   }
 
   get isRunning(): boolean {
-    return this.process !== undefined && !this.isFrozen && !this.isDamaged && this.#world.now >= this.readyAt;
+    return this.process !== undefined && !this.isFrozen && !this.#failsToLoad && this.#world.now >= this.readyAt;
+  }
+
+  get #failsToLoad(): boolean {
+    return this.isDamaged || this.isTorn || this.readyAt < this.failsToLoadUntil;
+  }
+
+  /** The writes that a person could get out of its files. */
+  get readableLog(): readonly number[] {
+    return this.isDamaged ? this.log.slice(0, this.readable ?? 0) : this.log;
   }
 
   get takesWrites(): boolean {
@@ -100,7 +118,52 @@ export class Database {
   }
 
   get extent(): Extent | undefined {
-    return this.kind === 'volatile' || this.data !== 'present' ? undefined : extentOf(this.#lineage, this.log.length);
+    return this.#extentUpTo(this.log.length);
+  }
+
+  /** The position of a Redis ends where somebody else began to write. That of a PostgreSQL includes those writes. */
+  #extentUpTo(length: number): Extent | undefined {
+    if (this.kind === 'volatile' || this.data !== 'present' || this.outside?.isSnapshot === true) return undefined;
+    if (this.kind === 'durable' || this.outside === undefined || this.outside.from > length)
+      return extentOf(lineageUpTo(this.#lineage, length), length);
+    const { from } = this.outside;
+    return extentOf(
+      this.#lineage.slice(
+        0,
+        this.#lineage.findIndex(({ name }) => name === `outside ${this.log[from]}`),
+      ),
+      from,
+    );
+  }
+
+  get #hasOutsideWrites(): boolean {
+    return this.outside?.isSnapshot === false;
+  }
+
+  scan(): FileScan {
+    if (this.#world.now < this.toolsFailUntil) {
+      if (this.#world.random.chance(0.5)) throw new Error('the tool has failed');
+      return {};
+    }
+    const { isDamaged, readable, log } = this;
+    const length = isDamaged ? readable : log.length;
+    const extent = length === undefined ? undefined : this.#extentUpTo(Math.min(length, log.length));
+    return { isDamaged, extent, hasOutsideWrites: this.#hasOutsideWrites };
+  }
+
+  /**
+   * Somebody runs a server of their own on the stopped files.
+   * @param history `same` lets a PostgreSQL go on in its timeline, as a former primary does
+   */
+  writeFromOutside(ids: readonly number[], history: 'same' | 'new' | 'snapshot'): void {
+    const from = this.log.length;
+    const isSnapshot = this.kind !== 'durable' && (history === 'snapshot' || this.outside?.isSnapshot === true);
+    this.outside = { from: this.outside?.from ?? from, isSnapshot };
+    if (this.kind !== 'durable' || history !== 'same') this.#lineage = [...this.#lineage, { name: `outside ${ids[0]}`, from }];
+    if (isSnapshot) this.#lineage = [];
+    if (this.kind === 'durable') this.#history = this.#lineage.at(-1)?.name;
+    this.#isCleanlyStopped = this.kind === 'durable';
+    this.log.push(...ids);
   }
 
   get isDisplaced(): boolean {
@@ -108,9 +171,9 @@ export class Database {
   }
 
   get files(): Files {
-    const { data, dataset, hasUnloggedRows, isDamaged } = this;
+    const { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, outside } = this;
     const hidden = { lineage: this.#lineage, incarnation: this.#incarnation, isCleanlyStopped: this.#isCleanlyStopped };
-    return { data, dataset, hasUnloggedRows, isDamaged, log: [...this.log], ...hidden };
+    return { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, outside, log: [...this.log], ...hidden };
   }
 
   /** A running process goes on with the files that it has opened. */
@@ -137,7 +200,7 @@ export class Database {
     this.#isCleanlyStopped = false;
     if (this.kind !== 'durable') this.#incarnation = this.process;
     const { process } = this;
-    if (this.isDamaged) this.#world.after(500, () => this.process === process && this.end('killed'));
+    if (this.#failsToLoad) this.#world.after(500, () => this.process === process && this.end('killed'));
   }
 
   killInKernel(): void {
@@ -167,7 +230,7 @@ export class Database {
   }
 
   wipe(): void {
-    Object.assign(this, { log: [], data: this.kind === 'durable' ? 'absent' : 'empty', dataset: undefined, isDamaged: false });
+    Object.assign(this, { log: [], data: this.kind === 'durable' ? 'absent' : 'empty', dataset: undefined, ...SOUND });
     this.#lineage = [];
     this.#history = undefined;
     this.#incarnation = undefined;
@@ -211,6 +274,7 @@ export class Database {
       fault: this.isDiskFull ? 'its disk is full' : undefined,
       isVolatile: this.kind === 'volatile',
       isDisplaced: this.isDisplaced,
+      hasOutsideWrites: this.#hasOutsideWrites,
       extent: this.isRunning || this.#isCleanlyStopped ? this.extent : undefined,
     };
     if (this.isDisplaced && this.kind === 'durable') return { data, role: 'starting', isDisplaced: true };
@@ -229,6 +293,8 @@ export class Database {
         upstream,
         isStreaming,
         isRestored: this.#isRestored,
+        hasLog: this.#isRestored && this.kind === 'restoring' && this.outside?.isSnapshot !== true,
+        isUnrecorded: this.outside === undefined,
         ...stored,
         staysReadOnly: this.pendingPromotions.size === 0,
         unappliedBytes: Math.max(0, this.log.length - (this.replayStoppedAt ?? this.log.length)) * WRITE_BYTES,
@@ -248,6 +314,7 @@ export class Database {
     }
     this.#isClosed = false;
     this.#hasSnapshot = false;
+    this.outside = undefined;
     Object.assign(this, { isPrimary: true, upstream: undefined, isStreaming: false, data: 'present' });
   }
 
@@ -271,6 +338,7 @@ export class Database {
     if (this.isPrefixOf(primary)) for (let at = this.log.length; at < primary.log.length; at++) this.log.push(primary.log[at]!);
     else this.log = [...primary.log];
     this.data = 'present';
+    this.outside = undefined;
     this.#history = primary.#history;
     this.#lineage = primary.#lineage;
     this.#isRestored = false;
@@ -278,7 +346,7 @@ export class Database {
 
   /** A copy is a little older than its source. */
   copyFrom(primary: Database): void {
-    Object.assign(this, { log: primary.log.slice(0, -5), data: 'present', dataset: primary.dataset, isDamaged: false });
+    Object.assign(this, { log: primary.log.slice(0, -5), data: 'present', dataset: primary.dataset, ...SOUND });
     this.#lineage = lineageUpTo(primary.#lineage, this.log.length);
     this.#history = this.#lineage.at(-1)?.name;
     this.#incarnation = this.#newId();

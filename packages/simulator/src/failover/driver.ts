@@ -53,7 +53,7 @@ export class SimulatedDriver implements ReplicationDriver {
   }
 
   scan(): Promise<FileScan> {
-    return this.#call(() => (this.#database.isDamaged ? { isDamaged: true } : { extent: this.#database.extent }));
+    return this.#call(() => this.#database.scan());
   }
 
   volume(): Volume {
@@ -76,6 +76,7 @@ export class SimulatedDriver implements ReplicationDriver {
     if (as === 'primary' && !this.#host.isWatchdogArmed)
       this.#world.violate(`${this.#database.name} starts as a primary without its watchdog`);
     this.#database.startsAs = as;
+    if (this.#world.now >= this.#database.toolsFailUntil) this.#database.isTorn = false;
     return this.#call(() => undefined);
   }
 

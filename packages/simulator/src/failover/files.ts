@@ -20,6 +20,19 @@ export interface Files {
   readonly hasUnloggedRows: boolean;
   /** No process can load them. */
   readonly isDamaged: boolean;
+  /** The number of writes before the damage. It is absent if nothing can be read. */
+  readonly readable: number | undefined;
+  /** They end inside a write, and load only once that end is trimmed. */
+  readonly isTorn: boolean;
+  readonly outside: OutsideWrites | undefined;
+}
+
+/** A server that Reknit did not start has appended to the log. */
+export interface OutsideWrites {
+  /** The length of the log before that. */
+  readonly from: number;
+  /** It has replaced the files by a snapshot, which tells neither who wrote it nor a position. */
+  readonly isSnapshot: boolean;
 }
 
 export const lineageUpTo = (lineage: readonly History[], length: number): readonly History[] =>
@@ -33,5 +46,6 @@ export function extentOf(lineage: readonly History[], length: number): Extent | 
 
 export function withoutTail(files: Files, writes: number): Files {
   const log = files.log.slice(0, -writes);
-  return { ...files, log, lineage: lineageUpTo(files.lineage, log.length), isCleanlyStopped: false };
+  const outside = files.outside && files.outside.from < log.length ? files.outside : undefined;
+  return { ...files, log, outside, lineage: lineageUpTo(files.lineage, log.length), isCleanlyStopped: false };
 }

@@ -1,24 +1,50 @@
 // The rule for failing disks: an acknowledged write that still lies on some disk is served, or lies in a copy that is kept for a person,
-// or falls within a loss that the mode or an operator has allowed. It reads the logs themselves, and no position that Reknit computes.
+// or falls within a loss that the mode or an operator has allowed. `status` objects while it lies only in a kept copy.
+// It reads the logs themselves, and no position that Reknit computes.
 import type { Millis } from '@reknit/base';
+import { withRoles } from '@reknit/recovery';
 import type { Acknowledged, AllowedLoss, LossJudge } from './clients.js';
 import type { Database } from './database.js';
 import { WRITE_BYTES } from './files.js';
-import type { Host } from './host.js';
+import { COMPONENT, type Host } from './host.js';
 import type { FailoverSite } from './site.js';
 
 /** The reports of an instance that has run for this long have arrived. */
 const HEARD_AFTER_MS: Millis = 2000;
 
-const has = ({ log }: Pick<Database, 'log'>, { id, place }: Acknowledged): boolean => log[place] === id;
+const STATUS_EVERY_MS: Millis = 1000;
+
+/** What lies behind the damage of a file counts as lost. */
+const has = ({ log, isDamaged, readable = 0 }: Database, { id, place }: Acknowledged): boolean =>
+  log[place] === id && (!isDamaged || place < readable);
+
+/** Clients of Reknit get the positive ids. */
+const isFromOutside = ({ id }: Acknowledged): boolean => id < 0;
 
 export class OwedWrites implements LossJudge {
   readonly #site: FailoverSite;
   /** The acknowledged writes that a promotion has left behind, although their loss was not allowed. */
   #owed: readonly Acknowledged[] = [];
+  #lastOutsideId = 0;
 
   constructor(site: FailoverSite) {
     this.#site = site;
+    this.#watchStatus();
+  }
+
+  /** A server that Reknit did not start acknowledges writes on these stopped files. No mode allows their loss. */
+  writeFromOutside(database: Database, count: number, history: Parameters<Database['writeFromOutside']>[1]): void {
+    const at = this.#site.world.now;
+    const writes = Array.from({ length: count }, (_, index) => ({
+      id: --this.#lastOutsideId,
+      place: database.log.length + index,
+      at,
+    }));
+    database.writeFromOutside(
+      writes.map(({ id }) => id),
+      history,
+    );
+    this.#owed = [...this.#owed, ...writes];
   }
 
   promoted(database: Database, lost: readonly Acknowledged[], allowed: AllowedLoss): readonly Acknowledged[] {
@@ -30,13 +56,13 @@ export class OwedWrites implements LossJudge {
       allowed === 'anything' ? [] : lost.filter((write) => isReported(write) || !this.#isDeclared(database, write, lost));
     if (unallowed.some(isReported)) world.violate(`${database.name} is promoted although a copy that reports has more`);
     // An approval covers all that the promoted copy lacks, except what a person was told is kept.
-    const stays = (write: Acknowledged): boolean => allowed !== 'anything' || this.#isKept(write);
+    const stays = (write: Acknowledged): boolean => allowed !== 'anything' || this.#isKept(write) || this.#isOutside(write);
     this.#owed = [...this.#owed.filter((write) => !has(database, write) && stays(write)), ...unallowed];
     return returned;
   }
 
   overwriting(database: Database): void {
-    if (database.isDamaged || database.data !== 'present') return;
+    if (database.data !== 'present') return;
     if (this.#owed.some((write) => has(database, write)))
       this.#site.world.violate(`acknowledged writes that the primary lacks are erased on ${database.name}`);
   }
@@ -50,8 +76,32 @@ export class OwedWrites implements LossJudge {
   checkKept(): void {
     const { hosts, world } = this.#site;
     for (const { database, name, report } of hosts)
-      if (!database.isDamaged && this.#owed.some((write) => has(database, write)) && report?.problem === undefined)
+      if (database.isRunning && this.#owed.some((write) => has(database, write)) && report?.problem === undefined)
         world.violate(`${name} has acknowledged writes that are not served, and nobody is told`);
+  }
+
+  #watchStatus(): void {
+    const { hosts, world } = this.#site;
+    world.after(STATUS_EVERY_MS, () => this.#watchStatus());
+    const holder = hosts.find(({ database }) => this.#owed.some((write) => has(database, write)));
+    if (holder?.agent === undefined) return;
+    const evidence = hosts.flatMap(({ name, report }) => (report ? [{ name, ageMs: 0, report: { replicas: [report] } }] : []));
+    const running = { state: 'ok', reason: { text: 'all instances run' }, evidenceAt: world.now } as const;
+    // The roles are judged by nothing else of a host's report.
+    const { state, roles, next } = withRoles(running, COMPONENT, { hosts: evidence } as unknown as Parameters<
+      typeof withRoles
+    >[2]);
+    if (state === 'ok') world.violate(`status is healthy while acknowledged writes lie only on ${holder.name}`);
+    const isServed = roles?.some(({ role }) => role === 'primary') === true;
+    if (isServed && holder.report?.kept !== undefined && next !== `reknit copies ${COMPONENT}`)
+      world.violate(`status does not lead to the kept copy of ${holder.name}`);
+  }
+
+  /** No approval of a promotion states the loss of these, unless an earlier promotion has made them the database's own. */
+  #isOutside(write: Acknowledged): boolean {
+    return (
+      isFromOutside(write) && this.#site.hosts.some(({ database }) => database.outside !== undefined && has(database, write))
+    );
   }
 
   #isKept(write: Acknowledged): boolean {
@@ -59,6 +109,8 @@ export class OwedWrites implements LossJudge {
   }
 
   #isReporting({ database, agent, memory }: Host): boolean {
+    // Nobody can know what a copy holds that somebody else has written.
+    if (database.outside !== undefined) return false;
     const since = Math.max(database.readyAt, agent?.startedAt ?? Number.POSITIVE_INFINITY);
     return (
       database.isRunning && !database.isDisplaced && memory.keptIn === undefined && this.#site.world.now - since >= HEARD_AFTER_MS

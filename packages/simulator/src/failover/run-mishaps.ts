@@ -18,7 +18,7 @@ interface Snapshot {
 }
 
 /** It happens to a host that is off. `other` is off too. */
-type Mishap = (scene: { site: FailoverSite; host: Host; other: Host; snapshot: Snapshot }) => void;
+type Mishap = (scene: { site: FailoverSite; host: Host; other: Host; snapshot: Snapshot; owed: OwedWrites }) => void;
 
 const appearsLate =
   (mount: 'known' | 'unknown'): Mishap =>
@@ -35,14 +35,46 @@ const appearsLate =
     });
   };
 
+const damagedAfter =
+  (readable: (length: number, random: FailoverSite['world']['random']) => number | undefined): Mishap =>
+  ({ host: { database }, site }) =>
+    database.exchangeFiles({
+      ...database.files,
+      isDamaged: database.data === 'present',
+      readable: readable(database.readableLog.length, site.world.random),
+    });
+
+const tear: Mishap = ({ host: { database }, site }) =>
+  database.exchangeFiles({
+    ...withoutTail(database.files, 1 + site.world.random.below(10)),
+    isTorn: database.data === 'present',
+  });
+
+/** A timeline that somebody continues from an older state cannot be told from the original, so such a server begins a new one. */
+const writeFromOutside: Mishap = ({ host: { database }, site: { hosts, world }, owed }) => {
+  if (database.data !== 'present' || database.isDamaged || database.isTorn || database.isDisplaced) return;
+  const isNewest = hosts.every((each) => each.database.isPrefixOf(database) && each.database.lateVolumes === 0);
+  const histories = [database.kind === 'durable' && isNewest ? 'same' : 'new', 'snapshot'] as const;
+  owed.writeFromOutside(database, 1 + world.random.below(60), histories[world.random.below(2)]!);
+};
+
+/** These may lie in a copy that no other one contains, so they do not have to heal without a person. */
+const NEED_A_PERSON = ['are written from outside', 'are damaged at their end'];
+
 const OF_DATA: Readonly<Record<string, Mishap>> = {
   'stay as they are': () => undefined,
   'go back': ({ host, snapshot }) => host.database.exchangeFiles(snapshot.files),
   'lose their tail': ({ host: { database }, site }) =>
     database.exchangeFiles(withoutTail(database.files, 1 + Math.floor(site.world.random.tail(40)))),
   vanish: ({ host }) => host.database.wipe(),
-  'are damaged': ({ host: { database } }) =>
-    database.exchangeFiles({ ...database.files, isDamaged: database.data === 'present' }),
+  'are damaged': damagedAfter(() => undefined),
+  'are damaged in the middle': damagedAfter((length, random) => random.below(Math.max(1, length - 20))),
+  'are damaged at their end': damagedAfter((length) => length),
+  'are torn': tear,
+  'are written from outside': writeFromOutside,
+  'do not load for a while': ({ host: { database }, site: { world } }) => {
+    database.failsToLoadUntil = world.now + world.random.below(25_000);
+  },
   'are mounted late': appearsLate('known'),
   'appear late': appearsLate('unknown'),
   'are cloned': ({ host, other }) => host.database.exchangeFiles(other.database.files),
@@ -144,7 +176,7 @@ class MishapRun {
     const hasSuccessor = site.settings.mode === 'async' || !isTotal || site.record?.synchronous.length === 1;
     const past = this.#pick(this.#snapshots);
     this.#takeSnapshots();
-    this.#damage(victims, isSimple ? victims : off, past.hosts);
+    const mishaps = this.#damage(victims, isSimple ? victims : off, past.hosts);
     const ofStore = isSimple || !isTotal ? 'stays' : this.#pick(['stays', 'stays', 'goes back', 'vanishes']);
     world.note(`MISHAP: the store ${ofStore}; off are ${off.map(({ name }) => name).join()}`);
     if (ofStore !== 'stays') (ofStore === 'goes back' ? past.restoreStore : store.backUp('nothing'))();
@@ -153,7 +185,7 @@ class MishapRun {
       isSimple ? 'together' : this.#pick(['together', 'together', 'in any order', 'victims first', 'victims first']),
     );
     const hasTwoBadDisks = victims.some(({ database, memory }) => database.lateVolumes > 0 && memory.watermark === undefined);
-    return isSimple && hasSuccessor && !hasTwoBadDisks;
+    return isSimple && hasSuccessor && !hasTwoBadDisks && !mishaps.some((each) => NEED_A_PERSON.includes(each));
   }
 
   /** Only the second layer helps if the hosts with the good copies return last. */
@@ -166,19 +198,25 @@ class MishapRun {
     }
   }
 
-  #damage(victims: readonly Host[], off: readonly Host[], past: readonly Snapshot[]): void {
-    const { site } = this;
+  /** Returns what has happened to the data. */
+  #damage(victims: readonly Host[], off: readonly Host[], past: readonly Snapshot[]): readonly string[] {
+    const { site, owed } = this;
     const { world, hosts } = site;
     const draw = (): readonly string[] => [OF_DATA, OF_AGENT].map((table) => this.#pick(Object.keys(table)));
     // A virtual machine goes back with all its disks.
     const shared = this.#pick([['go back', 'goes back'], draw(), draw(), undefined]);
-    for (const host of victims) {
+    return victims.map((host) => {
       const [data = '', agent = ''] = shared ?? draw();
       const other = this.#pick(data === 'are swapped' ? off : hosts);
       world.note(`MISHAP: on ${host.name} the data ${data} (other: ${other.name}), and the agent's directory ${agent}`);
       for (const mishap of [OF_DATA[data], OF_AGENT[agent]])
-        mishap?.({ site, host, other, snapshot: past[hosts.indexOf(host)]! });
-    }
+        mishap?.({ site, host, other, owed, snapshot: past[hosts.indexOf(host)]! });
+      if (world.random.chance(0.25)) {
+        world.note(`MISHAP: on ${host.name} the tools fail`);
+        host.database.toolsFailUntil = world.now + world.random.below(25_000);
+      }
+      return data;
+    });
   }
 
   /** Waits for the late hosts and volumes, and then lets the operator act until the database is whole. */

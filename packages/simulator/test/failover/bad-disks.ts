@@ -20,9 +20,9 @@ import {
 
 type Host = FailoverSite['primary'];
 
-const powerOffAll = (site: FailoverSite) => site.hosts.map((host) => host.powerOff());
+export const powerOffAll = (site: FailoverSite) => site.hosts.map((host) => host.powerOff());
 const pagesOf = ({ world }: FailoverSite, { name }: Host) => world.log.filter((line) => line.includes(`${name} pages:`)).length;
-const isKept = ({ report }: Host) => report?.kept !== undefined && report.observation?.upstream === undefined;
+export const isKept = ({ report }: Host) => report?.kept !== undefined && report.observation?.upstream === undefined;
 
 /** Takes a snapshot of a whole machine, and returns the function that reverts it. */
 function snapshotOf(host: Host): () => void {
@@ -65,7 +65,34 @@ const losesItsLastWrite = (options: Options) =>
     demand(site.approvals === 0 && site.primary.database.log.includes(last), 'the write is served without a person');
   });
 
+/** The synchronous replica is promoted without its last writes. The old primary gets a new copy, and then its volume appears. */
+async function appearOverNewCopy(site: FailoverSite, agent: 'remembers' | 'has forgotten'): Promise<Host> {
+  const [old, { database }, { files }] = [site.primary, synchronous(site), site.primary.database];
+  powerOffAll(site);
+  database.exchangeFiles(withoutTail(database.files, database.log.length - site.clients.acknowledged.at(-1)!.place));
+  old.database.wipe();
+  if (agent === 'has forgotten') old.memory = { epoch: 0, version: 0 };
+  site.clients.judge = new OwedWrites(site);
+  synchronous(site).startAgent();
+  await failsOver(site, 30_000);
+  await site.settle();
+  await site.world.run(3000);
+  old.database.exchangeFiles(files);
+  await site.world.run(20_000);
+  return old;
+}
+
 export const BAD_DISK_SCENARIOS = {
+  'a volume that appears over a new copy is kept if the agent has only a later watermark': scenario(
+    STRICT,
+    async (site) => demand(isKept(await appearOverNewCopy(site, 'has forgotten')), 'it is kept'),
+    'as it is',
+  ),
+  'a volume that appears over a new copy is set aside if the agent had an earlier watermark': scenario(
+    STRICT,
+    async (site) => demand(pagesOf(site, await appearOverNewCopy(site, 'remembers')) === 1, 'it pages once'),
+    'as it is',
+  ),
   'a primary that has lost one write waits for the replicas that load, and gives way': losesItsLastWrite(STRICT),
   'an asynchronous primary that has lost one write gives way': losesItsLastWrite(ASYNC),
   'a restored primary that has lost one write gives way': losesItsLastWrite(RESTORING),

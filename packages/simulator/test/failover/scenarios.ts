@@ -20,6 +20,7 @@ import {
   VOLATILE,
 } from './script.js';
 import { SHORT_LEASE_SCENARIOS } from './short-lease.js';
+import { UNKNOWN_COPY_SCENARIOS } from './unknown-copies.js';
 import { USED_DATABASE_SCENARIOS } from './used-databases.js';
 
 /** Runs the fault once for each effect, and kills the agent that has caused that effect. */
@@ -43,6 +44,7 @@ export const SCENARIOS = {
   ...SHORT_LEASE_SCENARIOS,
   ...RESTORE_SCENARIOS,
   ...BAD_DISK_SCENARIOS,
+  ...UNKNOWN_COPY_SCENARIOS,
   'a killed primary is replaced by the synchronous replica within a second': scenario(SYNC, async (site) => {
     const successor = synchronous(site);
     site.primary.database.end('killed');

@@ -39,6 +39,7 @@ export const DATABASES = {
 
   'promotion.awaits-candidate': 'it waits for a better candidate',
   'promotion.awaits-data': 'it waits for {name} to load its data',
+  'promotion.awaits-host': 'it waits up to 30 s for {name}, which does not report and may have later writes',
   'promotion.awaits-store': 'it waits for the store',
   'promotion.blocked': '{reason}',
   'promotion.needs-approval': 'its promotion needs an approval, because {reason}',

@@ -39,6 +39,7 @@ export const DATABASES = {
 
   'promotion.awaits-candidate': '正在等待更合适的候选者',
   'promotion.awaits-data': '正在等待 {name} 加载数据',
+  'promotion.awaits-host': '最多等待 {name} 30 秒：它没有报告，可能有更新的写入',
   'promotion.awaits-store': '正在等待存储',
   'promotion.blocked': '{reason}',
   'promotion.needs-approval': '提升需要批准，原因：{reason}',

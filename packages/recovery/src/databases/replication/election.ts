@@ -8,11 +8,12 @@ import { type Message, said, say, textOf, type Wording } from '@reknit/base/code
 import type { Observation } from '../../model/replication-driver.js';
 import { sameAsk } from '../../state/promises.js';
 import type { Failover, RoleRestraint } from './contract.js';
-import { type Ballot, rankCandidates, type Verdict } from './eligibility.js';
+import type { Ballot, Verdict } from './eligibility.js';
 import { describeExtent, isAhead, reaches } from './extent.js';
 import { keptReport } from './kept-copy.js';
 import { positionAgeMsMax } from './lease.js';
 import { withPromotion } from './promotions.js';
+import { rankCandidates } from './ranking.js';
 import { type Election, type Reference, ROLE_RECORD_FORMAT, type RoleRecord, recentFailovers, superseding } from './record.js';
 import { NEVER } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
@@ -31,6 +32,8 @@ const RETURN_MS: Millis = 10_000;
 export const ASK_OPERATOR_AFTER_MS: Millis = 5000;
 /** A copy that has restarted may have lost writes, so it waits this long for the others to load theirs. */
 const LOADING_MS_MAX: Millis = 30_000;
+/** An absent copy may have the last writes, so its host gets this time to boot. */
+const LATE_HOST_MS: Millis = 30_000;
 /** An agent has heard the others this long after its start, if they run. */
 const FIRST_REPORTS_MS: Millis = 2500;
 /** Reports come every second. */
@@ -117,6 +120,10 @@ export function ballotOf(step: Step, own: Observation, dataset: string | undefin
     unable: view.reports.flatMap(({ report, ageMs }) => (report.cannotTakeOver === true || ageMs > SILENT_MS ? report.name : [])),
     watermark: record === undefined || watermark?.epoch === record.epoch ? watermark : undefined,
     seen: new Map(names.map((name) => [name, name === step.name ? own : step.freshObservation(name)])),
+    absent: names.filter((name) => name !== step.name && step.freshReport(name) === undefined),
+    restarted: names.filter((name) =>
+      name === step.name ? !step.self.hasJoined : step.freshReport(name)?.hasRestarted === true,
+    ),
     kept: names.filter((name) => (name === step.name ? keptReport(step) : step.freshReport(name)?.kept) !== undefined),
   };
 }
@@ -149,7 +156,7 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
   const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint && said(restraint);
   const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
   const awaited = awaitedPeer(step, own, ranking[0]!);
-  if (awaited !== undefined) return say('promotion.awaits-data', { name: step.label(awaited) });
+  if (awaited !== undefined) return awaited;
   const waitMs = delayOf(step, record, ranking, own);
   if (objection === undefined && now - since >= waitMs && now >= yieldToFullerCopy(step, record, own, heard))
     return take(step, own, current, failover);
@@ -186,15 +193,21 @@ function recordLastPosition(step: Step, record: RoleRecord, last: Reference): vo
   step.write({ ...record, election: informed }, known.revision, 'expired');
 }
 
+function latePeer({ self, now }: Step, { late = [] }: Verdict): string | undefined {
+  return now - Math.max(self.known?.since ?? now, self.startedAt) < LATE_HOST_MS ? late[0] : undefined;
+}
+
 /** A better candidate gets its whole turn once it has appeared, has nobody to wait for, and the store answers. */
-function awaitedPeer(step: Step, own: Verdict, best: Verdict): string | undefined {
+function awaitedPeer(step: Step, own: Verdict, best: Verdict): Message | undefined {
   const { self, now } = step;
   const isBest = own.fitness === 'lossless' || (own.fitness === 'declared' && own === best);
-  const isCertain = own.grounds === 'chosen' || own.extent === undefined || (isBest && self.hasJoined);
-  const awaited = isCertain ? undefined : loadingPeer(step);
+  const isCertain =
+    own.grounds === 'chosen' || (own.extent === undefined && own.fitness !== 'risky') || (isBest && self.hasJoined);
+  const awaited = isCertain ? undefined : (loadingPeer(step) ?? latePeer(step, best));
   if (awaited !== undefined || self.storeFailure !== undefined || self.firstTurn?.name !== best.name)
     self.firstTurn = { name: best.name, since: now };
-  return awaited;
+  if (awaited === undefined) return undefined;
+  return say(best.late?.includes(awaited) ? 'promotion.awaits-host' : 'promotion.awaits-data', { name: step.label(awaited) });
 }
 
 export const UNKNOWN_ELECTION: Election = { cause: 'restart', text: 'the store has lost the record of the primary', afterMs: 0 };
@@ -208,7 +221,8 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
     failedTerms === 0 ? 0 : Math.max(0, (ended?.at ?? since) - since) + backOffMs(FAILED_TERM_PAUSE_MS, failedTerms);
   const isHandingOver = election.to !== undefined || (election.cause === 'stop' && step.current?.canResume !== true);
   const yieldMs = timeOfSuccessor(step, election, ranking);
-  if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver ? TURN_MS : 0);
+  const hasNoEqual = ranking[0] === own && ranking.every((other) => other === own || isAhead(own.extent, other.extent));
+  if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver && !hasNoEqual ? TURN_MS : 0);
   const last = step.freshObservation(primary);
   const hasNoticed = step.freshReport(primary)?.revision === known?.revision;
   const isJudged = last?.role === 'replica' || last?.isDamaged === true || last?.fault !== undefined;

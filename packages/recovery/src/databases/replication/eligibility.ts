@@ -3,7 +3,7 @@
 
 import { formatBytes } from '../../model/format.js';
 import type { Extent, Observation, Position } from '../../model/replication-driver.js';
-import { describeExtent, isAhead, isWithin, reaches } from './extent.js';
+import { describeExtent, isAhead, isWithin, mayHoldAnything, reaches } from './extent.js';
 import { type Grounds, isAccountedFor } from './promotions.js';
 import { isSuperseded, lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
 import { mayBePrimary } from './step.js';
@@ -25,7 +25,9 @@ export interface Verdict {
   /** Its loss is within what was declared, but another candidate would lose less. */
   readonly isOutrun?: true;
   /** The ends of the other copies whose loss `loss` names. */
-  readonly shown?: readonly Position[];
+  readonly shown?: readonly Position[] | undefined;
+  /** It is promoted only after a wait for these absent instances. */
+  readonly late?: readonly string[];
   /** It has none of the component's data, and would begin a new dataset. */
   readonly founds?: true;
 }
@@ -47,77 +49,118 @@ export interface Ballot {
   readonly kept: readonly string[];
   /** Those that would let their turn pass. */
   readonly unable: readonly string[];
+  /** Those whose agents do not report. */
+  readonly absent: readonly string[];
+  /** Those whose process has neither streamed nor led, and so has only what its disk has kept. */
+  readonly restarted: readonly string[];
 }
 
-const ORDER: readonly Fitness[] = ['lossless', 'declared', 'risky', 'unfit'];
+interface Comparison extends Ballot {
+  /** The absent instances that are left out. */
+  readonly late: readonly string[];
+}
+
+export const ORDER: readonly Fitness[] = ['lossless', 'declared', 'risky', 'unfit'];
 const ANY_TAIL: number = Number.POSITIVE_INFINITY;
 
-/** Returns a verdict for each instance, the best candidate first. */
-export function rankCandidates(ballot: Ballot): readonly Verdict[] {
-  const { primary, election } = ballot.record ?? {};
-  const resumes = ballot.seen.get(primary ?? '')?.canResume === true;
-  const isLeaving = election?.cause === 'switchover' || election?.cause === 'fault' || (election?.cause === 'stop' && !resumes);
-  const alone = [...ballot.seen].map(([name, observation]): Verdict => {
-    const extent = holds(observation, ballot.dataset) ? observation?.extent : undefined;
-    return { name, extent, offset: (extent ?? observation)?.position?.offset ?? -1, ...judge(ballot, name, observation) };
-  });
-  const candidates = alone.filter(({ fitness }) => fitness !== 'unfit');
-  const preferenceOf = (name: string): number => (name === election?.to ? 0 : name !== primary ? 2 : isLeaving ? 3 : 1);
-  const keysOf = ({ name, fitness, grounds, extent, offset }: Verdict): readonly number[] => {
-    const preference = preferenceOf(name);
-    const isForked = extent !== undefined && candidates.some((other) => isForkedFrom(extent, other.extent));
-    return [
-      ORDER.indexOf(fitness),
-      fitness === 'lossless' ? preference : 0,
-      Number(offset < 0),
-      Number(ballot.kept.includes(name)),
-      candidates.filter((other) => isAhead(other.extent, extent)).length,
-      // Of two forks, the one in which the last primary wrote comes first, and otherwise the one that was written last.
-      isForked ? (lagToWatermark(ballot, extent) ?? Number.MAX_SAFE_INTEGER) : 0,
-      isForked ? -(extent.writtenAt ?? 0) : 0,
-      // A copy that has just loaded its files does not displace an equal one, whose plan a person may be reading.
-      Number(grounds === 'most-advanced'),
-      name === primary && !isLeaving && extent !== undefined && !isForked ? 0 : 1,
-      -(extent?.atMost ?? offset),
-      Number(ballot.seen.get(name)?.replayBlockedBy !== undefined),
-      Number(name !== ballot.adopt),
-      preference,
-    ];
-  };
-  return alone
-    .map((own) => (own.fitness === 'unfit' ? own : compared(ballot, own, alone)))
-    .map((verdict) => ({ verdict, keys: keysOf(verdict) }))
-    .sort((left, right) => left.keys.map((key, at) => key - right.keys[at]!).find((difference) => difference !== 0) ?? 0)
-    .map(({ verdict }) => verdict);
+/** Returns a verdict for each instance, in the order of the declaration. */
+export function judgeCandidates(ballot: Ballot): readonly Verdict[] {
+  const verdicts = judgeEach(ballot, []);
+  const isStuck = verdicts.every(({ fitness }) => fitness === 'risky' || fitness === 'unfit');
+  return (isStuck && mayLeaveAbsentOut(ballot) ? judgeEach(ballot, ballot.absent) : verdicts).map((own) =>
+    own.fitness === 'unfit' ? own : besideCopiesInQuestion(ballot, own),
+  );
 }
 
-const isForkedFrom = (own: Extent, other: Extent | undefined): boolean =>
-  other !== undefined && !reaches(own, other.position) && !reaches(other, own.position);
+/** @param late the instances that are left out of the comparison */
+function judgeEach(ballot: Ballot, late: readonly string[]): readonly Verdict[] {
+  const alone = [...ballot.seen].map(([name, observation]): Verdict => {
+    const extent = holds(observation, ballot.dataset) ? observation?.extent : undefined;
+    const offset = (extent ?? observation)?.position?.offset ?? -1;
+    return { name, extent, offset, ...judge({ ...ballot, late }, name, observation) };
+  });
+  return alone.map((own) => (own.fitness === 'unfit' ? own : compared(ballot, own, alone)));
+}
+
+/** A last primary that has read its log back lacks only its last moments, so an absent copy cannot have much more. */
+function mayLeaveAbsentOut(ballot: Ballot): boolean {
+  const { record, absent, seen, dataset } = ballot;
+  if (record === undefined || absent.length === 0 || record.election?.cause === 'switchover') return false;
+  const last = seen.get(record.primary);
+  return holds(last, dataset) && last?.hasLog === true && last.extent !== undefined && !isInQuestion(ballot, record.primary);
+}
+
+/** It may be the best copy whatever the positions say, and nobody has been told of it yet. */
+export function isInQuestion({ seen, dataset, kept }: Ballot, name: string): boolean {
+  const observation = seen.get(name);
+  return observation !== undefined && holds(observation, dataset) && mayHoldAnything(observation) && !kept.includes(name);
+}
+
+/**
+ * Somebody may have served clients from a copy in question while all instances were down, and only a person knows that. The last
+ * primary needs none if it is that copy, and is known to have all that the others have.
+ */
+function besideCopiesInQuestion(ballot: Ballot, own: Verdict): Verdict {
+  const { name, extent, offset, fitness, grounds, shown } = own;
+  const others = [...ballot.seen.keys()].filter((other) => other !== name && isInQuestion(ballot, other));
+  const isOwn = isInQuestion(ballot, name);
+  const isTrusted = name === ballot.record?.primary && extent !== undefined && fitness !== 'risky';
+  const isClear = isOwn ? isTrusted && others.length === 0 : others.length === 0 || !ballot.restarted.includes(name);
+  if (isClear || grounds === 'chosen') return own;
+  const describe = (each: string): string =>
+    ballot.seen.get(each)?.hasOutsideWrites === true
+      ? 'was written by a server that Reknit did not start'
+      : 'has files whose position cannot be told';
+  const why = isOwn ? describe(name) : `may lack writes of ${others[0]}, which ${describe(others[0]!)}`;
+  const loss = isOwn && fitness !== 'risky' ? 'whatever only another copy has' : own.loss;
+  const staying = others.map((other) => `; what only ${other} has is not served, and stays in a kept copy`);
+  // The approval waives no more than the verdict did, unless that was a risky one already.
+  const { waivedBytes = 0 } = own;
+  return { name, extent, offset, shown, ...risky(why, loss + staying.join('')), waivedBytes };
+}
 
 /** A copy that is ahead of another one loses no more than that. A declared loss never covers what another candidate has. */
 function compared(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdict {
   const { name, extent, offset } = own;
   const isBlocked = ballot.seen.get(name)?.replayBlockedBy !== undefined;
+  const canLead = (each: string): boolean => each === ballot.record?.primary || ballot.seen.get(each)?.hasOutsideWrites !== true;
   const [surpassed] = ORDER.slice(0, ORDER.indexOf(own.fitness)).flatMap((fitness) =>
     all.filter(
       (other) =>
         other.fitness === fitness &&
         other.grounds !== 'chosen' &&
+        canLead(name) &&
         isAhead(extent, other.extent) &&
         !(isBlocked && fitness === 'lossless'),
     ),
   );
-  const verdict = surpassed ? { ...surpassed, name, extent, offset, why: `is ahead of the copy that ${surpassed.why}` } : own;
+  const lent = surpassed ? { ...surpassed, name, extent, offset, why: `is ahead of the copy that ${surpassed.why}` } : own;
+  const verdict = lent.fitness === 'declared' ? besideDamagedCopies(ballot, lent) : lent;
   const isOutrun = all.some(
-    (other) => other.fitness !== 'unfit' && !ballot.unable.includes(other.name) && isAhead(other.extent, extent),
+    (other) =>
+      other.fitness !== 'unfit' && !ballot.unable.includes(other.name) && canLead(other.name) && isAhead(other.extent, extent),
   );
   if (verdict.fitness === 'declared' && isOutrun) return { ...verdict, waivedBytes: 0, isOutrun };
   if (verdict.fitness !== 'risky' || extent === undefined) return verdict;
   const richer = all.filter(
-    (other) => other.extent && !reaches(extent, other.extent.position) && !ballot.kept.includes(other.name),
+    (other) =>
+      other.extent &&
+      !reaches(extent, other.extent.position) &&
+      !ballot.kept.includes(other.name) &&
+      !isInQuestion(ballot, other.name),
   );
   const named = richer.map((other) => `, including what only ${other.name} has (at ${describeExtent(other.extent)})`);
   return { ...verdict, loss: verdict.loss + named.join(''), shown: richer.map((other) => other.extent!.position) };
+}
+
+/** A damaged copy has at least what can be read of it. No declared loss covers that, because a person may be able to repair it. */
+function besideDamagedCopies(ballot: Ballot, own: Verdict): Verdict {
+  const { name, extent, offset } = own;
+  const hasMore = ({ isDamaged, extent: readable }: Observation): boolean =>
+    isDamaged === true && readable !== undefined && !isAccountedFor(readable, extent!, ballot.record?.promotions ?? []);
+  return extent !== undefined && copiesIn(ballot).some(hasMore)
+    ? { name, extent, offset, ...risky('has less than can be read of a damaged copy', UNKNOWN_LOSS) }
+    : own;
 }
 
 type Judgement = Omit<Verdict, 'name' | 'offset' | 'extent'>;
@@ -147,7 +190,7 @@ const holds = (observation: Observation | undefined, dataset: string | undefined
 export const isLastPrimary = (record: RoleRecord, name: string, { incarnation }: Observation): boolean =>
   name === record.primary && (record.incarnation ?? incarnation) === incarnation;
 
-function judge(ballot: Ballot, name: string, observation: Observation | undefined): Judgement {
+function judge(ballot: Comparison, name: string, observation: Observation | undefined): Judgement {
   const { record } = ballot;
   if (observation === undefined) return unfit('does not report');
   if (observation.role === 'unmanaged') return unfit('is run by something other than Reknit');
@@ -157,7 +200,7 @@ function judge(ballot: Ballot, name: string, observation: Observation | undefine
   return (holds(observation, ballot.dataset) ? judgeWithData : judgeWithoutData)(ballot, name, observation);
 }
 
-function judgeWithData(ballot: Ballot, name: string, observation: Observation): Judgement {
+function judgeWithData(ballot: Comparison, name: string, observation: Observation): Judgement {
   const { record } = ballot;
   const resumes = observation.canResume === true && (record === undefined || isLastPrimary(record, name, observation));
   if (observation.role !== (resumes ? 'stopped' : 'replica'))
@@ -191,7 +234,7 @@ const lacksAcknowledged = ({ record, watermark }: Ballot, extent: Extent | undef
   extent !== undefined && [record?.promotions?.at(-1)?.fork, watermark?.position].some((each) => each && !reaches(extent, each));
 
 /** Returns undefined if the watermark is unknown, or the copy is on another line. */
-function lagToWatermark({ record, watermark }: Ballot, extent: Extent): number | undefined {
+export function lagToWatermark({ record, watermark }: Ballot, extent: Extent): number | undefined {
   const { fork } = record?.promotions?.at(-1) ?? {};
   const last = watermark?.position;
   if (last === undefined) return undefined;
@@ -247,8 +290,8 @@ function judgeByLag(
 }
 
 /** Once every instance has told what it holds, no better copy can turn up except on a volume that is away. */
-function judgeAgainstAll(ballot: Ballot, record: RoleRecord, name: string, own: Observation): Judgement | undefined {
-  const { seen, dataset, maxLagBytes } = ballot;
+function judgeAgainstAll(ballot: Comparison, record: RoleRecord, name: string, own: Observation): Judgement | undefined {
+  const { seen, dataset, maxLagBytes, late } = ballot;
   const { extent } = own;
   const hasTold = (each: Observation | undefined): boolean =>
     each !== undefined &&
@@ -256,25 +299,37 @@ function judgeAgainstAll(ballot: Ballot, record: RoleRecord, name: string, own: 
       each.isDamaged === true ||
       each.canResume === true ||
       (each.role === 'replica' && each.upstream === undefined));
-  if (record.mode !== 'async' || ballot.kept.includes(name) || ![...seen.values()].every(hasTold)) return undefined;
+  const haveAllTold = [...seen].every(([other, each]) => hasTold(each) || late.includes(other));
+  if (record.mode !== 'async' || ballot.kept.includes(name) || !haveAllTold) return undefined;
   const copies = copiesIn(ballot);
   const best = { fitness: 'declared', grounds: 'most-advanced', loss: 'the writes that had reached no disk' } as const;
   // Files that an older version left have no position.
   if (extent === undefined)
     return name === record.primary &&
+      late.length === 0 &&
       own.isRestored === true &&
       copies.every((each) => (each.extent ?? each.position) === undefined)
       ? { ...best, why: 'is the last primary, and all instances have restarted' }
       : undefined;
   const rivals = [...seen].flatMap(([other, each]) =>
-    each && copies.includes(each) && each.isDamaged !== true && mayBePrimary(ballot, other) ? (each.extent ?? []) : [],
+    each && copies.includes(each) && (each.isDamaged === true || mayBePrimary(ballot, other)) ? (each.extent ?? []) : [],
   );
   if (!rivals.every((other) => isAccountedFor(other, extent, record.promotions ?? []))) return undefined;
-  const why = 'has the most advanced of all copies';
   const lag = lagToWatermark(ballot, extent);
-  if (lag !== undefined && lag <= maxLagBytes) return { ...best, why, waivedBytes: maxLagBytes };
+  const isWithinMaxLag = lag !== undefined && lag <= maxLagBytes;
+  const isUnmeasured = ballot.watermark === undefined && !lacksAcknowledged(ballot, extent);
+  if (late.length > 0) {
+    const loss = `the writes that had reached no disk except that of ${late.join(' or ')}, up to maxLag`;
+    const why = 'has the most advanced of the copies that report';
+    return isWithinMaxLag || isUnmeasured ? { ...best, why, loss, late, waivedBytes: maxLagBytes } : undefined;
+  }
+  // What lies behind the damage of the others may be far more, and no second copy shows that this one was current.
+  const isOnlySurvivor = copies.length > 1 && copies.every((each) => each === own || each.isDamaged === true);
+  if (isOnlySurvivor && name !== record.primary && lag !== 0) return undefined;
+  const why = 'has the most advanced of all copies';
+  if (isWithinMaxLag) return { ...best, why, waivedBytes: maxLagBytes };
   // A crash loses what the primary's persistence allows, however much that is. An orderly stop saves everything.
   const last = seen.get(record.primary);
   const hasCrashed = last?.isRestored === true && last.extent !== undefined && record.election?.cause !== 'stop';
-  return hasCrashed || (ballot.watermark === undefined && !lacksAcknowledged(ballot, extent)) ? { ...best, why } : undefined;
+  return hasCrashed || isUnmeasured ? { ...best, why } : undefined;
 }

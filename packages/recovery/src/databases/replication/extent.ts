@@ -1,6 +1,6 @@
 // Compares what copies hold. They are ordered only by ancestry: a higher offset or a later history alone proves nothing.
 import { isoTime } from '@reknit/base';
-import type { Extent, Position } from '../../model/replication-driver.js';
+import type { Extent, Observation, Position } from '../../model/replication-driver.js';
 
 /** A copy that has missed more promotions than this cannot be compared, and is kept for a person. */
 export const ANCESTORS_MAX = 64;
@@ -20,6 +20,17 @@ export const reaches = (extent: Extent, position: Position): boolean => isWithin
 /** The first has all that the second has, and certainly more. */
 export const isAhead = (first: Extent | undefined, second: Extent | undefined): boolean =>
   first !== undefined && second !== undefined && reaches(first, second.position) && !reaches(second, first.position);
+
+/** Each has something that the other lacks. */
+export const isForked = (first: Extent | undefined, second: Extent | undefined): boolean =>
+  first !== undefined && second !== undefined && !reaches(first, second.position) && !reaches(second, first.position);
+
+/**
+ * No position shows what it holds: somebody else has written it, or it has loaded files that should have a position and have none.
+ * An older agent says neither.
+ */
+export const mayHoldAnything = ({ hasOutsideWrites, isRestored, extent, isUnrecorded }: Observation): boolean =>
+  hasOutsideWrites === true || (isRestored === true && extent === undefined && isUnrecorded === false);
 
 /** Returns the last position that both have. */
 export function forkBetween(first: Extent, second: Extent): Position | undefined {

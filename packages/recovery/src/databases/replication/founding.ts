@@ -3,9 +3,10 @@
 import type { Wording } from '@reknit/base/codes';
 import type { Observation } from '../../model/replication-driver.js';
 import { ASK_OPERATOR_AFTER_MS, ballotOf, loadingPeer, planOf, take, takeIfApproved, UNKNOWN_ELECTION } from './election.js';
-import { type Ballot, rankCandidates } from './eligibility.js';
+import type { Ballot } from './eligibility.js';
 import { describeExtent, isAhead, reaches } from './extent.js';
 import { newestGeneration } from './generation.js';
+import { rankCandidates } from './ranking.js';
 import { mayBePrimary, type Step } from './step.js';
 
 interface Holder extends Observation {
@@ -84,6 +85,7 @@ function advise(step: Step, holders: readonly Holder[]): string {
       return own.dataset !== undefined && newestGeneration(other.dataset, [own.dataset]) === own.dataset;
     return (
       own.extent !== undefined &&
+      other.hasOutsideWrites !== true &&
       (other.extent === undefined ? other.isDamaged === true : reaches(own.extent, other.extent.position))
     );
   };

@@ -81,7 +81,11 @@ export function describeKept(step: Step): string | undefined {
   const own = self.observed?.observation.extent;
   const theirs = step.heardFrom(record?.primary ?? '')?.report.observation?.extent;
   const places = `it is at ${describeExtent(own)}, and the primary at ${describeExtent(theirs)}`;
-  return `its copy may hold acknowledged writes that the primary lacks, so it is kept untouched and detached (${places}): choose with  ${command}`;
+  const why =
+    self.observed?.observation.hasOutsideWrites === true
+      ? 'a server that Reknit did not start has written its copy'
+      : 'its copy may hold acknowledged writes that the primary lacks';
+  return `${why}, so it is kept untouched and detached (${places}): choose with  ${command}`;
 }
 
 /** Describes what only this copy holds. */

@@ -4,9 +4,10 @@
 //  1. A copy that holds nothing, or only what the source has, is cleared.
 //  2. So is one whose tail was never acknowledged, or whose loss the mode or an operator has allowed. If only a restarted disk
 //     says that it was never acknowledged, the copy is set aside instead of overwritten.
-//  3. Any other copy is kept for a person.
+//  3. Any other copy is kept for a person. So is one that somebody else has written, or that is intact and has no position.
+//  4. Only a person releases a kept copy: by discarding it, or by promoting another one that has all its writes.
 import type { Clearance, Extent, Observation, Position } from '../../model/replication-driver.js';
-import { forkBetween, reaches } from './extent.js';
+import { forkBetween, mayHoldAnything, reaches } from './extent.js';
 import { isAccountedFor, type Promotion, predatesList } from './promotions.js';
 import { isSuperseded, type RoleRecord, type Watermark } from './record.js';
 
@@ -38,22 +39,39 @@ export function judgeOverwrite(overwrite: OverwriteCase): Clearance | Kept {
   if (overwrite.isVolumeMissing) return { kept: 'missing-volume' };
   if (copy.data !== 'present' || source === 'founding') return clear(overwrite);
   if (copy.dataset === undefined || (copy.dataset !== record.dataset && !isSuperseded(record, copy))) return { kept: 'foreign' };
-  if (isDiscarded) return clear(overwrite, { needsClone: true });
+  if (isDiscarded) return clear(overwrite, { needsClone: true, isDiscarded });
+  if (source !== 'restore' && mayHoldAnything(copy)) return { kept: 'unknown-position' };
   // A restore states the loss of the primary's writes, and not of what only a kept copy has.
   if (source === 'restore' || source.extent === undefined) return keptIn === undefined ? clear(overwrite) : { kept: 'has-more' };
   const ofReadable = copy.extent && judgeTail(overwrite, copy.extent, source);
-  return ofReadable && ('kept' in ofReadable || copy.isDamaged !== true) ? ofReadable : judgeUnknown(overwrite, source.extent);
+  if (ofReadable === undefined) return judgeUnreadable(overwrite, source.extent);
+  if ('kept' in ofReadable) return ofReadable;
+  if (keptIn !== undefined && !isInChosenCopy(overwrite, keptIn)) return { kept: 'has-more' };
+  return copy.isDamaged === true ? judgeUnreadable(overwrite, source.extent) : ofReadable;
 }
+
+/** The chosen copy had all of this one when it was promoted. What a primary has written since may only share its offsets. */
+const isInChosenCopy = ({ record: { promotions = [] }, copy, source }: OverwriteCase, keptIn: number): boolean =>
+  promotions.some(({ grounds, epoch, fork }) => {
+    if (grounds !== 'chosen' || epoch <= keptIn || fork === undefined || typeof source === 'string') return false;
+    const { position } = copy.extent!;
+    return reaches(source.extent!, position) && position.offset <= fork.offset;
+  });
 
 const clear = (
   { copy, source, record }: OverwriteCase,
-  more: Pick<Clearance, 'tailFrom' | 'needsClone' | 'isInDoubt'> = {},
+  more: Pick<Clearance, 'tailFrom' | 'needsClone' | 'isInDoubt' | 'isDiscarded'> = {},
 ): Clearance => ({ epoch: record.epoch, copy, source: typeof source === 'string' ? undefined : source, ...more }) as Clearance;
 
 /** A clearance holds for one copy and one primary. A rewind that was interrupted leaves nothing to protect. */
-export const isClearedBy = ({ copy }: Clearance, now: Pick<Observation, 'data' | 'dataset' | 'incarnation'>): boolean =>
-  now.data !== 'present' ||
-  (copy.data === 'present' && copy.dataset === now.dataset && (now.incarnation ?? copy.incarnation) === copy.incarnation);
+export function isClearedBy(
+  { copy }: Clearance,
+  now: Pick<Observation, 'data' | 'dataset' | 'incarnation' | 'hasOutsideWrites'>,
+): boolean {
+  if (now.data !== 'present') return true;
+  if (now.hasOutsideWrites === true && copy.hasOutsideWrites !== true) return false;
+  return copy.data === 'present' && copy.dataset === now.dataset && (now.incarnation ?? copy.incarnation) === copy.incarnation;
+}
 
 function promotionsFor({ record, watermark, witnessed, keptIn = record.epoch }: OverwriteCase): readonly Promotion[] {
   const { promotions = [{ epoch: record.epoch, grounds: 'unrecorded' }] } = record;
@@ -115,8 +133,11 @@ function hasAcknowledged(overwrite: OverwriteCase, source: Extent): boolean {
   return isAccountedFor({ position, ancestors }, source, promotions, 'acknowledged');
 }
 
-/** A damaged copy is rebuilt if the primary has what it was known to hold. Of a copy that was found at an adoption nothing is known. */
-function judgeUnknown(overwrite: OverwriteCase, source: Extent): Clearance | Kept {
+/**
+ * A copy that is damaged, does not finish loading, or never had a position is rebuilt if the primary has what it was known to hold.
+ * Of a copy that was found at an adoption nothing is known.
+ */
+function judgeUnreadable(overwrite: OverwriteCase, source: Extent): Clearance | Kept {
   const { watermark, keptIn, record } = overwrite;
   const isStranger = watermark === undefined && record.promotions?.at(-1)?.grounds === 'adopted';
   const isCovered = keptIn === undefined && !isStranger && splitOf(overwrite) === undefined && hasAcknowledged(overwrite, source);

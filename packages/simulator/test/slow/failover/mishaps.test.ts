@@ -16,12 +16,3 @@ test.each(seedsFrom(0, searchSize({ short: 1, long: 40 }), BATCH))(
     expect(advised).toBeGreaterThan(0);
   },
 );
-
-test.each([
-  ['is kept if the agent has only a later watermark', 1822],
-  ['is set aside if the agent had an earlier watermark', 1037],
-])('a volume that appears over a new copy %s', async (_, seed) => {
-  const { violations, log } = await runMishaps(seed);
-  expect(log.join('\n')).toMatch(/appear late.*its data are a new copy.*the volume of . appears/s);
-  expect(violations).toEqual([]);
-});

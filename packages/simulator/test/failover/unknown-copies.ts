@@ -1,0 +1,181 @@
+// Scripts for copies that are damaged, written by somebody else, or on a host that is late.
+import { withoutTail } from '../../src/failover/files.js';
+import { OwedWrites } from '../../src/failover/owed-writes.js';
+import type { FailoverSite } from '../../src/index.js';
+import { isKept, powerOffAll } from './bad-disks.js';
+import {
+  demand,
+  failsOver,
+  needsApproval,
+  nobodyWrites,
+  type Options,
+  RESTORING,
+  replicas,
+  SYNC,
+  scenario,
+  third,
+} from './script.js';
+
+type Host = FailoverSite['primary'];
+
+const judged = (site: FailoverSite) => (site.clients.judge = new OwedWrites(site));
+const hasOutsideWrite = ({ database }: Host) => database.log.includes(-1);
+
+async function stopAll(site: FailoverSite): Promise<void> {
+  for (const host of site.hosts) host.isParked = true;
+  site.primary.endProcess('in order', 'its host shuts down');
+  for (const host of replicas(site)) host.restraint = { kind: 'off', text: 'the fleet stops' };
+  await site.world.runUntil(() => site.record?.phase === 'electing', 5000);
+  powerOffAll(site);
+  for (const host of site.hosts) host.isParked = false;
+}
+
+function discard(site: FailoverSite, owed: OwedWrites, host: Host): void {
+  demand(isKept(host), 'the copy is kept');
+  owed.discard(host.database);
+  site.choose(host, 'discard');
+}
+
+const primaryServedByHand = (options: Options) =>
+  scenario(options, async (site) => {
+    const old = site.primary;
+    await stopAll(site);
+    judged(site).writeFromOutside(old.database, 20, 'same');
+    await site.settle();
+    demand(site.primary === old && site.approvals === 0 && site.hosts.every(hasOutsideWrite), 'all have its writes');
+  });
+
+const damagedAheadOfStale = (readable: (length: number) => number | undefined) =>
+  scenario(RESTORING, async (site) => {
+    const [stale, other] = replicas(site);
+    site.clients.lagging.add(stale!.name);
+    await site.world.run(2500);
+    powerOffAll(site);
+    for (const { database } of [site.primary, other!])
+      database.exchangeFiles({ ...database.files, isDamaged: true, readable: readable(database.log.length) });
+    site.heal();
+    await needsApproval(site, /unknown amount/);
+  });
+
+/** The power fails, and the primary's disk loses this many writes. All hosts but one return. */
+async function returnWithoutOne(site: FailoverSite, lostWrites: number): Promise<{ late: Host; last: number }> {
+  const [old, [stale, late]] = [site.primary, replicas(site)];
+  stale!.powerOff();
+  const watermarks = site.hosts.map(({ memory }) => memory);
+  await site.world.run(100 * lostWrites + 200);
+  powerOffAll(site);
+  old.database.exchangeFiles(withoutTail(old.database.files, lostWrites));
+  old.memory = watermarks[site.hosts.indexOf(old)]!;
+  for (const host of [old, stale!]) host.startAgent();
+  await site.world.run(25_000);
+  demand(nobodyWrites(site) && /does not report/.test(old.report?.whyNotPromoted ?? ''), 'it waits for the absent host');
+  demand(await site.world.runUntil(() => old.database.takesWrites, 10_000), 'it then serves without a person');
+  return { late: late!, last: late!.database.log.at(-1)! };
+}
+
+export const UNKNOWN_COPY_SCENARIOS = {
+  'a stale copy needs an approval if more can be read of a damaged one': damagedAheadOfStale((length) => length),
+  'a stale copy needs an approval if all others are beyond reading': damagedAheadOfStale(() => undefined),
+  'a replica that has less than can be read of the damaged primary needs an approval': scenario(RESTORING, async (site) => {
+    const { database } = site.primary;
+    for (const { name } of replicas(site)) site.clients.lagging.add(name);
+    await site.world.run(1000);
+    powerOffAll(site);
+    database.exchangeFiles({ ...database.files, isDamaged: true, readable: database.log.length });
+    site.heal();
+    await needsApproval(site, new RegExp(`including what only ${database.name} has`));
+  }),
+  'a copy on which the tools fail is neither overtaken nor overwritten': scenario(RESTORING, async (site) => {
+    const old = site.primary;
+    powerOffAll(site);
+    old.database.failsToLoadUntil = old.database.toolsFailUntil = site.world.now + 60_000;
+    site.heal();
+    await site.world.run(55_000);
+    demand(nobodyWrites(site) && old.database.log.length > 0, 'the others wait');
+    await site.settle();
+    demand(site.primary === old && site.approvals === 0, 'it is promoted once it loads');
+  }),
+  'a PostgreSQL primary that was run by hand is promoted with its writes': primaryServedByHand(SYNC),
+  'a Redis primary that was run by hand is promoted with its writes': primaryServedByHand(RESTORING),
+  'the last primary comes first if it is ahead, although it had given its role up': scenario(SYNC, async (site) => {
+    const old = site.primary;
+    await stopAll(site);
+    judged(site).writeFromOutside(old.database, 20, 'same');
+    // An older agent does not notice who has written the copy.
+    old.database.outside = undefined;
+    await site.settle();
+    demand(site.primary === old && site.hosts.every(hasOutsideWrite), 'all have its writes');
+  }),
+  'a snapshot that somebody else has saved on the last primary is offered first': scenario(RESTORING, async (site) => {
+    const old = site.primary;
+    await stopAll(site);
+    judged(site).writeFromOutside(old.database, 20, 'snapshot');
+    site.heal();
+    await needsApproval(site, /unknown amount/);
+    await site.settle();
+    demand(site.hosts.every(hasOutsideWrite), 'all have its writes');
+  }),
+  'a replica that was run by hand in an outage holds the election, and is kept until it is chosen': scenario(
+    SYNC,
+    async (site) => {
+      const [old, written] = [site.primary, third(site)];
+      await stopAll(site);
+      judged(site).writeFromOutside(written.database, 20, 'new');
+      site.heal();
+      await needsApproval(site, /stays in a kept copy/);
+      await site.world.run(10_000);
+      demand(site.primary !== written && isKept(written), 'a known copy serves');
+      site.choose(written, 'promote');
+      await site.settle();
+      demand(hasOutsideWrite(old), 'all have its writes');
+    },
+  ),
+  'an old primary that was run by hand after a failover does not give up its tail': scenario(SYNC, async (site) => {
+    const [old, owed] = [site.primary, judged(site)];
+    old.powerOff();
+    await failsOver(site, 30_000);
+    owed.writeFromOutside(old.database, 5, 'same');
+    old.startAgent();
+    await site.world.run(20_000);
+    discard(site, owed, old);
+  }),
+  'a kept copy stays when the offset of the primary passes its own': scenario(RESTORING, async (site) => {
+    const host = replicas(site)[0]!;
+    host.powerOff();
+    // Nothing shows who has appended these.
+    host.database.log.push(...Array.from({ length: 150 }, (_, at) => -1 - at));
+    host.startAgent();
+    await site.world.run(40_000);
+    demand(site.primary.database.log.length > host.database.log.length && hasOutsideWrite(host), 'it still has its writes');
+    discard(site, judged(site), host);
+  }),
+  'a restored primary serves without a late host, which then gives up a short tail': scenario(RESTORING, async (site) => {
+    await returnWithoutOne(site, 10);
+    await site.settle();
+    demand(site.approvals === 0, 'nobody is asked');
+  }),
+  'a late copy that has more than maxLag beyond the restored primary is kept': scenario(RESTORING, async (site) => {
+    const owed = judged(site);
+    const { late, last } = await returnWithoutOne(site, 50);
+    late.startAgent();
+    await site.world.run(20_000);
+    demand(late.database.log.includes(last), 'it still has its writes');
+    discard(site, owed, late);
+  }),
+  'a host that returns within the wait brings the best copy': scenario(RESTORING, async (site) => {
+    const [old, [stale, late]] = [site.primary, replicas(site)];
+    stale!.powerOff();
+    await site.world.run(2000);
+    powerOffAll(site);
+    old.database.exchangeFiles(withoutTail(old.database.files, 10));
+    for (const host of [old, stale!]) host.startAgent();
+    await site.world.run(20_000);
+    await site.settle();
+    demand(site.primary === late && site.approvals === 0, 'it is promoted');
+  }),
+  'restored replicas do not go on without the last primary': scenario(RESTORING, async (site) => {
+    powerOffAll(site);
+    for (const host of replicas(site)) host.startAgent();
+    await needsApproval(site, /unknown amount/);
+  }),
+};
