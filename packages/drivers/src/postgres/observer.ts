@@ -17,6 +17,7 @@ import {
 import { MB, sizeText, spaceAt } from './layout.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
 import { slotOf } from './names.js';
+import { hasOutsideWrites } from './outside-writes.js';
 import type { Identity } from './remote.js';
 import { replayState } from './replay.js';
 import type { Site } from './site.js';
@@ -65,7 +66,9 @@ export class Observer {
     const process = isRunning ? await this.#running(call) : await this.#stopped(control);
     const fault = this.#fault();
     if (control === undefined) return { data: isBroken ? 'broken' : 'absent', ...process, fault };
-    return { data: 'present', dataset: datasetOf(layout.data, control), incarnation: incarnationOf(layout), ...process, fault };
+    const identity = { dataset: datasetOf(layout.data, control), incarnation: incarnationOf(layout) };
+    const outside = hasOutsideWrites(layout, isRunning) && { hasOutsideWrites: true };
+    return { data: 'present', ...identity, ...outside, ...process, fault };
   }
 
   #fault(): string | undefined {

@@ -34,6 +34,7 @@ import { Inspector } from './inspector.js';
 import { removeTree } from './layout.js';
 import { LocalServer } from './local-server.js';
 import { Observer } from './observer.js';
+import { acceptOutsideWrites } from './outside-writes.js';
 import { prepareStart } from './prepare-start.js';
 import { clone, rewind, savedWal } from './resync.js';
 import { checkSettings } from './settings-check.js';
@@ -177,6 +178,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
   }
 
   async promote(call: Call): Promise<void> {
+    acceptOutsideWrites(this.#parts.site.layout);
     await this.#parts.standby.promote(call);
   }
 

@@ -16,6 +16,7 @@ import {
 } from './configuration.js';
 import { incarnationOf, readControl, readOnlyMark, renewIncarnation, rewindMark } from './data-directory.js';
 import type { Layout } from './layout.js';
+import { noteOutsideWrites } from './outside-writes.js';
 import type { Site } from './site.js';
 import { writeStandalone } from './standalone.js';
 import { contains, forgetTimeline, readLineage, timelinesAfter, tipOf } from './timelines.js';
@@ -28,6 +29,7 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
   site.volume.noteStart();
   if (readControl(layout.data) === undefined || fs.existsSync(rewindMark(layout)))
     throw new Error(`${layout.data} has no usable data: it needs a clone of the primary first`);
+  noteOutsideWrites(layout);
   await settleWalVolume(layout);
   await prepareAccessState(site, call);
   const tools = site.tools(call);

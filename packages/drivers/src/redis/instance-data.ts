@@ -1,6 +1,6 @@
 // The data of one instance: its directory, what its server has loaded from there, and how far that reaches.
 import { join, resolve } from 'node:path';
-import { type Call, type FileScan, isClearedBy, type Observation } from '@reknit/recovery';
+import { type Call, type FileScan, isClearedBy, type Observation, reaches } from '@reknit/recovery';
 import { removeTree } from '../files/disk.js';
 import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
@@ -9,7 +9,8 @@ import { entriesWith } from '../kinds/scratch-disk.js';
 import { checkIncrements, isBaseDamaged } from './check-files.js';
 import { replicaCommand } from './command.js';
 import { DataDirectory, OLD } from './data-directory.js';
-import { type Loaded, LoadedData } from './loaded-data.js';
+import { expireFilesAside, keepFilesAside } from './files-aside.js';
+import { LoadedData } from './loaded-data.js';
 import type { Info } from './observation.js';
 import { PositionKeeper } from './position-keeper.js';
 import { mayTrimLog, type Persistence, persistenceOf, type RedisSettings } from './settings.js';
@@ -26,6 +27,8 @@ export class InstanceData {
   readonly #persistence: Persistence;
   /** A scan has found a torn end, which the last bytes may not show. */
   #isTorn = false;
+  /** The process and the epoch for which its files were last kept aside. */
+  #keptFor: string | undefined;
 
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     const { settings, launch } = instance;
@@ -38,12 +41,14 @@ export class InstanceData {
     this.positions = persistence === 'none' ? undefined : new PositionKeeper(this.directory, persistence, () => launch().ids);
   }
 
-  async observe(info: Info): Promise<Loaded & Pick<Observation, 'extent'>> {
+  async observe(info: Info): Promise<Omit<Observation, 'role'>> {
     const loaded = await this.loaded.of(info);
     const { dataset, isDisplaced } = loaded;
-    return dataset === undefined
-      ? loaded
-      : { extent: await this.positions?.ofRunning(info, dataset, isDisplaced ? 'memory' : 'files'), ...loaded };
+    if (dataset === undefined) return loaded;
+    const extent = await this.positions?.ofRunning(info, dataset, isDisplaced ? 'memory' : 'files');
+    if (loaded.isRestored !== true) return { extent, ...loaded };
+    const { hasOutsideWrites, isUnrecorded } = this.positions?.loaded ?? {};
+    return { extent, hasOutsideWrites, isUnrecorded, hasLog: this.#persistence === 'append-only', ...loaded };
   }
 
   async scan(): Promise<FileScan> {
@@ -54,8 +59,10 @@ export class InstanceData {
     if (await isBaseDamaged(files, server, launch)) return { isDamaged: true };
     const { state, readable } = await checkIncrements(files.increments);
     this.#isTorn = state === 'torn';
-    const extent = await this.positions?.ofFiles((await this.directory.label())?.dataset, { ...files, increments: readable });
-    return { extent, isDamaged: state === 'damaged' || (this.#isTorn && !mayTrimLog(this.#instance.settings)) };
+    const { dataset } = (await this.directory.label()) ?? {};
+    const { extent, hasOutsideWrites } = (await this.positions?.ofFiles(dataset, { ...files, increments: readable })) ?? {};
+    const isDamaged = state === 'damaged' || (this.#isTorn && !mayTrimLog(this.#instance.settings));
+    return { extent, hasOutsideWrites, isDamaged };
   }
 
   /** It comes before each start, so it reads the whole file only if that seems torn. */
@@ -68,10 +75,34 @@ export class InstanceData {
   }
 
   /** The server then starts empty, and copies the data when it follows. */
-  async makeWay({ clearance }: Call): Promise<void> {
+  async makeWay(call: Call): Promise<void> {
+    const { clearance } = call;
     if (clearance !== undefined && !isClearedBy(clearance, await this.directory.observe()))
       throw new Error(`other data have appeared in ${this.directory.path}, and are compared with the primary's first`);
+    if (clearance?.isDiscarded !== true) await keepFilesAside(this.directory, this.#instance.launch().ids, call);
     await this.directory.setAllAside(this.#instance.launch().ids, OLD);
+  }
+
+  /** A server that is told to follow may take a full copy without asking. */
+  async saveBeforeFollowing(call: Call): Promise<void> {
+    await this.#keepUnlessContained(call);
+    await this.#saveTail(call);
+  }
+
+  async #keepUnlessContained(call: Call): Promise<void> {
+    const { copy, source, epoch } = call.clearance ?? {};
+    const key = `${copy?.incarnation} ${epoch}`;
+    if (this.positions === undefined || copy?.data !== 'present' || this.#keptFor === key) return;
+    const isExact = copy.isRestored !== true || this.positions.loaded.isExact === true;
+    if (isExact && copy.extent && source?.extent && reaches(source.extent, copy.extent.position)) return;
+    // A report of the primary is older than what a replica has received from it.
+    if (copy.isRestored !== true && copy.position && copy.position.history === source?.position?.history) return;
+    await keepFilesAside(this.directory, this.#instance.launch().ids, call);
+    this.#keptFor = key;
+  }
+
+  expireFilesAside(): Promise<void> {
+    return expireFilesAside(this.directory).catch(() => undefined);
   }
 
   async discardOld(): Promise<void> {
@@ -79,7 +110,7 @@ export class InstanceData {
   }
 
   /** The loss of the tail is allowed, so a failure to save it holds nothing back. */
-  async saveTail(call: Call): Promise<void> {
+  async #saveTail(call: Call): Promise<void> {
     const { copy, tailFrom } = call.clearance ?? {};
     if (copy?.extent === undefined || tailFrom === undefined || this.#persistence !== 'append-only') return;
     await saveTail(this.directory, copy.extent.position.offset - tailFrom.offset, this.#instance.launch().ids, call).catch(

@@ -13,7 +13,17 @@ import {
   isStreaming,
   positionOf,
 } from './observation.js';
-import { extentOfFiles, isOnLine, type Line, type Mark, type Note, nameOfBase, parseNote, withMark } from './position-note.js';
+import {
+  isOnLine,
+  type Line,
+  type Mark,
+  type Note,
+  nameOfBase,
+  parseNote,
+  type Reading,
+  readFiles,
+  withMark,
+} from './position-note.js';
 import type { Persistence } from './settings.js';
 import { bytesOf, listStored, type StoredFiles } from './stored-files.js';
 
@@ -25,7 +35,9 @@ export class PositionKeeper {
   #key = '';
   #note: Note | undefined;
   #saved: Note | undefined;
-  #loaded: Extent | undefined;
+  #loaded: Reading = {};
+  /** The process that has written the files, until its exit is noted. */
+  #writer: Pick<Note, 'dataset' | 'runId'> | undefined;
   #live: Extent | undefined;
   /** What the last mark was taken from. Nothing is read while that stays the same. */
   #marked = '';
@@ -43,9 +55,27 @@ export class PositionKeeper {
     await this.#work;
   }
 
-  async ofFiles(dataset: string | undefined, files: StoredFiles | undefined): Promise<Extent | undefined> {
-    const note = await this.#read(dataset);
-    return note && files && extentOfFiles(note, files);
+  async ofFiles(dataset: string | undefined, files: StoredFiles | undefined): Promise<Reading> {
+    await this.settle();
+    return readFiles(await this.#read(dataset), files);
+  }
+
+  /** What the process that `ofRunning` has last seen found in its files. It is empty once that has joined. */
+  get loaded(): Reading {
+    return this.#loaded;
+  }
+
+  /** Call it when no process runs. Whatever is appended to the files from now on is somebody else's. */
+  noteExit(): void {
+    const writer = this.#writer;
+    this.#writer = undefined;
+    if (writer === undefined || this.#persistence !== 'append-only') return;
+    void this.#inTurn(async () => {
+      const [note, files] = await Promise.all([this.#read(writer.dataset), listStored(this.#directory, this.#persistence)]);
+      if (note?.runId !== writer.runId || files === undefined) return;
+      this.#note = { ...note, rest: { base: nameOfBase(files), bytes: bytesOf(files.increments) } };
+      await this.#save();
+    });
   }
 
   /** @param use `memory` if the directory at its path is not the server's */
@@ -53,7 +83,9 @@ export class PositionKeeper {
     if (isLoading(info) || (use === 'memory' && this.#key !== keyOf(info, dataset))) return undefined;
     await this.#open(info, dataset);
     const position = positionOf(info);
-    if (position === undefined) return hasJoined(info) ? undefined : this.#loaded;
+    if (hasJoined(info)) this.#loaded = {};
+    this.#writer = hasJoined(info) && use === 'files' ? { dataset, runId: info.run_id ?? '' } : undefined;
+    if (position === undefined) return this.#loaded.extent;
     const { line } = (this.#note = withLine(this.#note, info, dataset));
     const offset = countsWrites(info) ? position.offset + line.shift : (line.ancestors.at(-1)?.offset ?? 0);
     const isUnchanged = countsWrites(info) && offset === this.#live?.position.offset;
@@ -84,7 +116,7 @@ export class PositionKeeper {
 
   async #expect(info: Info, dataset: string, next: Note['next']): Promise<void> {
     const note = this.#note ?? withLine(undefined, info, dataset);
-    const loaded = hasJoined(info) ? undefined : this.#loaded;
+    const loaded = hasJoined(info) ? undefined : this.#loaded.extent;
     // The files may have got further than the line in which their last process was seen.
     const line = loaded === undefined ? note.line : { history: loaded.position.history, ancestors: loaded.ancestors, shift: 0 };
     this.#note = {
@@ -92,6 +124,7 @@ export class PositionKeeper {
       runId: info.run_id ?? '',
       line,
       next,
+      rest: undefined,
       ...(!hasJoined(info) && { replicationId: '', wasPrimary: false }),
     };
     await this.#inTurn(() => this.#save());
@@ -101,9 +134,7 @@ export class PositionKeeper {
     if (this.#key === keyOf(info, dataset)) return;
     await this.settle();
     this.#saved = this.#note = await this.#read(dataset);
-    this.#loaded = hasJoined(info)
-      ? undefined
-      : await this.ofFiles(dataset, await listStored(this.#directory, this.#persistence));
+    this.#loaded = hasJoined(info) ? {} : readFiles(this.#note, await listStored(this.#directory, this.#persistence));
     this.#key = keyOf(info, dataset);
   }
 

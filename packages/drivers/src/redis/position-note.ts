@@ -2,7 +2,7 @@
 // went with which size of the append-only file. The position is then computed from the files as they are, and so shrinks with them.
 import { basename } from 'node:path';
 import { readJson } from '@reknit/base';
-import { type Extent, isWithin, type Position } from '@reknit/recovery';
+import { type Extent, type FileScan, isWithin, type Position } from '@reknit/recovery';
 import * as v from 'valibot';
 import { bytesOf, type StoredFiles } from './stored-files.js';
 
@@ -38,6 +38,8 @@ export interface Note {
   /** The line that it enters next: that of its primary, or its own, which has no history before the promotion. */
   readonly next?: (Omit<Line, 'history'> & { readonly history?: string | undefined; readonly hasTail: boolean }) | undefined;
   readonly marks: readonly Mark[];
+  /** The append-only file as Reknit's last server left it. It is absent while one writes, and if no agent saw that one exit. */
+  readonly rest?: { readonly base: string; readonly bytes: number } | undefined;
 }
 
 const POSITION = { history: v.string(), offset: v.number() };
@@ -56,6 +58,7 @@ const NOTE = v.object({
       bytes: amount,
     }),
   ),
+  rest: v.optional(v.object({ base: v.string(), bytes: v.number() })),
 });
 
 /** A note that cannot be read counts as none, so the position is unknown. */
@@ -87,8 +90,7 @@ const advanced = ({ history, offset, shift }: Mark, bytes: number): Position => 
   offset: shift === undefined ? offset : offset + bytes,
 });
 
-function byLog({ marks }: Note, files: StoredFiles): Estimate | undefined {
-  const size = bytesOf(files.increments);
+function byLog({ marks }: Note, files: StoredFiles, size: number): Estimate | undefined {
   const own = marks.filter(({ base }) => base === nameOfBase(files));
   const mark = own.findLast(({ bytes = 0 }) => bytes <= size);
   if (mark === undefined) return undefined;
@@ -96,21 +98,55 @@ function byLog({ marks }: Note, files: StoredFiles): Estimate | undefined {
   return mark === own.at(-1) && mark.shift !== undefined ? { ...position, atMost: position.offset + UNLOGGED_BYTES } : position;
 }
 
-function bySnapshot({ marks, next }: Note, { header, increments }: StoredFiles): Estimate | undefined {
+function bySnapshot({ marks, next }: Note, { header, increments }: StoredFiles, size: number): Estimate | undefined {
   const { replicationId, offset = 0, savedAt = 0 } = header;
   const mark = marks.findLast((each) => each.replicationId === replicationId && each.shift !== undefined);
   const named = mark ?? (replicationId !== undefined && next?.history === replicationId ? next : undefined);
-  if (named !== undefined) return { history: named.history!, offset: offset + named.shift! + bytesOf(increments) };
+  if (named !== undefined) return { history: named.history!, offset: offset + named.shift! + size };
   // A snapshot has all writes from before its time, which it states in whole seconds. A full copy may have replaced a tail.
   const earlier = marks.findLast(({ at, shift }) =>
     shift === undefined ? at < savedAt + 1000 : at <= savedAt && increments.length > 0,
   );
-  return replicationId !== undefined || next?.hasTail === true ? undefined : earlier && advanced(earlier, bytesOf(increments));
+  return replicationId !== undefined || next?.hasTail === true ? undefined : earlier && advanced(earlier, size);
 }
 
+export interface Reading extends Pick<FileScan, 'extent' | 'hasOutsideWrites'> {
+  /** Without an extent, whether the note has an ordinary reason to lack one. */
+  readonly isUnrecorded?: boolean;
+  /** The extent rests on more than the size of a file that anybody may have written. */
+  readonly isExact?: boolean;
+}
+
+/** Says what the files hold. Of an append-only file that somebody else has continued, the extent covers the part before that. */
+export function readFiles(note: Note | undefined, files: StoredFiles | undefined): Reading {
+  if (note === undefined || files === undefined) return { isUnrecorded: true };
+  const size = bytesOf(files.increments);
+  const rest = files.increments.length > 0 ? note.rest : undefined;
+  const isSameLog = rest?.base === nameOfBase(files);
+  if (isSameLog && size > rest.bytes) return { extent: extentOfFiles(note, files, rest.bytes), hasOutsideWrites: true };
+  const extent = extentOfFiles(note, files, size);
+  // A person may have removed the append-only file, so that the server's own last snapshot begins a new one.
+  const isOwnSnapshot = extent !== undefined && size === 0 && files.header.replicationId !== undefined;
+  if (rest !== undefined && !isSameLog && !isOwnSnapshot && isNewerThanMarks(note, files)) return { hasOutsideWrites: true };
+  const isExact = files.increments.length > 0 ? isSameLog && size === rest.bytes : files.header.replicationId !== undefined;
+  if (extent !== undefined) return { extent, isExact };
+  // A full copy and a promotion change the files before the next mark describes them.
+  return { isUnrecorded: note.next !== undefined || isOwnLog(note, files) || !isNewerThanMarks(note, files) };
+}
+
+/** Older files are those of an adoption or a restore, or have been put back. A snapshot states its time in whole seconds. */
+function isNewerThanMarks({ marks }: Note, files: StoredFiles): boolean {
+  const isKnown = marks.some(({ base }) => base === nameOfBase(files));
+  return !isKnown && marks.length > 0 && (files.header.savedAt ?? files.base.writtenAt) + 1000 > marks.at(-1)!.at;
+}
+
+/** Reknit's own server has left this append-only file, or was last seen writing a new one. */
+const isOwnLog = ({ marks, rest }: Note, { increments }: StoredFiles): boolean =>
+  increments.length > 0 && (rest !== undefined || marks.at(-1)?.base === undefined);
+
 /** Returns undefined for files that the note does not describe. */
-export function extentOfFiles(note: Note, files: StoredFiles): Extent | undefined {
-  const estimate = byLog(note, files) ?? bySnapshot(note, files);
+function extentOfFiles(note: Note, files: StoredFiles, size: number): Extent | undefined {
+  const estimate = byLog(note, files, size) ?? bySnapshot(note, files, size);
   if (estimate === undefined) return undefined;
   const { next } = note;
   const { offset, atMost } = estimate;

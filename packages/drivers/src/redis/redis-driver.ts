@@ -89,6 +89,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   observe(isRunning: boolean, call: Call): Promise<Observation> {
+    if (!isRunning) this.#knownData?.positions?.noteExit();
     // Without a process it searches all others, which takes long on a busy machine, and a start depends on it.
     return this.#calls.within(isRunning ? OBSERVE_MS_MAX : FILES_MS_MAX, call, async () => {
       if (!isRunning)
@@ -179,7 +180,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       if (copy !== undefined && (copy.role !== 'replica' || copy.incarnation !== info.run_id)) return 'ok';
       await this.#claimFor(dataset, info, changes);
       const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
-      if (!isRepeated) await changes.write(() => this.#data.saveTail(call));
+      if (!isRepeated) await changes.write(() => this.#data.saveBeforeFollowing(call));
       await changes.write(async () => await this.#data.positions?.expectSource(info, dataset, call.clearance?.source));
       const login = loginOfReplica(dataset, this.#password(), call);
       if (isRepeated && isStreaming(info)) return 'ok';
@@ -295,6 +296,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       if (info.slave_read_only === '0') await changes.send(['CONFIG', 'SET', 'replica-read-only', 'yes']);
       await changes.send(...(this.#strays?.atInspection(info) ?? []));
       await this.#data.expireTail();
+      await this.#data.expireFilesAside();
       if (!this.#isUpgraded) await this.#upgrade(changes);
       const inForce = await this.#inForce(...INSPECTED_SETTINGS);
       const users = (await this.#server.send(['ACL', 'LIST'])) as readonly string[];
