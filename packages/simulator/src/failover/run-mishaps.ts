@@ -37,12 +37,16 @@ const appearsLate =
 
 const damagedAfter =
   (readable: (length: number, random: FailoverSite['world']['random']) => number | undefined): Mishap =>
-  ({ host: { database }, site }) =>
+  ({ host: { database }, site }) => {
+    const length = readable(database.readableLog.length, site.world.random);
+    // A snapshot is read whole or not at all.
+    const isSnapshot = database.outside?.isSnapshot === true;
     database.exchangeFiles({
       ...database.files,
       isDamaged: database.data === 'present',
-      readable: readable(database.readableLog.length, site.world.random),
+      readable: isSnapshot ? undefined : length,
     });
+  };
 
 const tear: Mishap = ({ host: { database }, site }) =>
   database.exchangeFiles({
