@@ -130,6 +130,15 @@ export const UNKNOWN_COPY_SCENARIOS = {
       demand(hasOutsideWrite(old), 'all have its writes');
     },
   ),
+  'the only instance needs no approval for a snapshot that somebody else has saved': scenario(
+    { ...RESTORING, hosts: 1 },
+    async (site) => {
+      await stopAll(site);
+      judged(site).writeFromOutside(site.primary.database, 20, 'snapshot');
+      await site.settle();
+      demand(site.approvals === 0 && hasOutsideWrite(site.primary), 'it serves its writes');
+    },
+  ),
   'an old primary that was run by hand after a failover does not give up its tail': scenario(SYNC, async (site) => {
     const [old, owed] = [site.primary, judged(site)];
     old.powerOff();

@@ -104,7 +104,8 @@ function besideCopiesInQuestion(ballot: Ballot, own: Verdict): Verdict {
   const { name, extent, offset, fitness, grounds, shown } = own;
   const others = [...ballot.seen.keys()].filter((other) => other !== name && isInQuestion(ballot, other));
   const isOwn = isInQuestion(ballot, name);
-  const isTrusted = name === ballot.record?.primary && extent !== undefined && fitness !== 'risky';
+  const isComparable = extent !== undefined || ballot.seen.size === 1;
+  const isTrusted = name === ballot.record?.primary && isComparable && fitness !== 'risky';
   const isClear = isOwn ? isTrusted && others.length === 0 : others.length === 0 || !ballot.restarted.includes(name);
   if (isClear || grounds === 'chosen') return own;
   const describe = (each: string): string =>
