@@ -60,7 +60,8 @@ export class ListenSockets {
     const server = createServer({ noDelay: true, keepAlive: true }, onConnection);
     return new Promise((resolve, reject) => {
       server.once('error', (cause: NodeJS.ErrnoException) => reject(new Error(explain(address, cause), { cause })));
-      server.listen({ ...where, backlog: BACKLOG }, () => {
+      // Otherwise the workers of node:cluster share one socket, even for port 0, and each gets the clients of the others.
+      server.listen({ ...where, backlog: BACKLOG, exclusive: true }, () => {
         this.#servers.push(server);
         resolve(server);
       });

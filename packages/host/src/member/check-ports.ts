@@ -32,6 +32,6 @@ function tryToBind(address: string): Promise<NodeJS.ErrnoException | undefined> 
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', resolve);
-    server.listen({ host, port: Number(address.slice(at + 1)) }, () => server.close(() => resolve(undefined)));
+    server.listen({ host, port: Number(address.slice(at + 1)), exclusive: true }, () => server.close(() => resolve(undefined)));
   });
 }

@@ -61,7 +61,9 @@ export async function checkForwardedName({
     sockets.add(socket);
     socket.on('error', () => undefined).once('data', (data) => String(data) === mark && arrived.resolve(true));
   });
-  const isBound = await once(server.listen({ host: withoutBrackets(listenHost), port }), 'listening').catch(() => false);
+  const isBound = await once(server.listen({ host: withoutBrackets(listenHost), port, exclusive: true }), 'listening').catch(
+    () => false,
+  );
   // Waiting does not free a port, and the real listener explains that failure.
   if (isBound === false) return resolved;
   const fail = (): void => arrived.resolve(false);
