@@ -4,7 +4,7 @@
 // holds the package's modules open, which costs no memory, and loads them from these descriptors once the package has changed.
 
 import { existsSync, openSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { register } from 'node:module';
+import nodeModule from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { attempt } from '@reknit/base';
@@ -23,6 +23,34 @@ export function resolve(specifier, context, next) {
 }
 export const load = (url, context, next) =>
   held.has(url) ? { format: 'module', source: readFileSync('/proc/self/fd/' + held.get(url)), shortCircuit: true } : next(url, context);`;
+
+type Hook<Context> = (name: string, context: Context, next: (name: string, context: Context) => object) => object;
+
+/** The types of Node.js 20 lack this. */
+interface HooksInThread {
+  registerHooks(hooks: { resolve: Hook<{ readonly parentURL?: string }>; load: Hook<object> }): void;
+}
+
+/** From this version on `register` prints a warning. Its successor is missing in Node.js 20. */
+const REGISTER_DEPRECATED_IN = 26;
+
+function loadFrom(held: ReadonlyMap<string, number>): void {
+  if (Number.parseInt(process.versions.node, 10) < REGISTER_DEPRECATED_IN) {
+    nodeModule.register(`data:text/javascript,${encodeURIComponent(HOOKS)}`, { data: held });
+    return;
+  }
+  (nodeModule as unknown as HooksInThread).registerHooks({
+    resolve(specifier, context, next) {
+      const { parentURL } = context;
+      const url = specifier.startsWith('./') && parentURL !== undefined ? new URL(specifier, parentURL).href : specifier;
+      return held.has(url) ? { url, shortCircuit: true } : next(specifier, context);
+    },
+    load: (url, context, next) =>
+      held.has(url)
+        ? { format: 'module', source: readFileSync(`/proc/self/fd/${held.get(url)}`), shortCircuit: true }
+        : next(url, context),
+  });
+}
 
 export class Installation {
   readonly #main: string;
@@ -48,7 +76,7 @@ export class Installation {
     const change = this.#changeOfPackage();
     if (change !== undefined && !this.#isRedirected) {
       this.#isRedirected = true;
-      attempt(() => register(`data:text/javascript,${encodeURIComponent(HOOKS)}`, { data: this.#descriptors }));
+      attempt(() => loadFrom(this.#descriptors));
     }
     const causes = [change, existsSync(nodePath()) ? undefined : `its Node.js, ${nodePath()}, was removed`].filter(Boolean);
     if (causes.length === 0) return [];
