@@ -1,3 +1,5 @@
+import { isError } from './any-realm.js';
+
 /** For calls whose failure only means that there is no result, such as reading a file that may be gone. */
 export function attempt<Result>(call: () => Result): Result | undefined {
   try {
@@ -10,4 +12,4 @@ export function attempt<Result>(call: () => Result): Result | undefined {
 /** Returns undefined if the text is not JSON. */
 export const parseJson = (text: string): unknown => attempt(() => JSON.parse(text));
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const messageOf = (error: unknown): string => (isError(error) ? error.message : String(error));

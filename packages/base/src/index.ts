@@ -1,3 +1,4 @@
+export { isThenable, isUint8Array } from './any-realm.js';
 export { assert, InvariantError, unreachable } from './assert.js';
 export { backOffMs, nextBackOffMs } from './back-off.js';
 export type { Brand, Millis } from './brand.js';

@@ -1,5 +1,6 @@
 // The errors with which a call can end.
 import { failedWithCode } from '@reknit/base/codes';
+import { acceptAnyCopy } from './any-copy.js';
 import type { StreamEnd } from './transport.js';
 
 /** The status codes of gRPC. */
@@ -75,7 +76,7 @@ export class EtcdError extends Error {
   readonly outcome: FailedOutcome;
   /** Why the call has failed, as a stable value for programs. */
   readonly reason: FailureReason;
-  /** Some of Reknit's own refusals and some failures to connect have one, such as `store.change-under-way`. */
+  /** Some of Reknit's own refusals, some failures to connect and a lock's time-out have one, such as `error.lock-held`. */
   detailCode?: string;
 
   /** The default reason is `status`. */
@@ -86,6 +87,7 @@ export class EtcdError extends Error {
     this.reason = reason;
   }
 }
+acceptAnyCopy(EtcdError, 'EtcdError');
 
 /** Gives an error the `detailCode` of what has led to it. */
 export function detailed(error: EtcdError, origin: { readonly detailCode?: string | undefined } | undefined): EtcdError {
@@ -116,6 +118,7 @@ export class CompactedError extends EtcdError {
     this.compactRevision = compactRevision;
   }
 }
+acceptAnyCopy(CompactedError, 'CompactedError');
 
 /** From here on another client may hold what was held under this lease. */
 export class LeaseLostError extends EtcdError {
@@ -130,6 +133,7 @@ export class LeaseLostError extends EtcdError {
     this.lease = lease;
   }
 }
+acceptAnyCopy(LeaseLostError, 'LeaseLostError');
 
 /** The first pause between attempts of something that waits for as long as no member answers. */
 export const RETRY_PAUSE_MS = 100;

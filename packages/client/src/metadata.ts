@@ -1,5 +1,6 @@
 // The gRPC metadata that an application adds to calls. It is checked here because HTTP/2 would refuse a bad header only when the
 // connection is established, where no caller can catch the error.
+import { isThenable, messageOf } from '@reknit/base';
 import { Code, EtcdError } from './errors.js';
 
 export type Metadata = Readonly<Record<string, string>>;
@@ -18,14 +19,13 @@ export const isMetadataValue = (value: unknown): boolean => typeof value === 'st
 export function metadataFrom(hook: MetadataHook, endpoint: string, path: string): Metadata {
   try {
     const metadata = hook({ endpoint, path });
-    if (metadata instanceof Promise) throw new Error('it must not be asynchronous');
+    if (isThenable(metadata)) throw new Error('it must not be asynchronous');
     for (const [name, value] of Object.entries(metadata)) {
       if (!NAME.test(name) || RESERVED.test(name)) throw new Error(`the name ${name} is reserved or not in lower case`);
       if (!isMetadataValue(value)) throw new Error(`the value of ${name} is not a string in printable ASCII`);
     }
     return metadata;
   } catch (error) {
-    const cause = error instanceof Error ? error.message : String(error);
-    throw new EtcdError(Code.invalidArgument, `the metadata hook failed: ${cause}`, 'refused');
+    throw new EtcdError(Code.invalidArgument, `the metadata hook failed: ${messageOf(error)}`, 'refused');
   }
 }

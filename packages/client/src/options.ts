@@ -1,5 +1,5 @@
 // The options of a client: what they mean, how they are checked, and what the environment adds.
-import { type ClusterSecret, checkOptions, type OptionRule, type OptionRules, optionRule } from '@reknit/base';
+import { type ClusterSecret, checkOptions, isUint8Array, type OptionRule, type OptionRules, optionRule } from '@reknit/base';
 import type { Credentials } from './auth-token.js';
 import type { Balance } from './endpoints.js';
 import { isMetadataValue, type MetadataHook } from './metadata.js';
@@ -48,7 +48,7 @@ const RULES: OptionRules<ClientOptions> = {
   auth: optionRule.object,
   secret: {
     expected: 'the bytes of the secret file',
-    accepts: (value) => value instanceof Uint8Array || Object(value).current instanceof Uint8Array,
+    accepts: (value) => isUint8Array(value) || isUint8Array(Object(value).current),
     secret: true,
   },
   metadata: optionRule.function,
@@ -61,7 +61,7 @@ const RULES: OptionRules<ClientOptions> = {
 
 const PEM: OptionRule = {
   expected: 'PEM as text or bytes, or the path of a file',
-  accepts: (value) => optionRule.text.accepts(value) || value instanceof Uint8Array,
+  accepts: (value) => optionRule.text.accepts(value) || isUint8Array(value),
   secret: true,
 };
 

@@ -1,6 +1,7 @@
 // Codecs turn an application's values into the bytes of the store, and back.
-import { checkOptions, optionRule, utf8Encode } from '@reknit/base';
+import { checkOptions, messageOf, optionRule, utf8Encode } from '@reknit/base';
 import type { KeyValue } from '@reknit/etcd-api';
+import { acceptAnyCopy } from '../any-copy.js';
 import { type Bytes, toBytes } from '../inputs.js';
 
 /** `Input` differs from `Value` where a codec accepts more than it returns. */
@@ -49,11 +50,12 @@ export class DecodeError extends Error {
 
   /** `cause` is what the codec has thrown. */
   constructor(key: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     super(`the value of ${JSON.stringify(key)} cannot be decoded: ${reason}; get(key).bytes() reads it as it is`, { cause });
     this.key = key;
   }
 }
+acceptAnyCopy(DecodeError, 'DecodeError');
 
 export const keyText = ({ key }: KeyValue): string => lenientUtf8.decode(key);
 

@@ -1,5 +1,5 @@
 // Reads and writes single values through a codec, without the messages of the etcd API.
-import { compareBytes, nextBackOffMs } from '@reknit/base';
+import { compareBytes, isThenable, nextBackOffMs } from '@reknit/base';
 import type { KeyValue, PutResponse, TxnResponse } from '@reknit/etcd-api';
 import type { CallOptions } from '../caller.js';
 import { compare } from '../compare.js';
@@ -174,7 +174,7 @@ async function update<Value, Input>(
   for (let pauseMs = CONFLICT_PAUSE_MS.first; ; pauseMs = nextBackOffMs(CONFLICT_PAUSE_MS, pauseMs)) {
     const [found] = (await kv.range({ key }, remaining())).kvs;
     const value = change(found && decodeValue(codec, found));
-    if (value instanceof Promise) throw new TypeError('update: the function must return the new value, not a promise');
+    if (isThenable(value)) throw new TypeError('update: the function must return the new value, not a promise');
     const unchanged = compare.modRevision(key, '=', found?.modRevision ?? 0);
     const put = { key, value: codec.encode(value), lease: lease ?? found?.lease ?? 0n };
     if ((await fencedTxn(kv, { compare: [unchanged], success: [{ put }] }, { fence, ...remaining() })).succeeded) return value;

@@ -1,5 +1,5 @@
 // The options of `startMember`, and their checks. Those that reknit.yaml has too are checked by its schema, in settings.ts.
-import { checkOptions, type Millis, type OptionRule, type OptionRules, optionRule, ownValue } from '@reknit/base';
+import { checkOptions, isUint8Array, type Millis, type OptionRule, type OptionRules, optionRule, ownValue } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Logger } from '@reknit/runtime';
 import { MEMBER_DEFAULTS, PROTOCOL_NAMES, type ProtocolName, StartError } from '@reknit/store';
@@ -87,7 +87,7 @@ const RULES: OptionRules<EmbeddedMemberOptions> = {
   storage: { ...optionRule.withMethods('directoryStorage(path) or memoryStorage()', ['disk', 'pagesHome']), required: true },
   secret: {
     expected: 'a string or bytes that all members share',
-    accepts: (value) => (typeof value === 'string' || value instanceof Uint8Array) && value.length > 0,
+    accepts: (value) => (typeof value === 'string' || isUint8Array(value)) && value.length > 0,
     required: true,
     secret: true,
   },
