@@ -7,6 +7,7 @@ import { onAbort } from './abort.js';
 import { AuthToken, type Credentials, isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import { type Balance, Endpoints } from './endpoints.js';
 import { abortedError, Code, closedError, detailed, EtcdError, errorOf, isIndefinite, isLearnersRefusal } from './errors.js';
+import { LateRevocations } from './lease/late-revocations.js';
 import { SuspendDetector } from './lease/suspend-detector.js';
 import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
 import { type RetryEvent, RetryReports } from './retries.js';
@@ -69,6 +70,7 @@ export class Caller {
   readonly token: AuthToken | undefined;
   readonly suspensions: SuspendDetector;
   readonly retries: RetryReports;
+  readonly revocations: LateRevocations;
   readonly #options: CallerOptions;
   readonly #endpoints: Endpoints;
   /** Only a caller that spreads the calls of a sharded keyspace over several endpoints has routes. */
@@ -89,6 +91,7 @@ export class Caller {
     this.#life = root === undefined ? { closed: false, closing: new Set() } : root.#life;
     this.suspensions = root?.suspensions ?? new SuspendDetector(options.transport);
     this.retries = root?.retries ?? new RetryReports();
+    this.revocations = root?.revocations ?? new LateRevocations(options.transport);
     this.token =
       root?.token ??
       (options.auth && new AuthToken(options.auth, (request, timeoutMs) => this.call(AUTHENTICATE, request, { timeoutMs })));
@@ -154,6 +157,11 @@ export class Caller {
     return this.#life.closed;
   }
 
+  /** It is true while the last attempt at each endpoint has failed. */
+  get isUnserved(): boolean {
+    return !this.#endpoints.oneWorks;
+  }
+
   /** The time of a call that names none. */
   get timeoutMs(): number {
     return this.#options.timeoutMs;
@@ -202,6 +210,7 @@ export class Caller {
     this.#life.closed = true;
     for (const callback of this.#life.closing) callback();
     this.#life.closing.clear();
+    this.revocations.close();
     this.#options.transport.close();
   }
 

@@ -65,7 +65,7 @@ export function toBytes(value: Bytes): Uint8Array {
   throw new TypeError(`keys and values are strings or Uint8Arrays, not ${describeValue(value)}`);
 }
 
-function describeValue(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   if (typeof value !== 'object') return `${typeof value} ${String(value)}`;
   return Array.isArray(value) ? 'an array' : `an object { ${Object.keys(value).join(', ')} }`;

@@ -69,6 +69,8 @@ export interface OpenStream {
 export interface Timer {
   /** Keeps the callback from running. It has no effect once that has run. */
   cancel(): void;
+  /** Lets the process exit before the callback has run. */
+  unref?(): void;
 }
 
 /** A change of the connection to one endpoint. A first attempt that fails counts as `disconnected`. */

@@ -14,7 +14,7 @@ import {
   encodeWatchResponse,
   type KeyValue,
 } from '@reknit/etcd-api';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Client, compare, createClient, LeaseLostError } from '../src/index.js';
 import { ok, ScriptedTransport, settled } from './scripted-transport.js';
 
@@ -112,10 +112,39 @@ describe('a lock', () => {
 
   test('with a time limit tries for all of it, and says that no member answered', async () => {
     const scene = new Scene();
-    const failed = expect(scene.client.lock('name', { timeoutMs: 12_000 })).rejects.toThrow('within 12000 ms: no member');
+    const failed = expect(scene.client.lock('name', { timeoutMs: 12_000 })).rejects.toMatchObject({
+      message: expect.stringContaining('within 12000 ms: no member'),
+      detailCode: 'error.store-unavailable',
+    });
     await scene.transport.pass(12_000);
     await failed;
     expect(scene.transport.timers).toBe(0);
+  });
+
+  test.each([
+    ['error.lock-held', 'serves'],
+    ['error.store-unavailable', 'goes away'],
+  ])('that times out in the queue has the code %s if the store %s', async (detailCode, store) => {
+    const scene = new Scene();
+    const locked = scene.client.lock('name', { timeoutMs: 2000 });
+    const failed = expect(locked).rejects.toMatchObject({ reason: 'timeout', detailCode });
+    await scene.grant();
+    await scene.answer(TXN, ahead(kv('name/1', 39)));
+    for (let step = 0; step < 25; step++) {
+      await scene.transport.pass(100);
+      if (store === 'goes away') for (const stream of [...scene.transport.streams]) stream.end();
+    }
+    await failed;
+  });
+
+  test("gives the work's error after the time of one call, if no member answers its release", async () => {
+    const scene = new Scene();
+    const ended = vi.fn();
+    scene.client.withLock('name', () => Promise.reject(new Error('declined'))).catch(ended);
+    await scene.grant();
+    await scene.answer(TXN, ahead());
+    await scene.transport.pass(5000);
+    expect(ended).toHaveBeenCalledWith(new Error('declined'));
   });
 
   test('is given up when its lease is lost while no member answers', async () => {
@@ -123,7 +152,7 @@ describe('a lock', () => {
     const failed = expect(scene.client.lock('name')).rejects.toMatchObject({ reason: 'lease-lost' });
     await scene.grant();
     await scene.answer(TXN, ahead(kv('name/1', 39)));
-    await scene.transport.pass(20_000);
+    await scene.transport.pass(40_000);
     await failed;
     expect(scene.transport.timers).toBe(0);
   });
@@ -134,6 +163,24 @@ test('a missing name is refused, so that unrelated callers do not share a lock',
   await expect(client.withLock(undefined, () => 1)).rejects.toThrow('must be a string, not undefined');
   await expect(client.tryLock(undefined)).rejects.toThrow(TypeError);
   expect(() => client.semaphore(undefined, 2)).toThrow(TypeError);
+});
+
+test('lock and election warn once of a name that is neither a string nor a number, and use it as text', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const scene = new Scene();
+  expect([scene.client.election('e').name, scene.client.election(7).name]).toEqual(['e', '7']);
+  expect(warn).not.toHaveBeenCalled();
+  const locked = scene.client.lock(['a', 'b']);
+  await scene.grant();
+  await scene.answer(TXN, ahead());
+  expect((await locked).name).toBe('a,b');
+  void scene.client.lock(undefined);
+  scene.client.election(undefined);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    'reknit: lock takes one string as its name, not an array; it uses the name "a,b"',
+    'reknit: election takes one string as its name, not undefined; it uses the name "undefined"',
+  ]);
 });
 
 test('comparisons say what they compare', () => {

@@ -185,6 +185,41 @@ describe('a lease', () => {
     await revocation;
   });
 
+  test('that was disposed of in an outage is revoked in the background, once a member answers', async () => {
+    const { transport, lease, pending } = await holding();
+    const disposed = lease[Symbol.asyncDispose]();
+    await transport.pass(5000);
+    await disposed;
+    await transport.pass(100);
+    pending(REVOKE)!.answer(unavailable);
+    await transport.pass(200);
+    pending(REVOKE)!.answer(revoked);
+    await settled();
+    expect(transport.timers).toBe(0);
+  });
+
+  test('is left to expire when the attempts in the background have failed for a TTL', async () => {
+    const { transport, lease, pending } = await holding();
+    lease.revoke({ timeoutMs: 100 }).catch(() => undefined);
+    for (let step = 0; step < 115; step++) {
+      await transport.pass(100);
+      pending(REVOKE)?.answer(unavailable);
+    }
+    expect(transport.timers).toBe(0);
+    const attempts = transport.calls.filter(({ request }) => request.path === REVOKE).length;
+    expect(attempts).toBeGreaterThan(10);
+    expect(attempts).toBeLessThan(20);
+  });
+
+  test('is no longer revoked in the background once its client is closed', async () => {
+    const { transport, client, lease } = await holding();
+    lease.revoke({ timeoutMs: 100 }).catch(() => undefined);
+    await transport.pass(100);
+    expect(transport.timers).toBe(1);
+    client.close();
+    expect(transport.timers).toBe(0);
+  });
+
   test('ends with its client', async () => {
     const { transport, client, lease } = await holding();
     client.close();

@@ -3,7 +3,7 @@ import type { Caller } from '../caller.js';
 import { type ClientContext, contextOfKey, retryInOutage } from '../context.js';
 import { isTransient } from '../errors.js';
 import { KeepAliveLease } from '../lease/keep-alive-lease.js';
-import { Wait } from '../wait.js';
+import { type Timeout, Wait } from '../wait.js';
 import { type Claim, QueueEntry } from './queue.js';
 
 /** The options of a lock, a permit or a campaign. */
@@ -12,7 +12,10 @@ export interface LockOptions {
   readonly ttl?: number;
   /** Aborting it ends the wait. What is held already stays held. */
   readonly signal?: AbortSignal | undefined;
-  /** The wait ends after this time, with the reason `timeout`. By default it has no limit. */
+  /**
+   * The wait ends after this time, with the reason `timeout`. The error's `detailCode` is `error.lock-held` if others hold the name,
+   * and `error.store-unavailable` if no member answers. By default the wait has no limit.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -36,8 +39,8 @@ async function join(
   ifTaken: 'wait' | 'leave',
 ): Promise<QueueEntry | undefined> {
   const { caller } = outer;
-  let cause = 'no member has answered';
-  using wait = new Wait(caller, timeoutMs, () => `${claim.name} was not acquired within ${timeoutMs} ms: ${cause}`);
+  let entry: QueueEntry | undefined;
+  using wait = new Wait(caller, timeoutMs, () => timeoutOf(`${claim.name} was not acquired within ${timeoutMs} ms`, entry));
   const { signal } = wait.endOn(given);
   let lease: KeepAliveLease | undefined;
   // Without a limit of its own, a claim that reaches no member fails like any other call.
@@ -47,8 +50,7 @@ async function join(
     const context = await attempt(() => contextOfKey(outer, claim.name, { signal }));
     lease = await attempt(() => KeepAliveLease.grant(context.caller, { ttl, signal }));
     wait.endOn(lease.signal);
-    const entry = await QueueEntry.add(context, claim, lease, signal);
-    cause = 'it is held by others';
+    entry = await QueueEntry.add(context, claim, lease, signal);
     if (ifTaken === 'leave' && !entry.holds) return await leave(caller, lease);
     await entry.waitUntilHeld(signal);
     lease.signal.throwIfAborted();
@@ -62,6 +64,12 @@ async function join(
     throw failure;
   }
 }
+
+/** An entry that has lost touch with the store no longer knows who holds the name. */
+const timeoutOf = (lead: string, entry: QueueEntry | undefined): Timeout =>
+  entry === undefined || entry.context.caller.isUnserved
+    ? { message: `${lead}: no member has answered`, detailCode: 'error.store-unavailable' }
+    : { message: `${lead}: it is held by others`, detailCode: 'error.lock-held' };
 
 async function leave(caller: Caller, lease: KeepAliveLease): Promise<undefined> {
   const revoked = new AbortController();

@@ -1,5 +1,6 @@
 // The calls for locks, semaphores and elections, which a client and a sharded keyspace share.
 import type { ClientContext } from '../context.js';
+import { describeValue } from '../inputs.js';
 import type { LockOptions } from './acquire.js';
 import { type Election, electionOf } from './election.js';
 import { type Lock, type Semaphore, semaphoreOf } from './lock.js';
@@ -46,18 +47,32 @@ export interface Coordination {
   election(name: string): Election;
 }
 
+const warnedCalls = new Set<string>();
+
+/** Released programs may rely on a name that is turned into text, so it is no error. A number makes a sound name. */
+function warnOfOddName(call: string, name: unknown, whole: string): void {
+  if (typeof name === 'string' || typeof name === 'bigint' || Number.isFinite(name) || warnedCalls.has(call)) return;
+  warnedCalls.add(call);
+  const message = `reknit: ${call} takes one string as its name, not ${describeValue(name)}; it uses the name ${JSON.stringify(whole)}`;
+  process.emitWarning(message, { code: 'REKNIT_NAME_NOT_A_STRING' });
+}
+
 /** @param wholeName adds a prefix or a tag */
 export function coordinationOf(context: ClientContext, wholeName: (name: string) => string): Coordination {
   const semaphore = (name: string, permits: number): Semaphore => {
     if (typeof name !== 'string') throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
     return semaphoreOf(context, wholeName(name), permits);
   };
+  const lenientName = (call: string, name: string): string => {
+    const whole = wholeName(name);
+    warnOfOddName(call, name, whole);
+    return whole;
+  };
   return {
-    // Released programs may pass a number.
-    lock: async (name, options) => semaphoreOf(context, wholeName(name), 1).acquire(options),
+    lock: async (name, options) => semaphoreOf(context, lenientName('lock', name), 1).acquire(options),
     tryLock: async (name, options) => semaphore(name, 1).tryAcquire(options),
     withLock: async (name, work, options) => semaphore(name, 1).withPermit(work, options),
     semaphore,
-    election: (name) => electionOf(context, wholeName(name)),
+    election: (name) => electionOf(context, lenientName('election', name)),
   };
 }

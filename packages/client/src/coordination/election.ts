@@ -37,7 +37,7 @@ export interface Leadership extends AsyncDisposable {
   readonly lease: Lease;
   /** Publishes another value. Rejects with LeaseLostError when the leadership is over. */
   proclaim(value: Bytes, options?: CallOptions): Promise<void>;
-  /** Lets the next candidate lead. Rejects if the server could not be told, and the lease then expires by itself. */
+  /** Lets the next candidate lead. Rejects if the server could not be told, and then goes on trying in the background. */
   resign(options?: CallOptions): Promise<void>;
 }
 

@@ -22,7 +22,7 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** The lock's lease. Keys that are attached to it are deleted with it. */
   readonly lease: Lease;
-  /** Rejects when the server could not be told: the lock is then free when its lease has expired. */
+  /** Rejects if the server could not be told, and then goes on trying in the background. At the latest, the lease expires. */
   release(options?: CallOptions): Promise<void>;
 }
 

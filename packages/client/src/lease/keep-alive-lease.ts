@@ -3,7 +3,7 @@
 // loss is told before the server could have expired it. Once lost it stays lost, whatever an answer says that comes later.
 
 import type { Caller, CallOptions } from '../caller.js';
-import { EtcdError, isNotFound, LeaseLostError } from '../errors.js';
+import { EtcdError, isNotFound, isOutage, LeaseLostError } from '../errors.js';
 import type { Timer } from '../transport.js';
 import { CALL_OPTIONS, warnOfUnknown } from '../unknown-options.js';
 import { grantLease, renewLease, revokeOwnLease } from './lease-calls.js';
@@ -34,7 +34,7 @@ export interface Lease extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Settles when the lease is lost; never if it is revoked here. */
   readonly lost: Promise<LeaseLostError>;
-  /** Ends the lease and deletes its keys. Rejects if the server could not be told, and the lease then expires by itself. */
+  /** Ends the lease and deletes its keys. Rejects if the server could not be told, and then goes on trying in the background for a TTL. */
   revoke(options?: CallOptions): Promise<void>;
 }
 
@@ -106,13 +106,22 @@ export class KeepAliveLease implements Lease {
   async revoke(options: CallOptions = {}): Promise<void> {
     this.stopRenewing();
     await revokeOwnLease(this.#caller, this.id, options).catch((error: unknown) => {
+      if (isOutage(error) && !this.#caller.closed) this.#revokeLater();
       if (!isNotFound(error)) throw error;
     });
   }
 
-  /** Revokes the lease, or leaves it to expire if the server cannot be told. */
+  #revokeLater(): void {
+    const caller = this.#caller;
+    caller.revocations.add(this, {
+      until: caller.now() + this.ttl * 1000,
+      attempt: () => revokeOwnLease(caller, this.id, { endpoint: caller.nextEndpoint().endpoint }),
+    });
+  }
+
+  /** Revokes the lease. It waits no longer than any call does, and never rejects. */
   async [Symbol.asyncDispose](): Promise<void> {
-    const timeoutMs = this.remainingMs;
+    const timeoutMs = Math.min(this.remainingMs, this.#caller.timeoutMs);
     if (timeoutMs > 0) await this.revoke({ timeoutMs }).catch(() => undefined);
   }
 

@@ -11,6 +11,7 @@ export function after(delayMs: number, callback: () => void): Timer {
   const deadline = performance.now() + delayMs;
   let timer: NodeJS.Timeout;
   let afterReading: NodeJS.Immediate | undefined;
+  let keepsAlive = true;
   const due = (): void => {
     if (performance.now() - deadline > HELD_UP_MS) afterReading = setImmediate(callback);
     else callback();
@@ -18,12 +19,17 @@ export function after(delayMs: number, callback: () => void): Timer {
   const wait = (rest: number): void => {
     const now = Math.min(rest, DELAY_MS_MAX);
     timer = setTimeout(() => (rest > now ? wait(rest - now) : due()), now);
+    if (!keepsAlive) timer.unref();
   };
   wait(delayMs);
   return {
     cancel: () => {
       clearTimeout(timer);
       clearImmediate(afterReading);
+    },
+    unref: () => {
+      keepsAlive = false;
+      timer.unref();
     },
   };
 }
