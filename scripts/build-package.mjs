@@ -9,6 +9,7 @@ import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeEntryPoints } from './package/entry-points.mjs';
+import { forBundlers } from './package/for-bundlers.mjs';
 
 const root = realpathSync(fileURLToPath(new URL('..', import.meta.url)));
 const output = join(root, 'dist/package');
@@ -29,7 +30,7 @@ if (!isForCheckout(process.env)) {
   const { copyTypes } = await import('./package/types.mjs');
   rmSync(output, { recursive: true, force: true });
   const inSites = await buildSites();
-  writeLicenses([...inSites, ...(await bundleCode(root, output))], join(output, 'THIRD-PARTY-LICENSES.txt'));
+  writeLicenses([...inSites, ...(await bundleCode(root, output, [forBundlers]))], join(output, 'THIRD-PARTY-LICENSES.txt'));
   copyTypes(root, join(output, 'types'));
   writeEntryPoints(root, output);
   // npm runs no `prepack` for a git URL. It clones into its cache, and deletes the clone afterwards.

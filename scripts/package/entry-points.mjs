@@ -1,6 +1,7 @@
 // What users import from the installed package, and the `exports` map that leads there.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { STAND_IN } from './for-bundlers.mjs';
 
 /** These are modules of packages/cli. */
 export const ENTRY_POINTS = ['index', 'client', 'concepts', 'driver', 'hashring'];
@@ -24,15 +25,17 @@ export function writeEntryPoints(root, output) {
     // A linked checkout has no `exports` map, so `reknit/client` is a file in its root. `import` adds no extension.
     if (name !== 'index') writeFileSync(join(root, name), `export * from './dist/package/${name}.js';\n`);
     writeFileSync(join(output, `${name}.cjs`), requireEntry(name));
-    for (const ending of ['d.ts', 'd.cts'])
-      writeFileSync(join(output, `${name}.${ending}`), `export * from './types/cli/${name}.js';\n`);
+    writeFileSync(join(output, `${name}.d.ts`), `export * from './types/cli/${name}.js';\n`);
   }
 }
 
 /** Bundlers take `module` also for `require`. */
 function targetsOf(name) {
   const file = `./dist/package/${name}`;
-  return { module: `${file}.js`, require: `${file}.cjs`, default: `${file}.js` };
+  const bundled = name === 'index' ? `./dist/package/${STAND_IN}` : `${file}.js`;
+  // A .d.cts file beside the modules would do too, but Next.js takes it for code and fails.
+  const required = { types: `./dist/package/types/cli/${name}.d.ts`, default: `${file}.cjs` };
+  return { module: bundled, require: required, default: `${file}.js` };
 }
 
 export const EXPORTS = {

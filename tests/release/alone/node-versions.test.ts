@@ -8,6 +8,8 @@ import { registryEnvironment } from '../../support/environment.js';
 import { useBench } from '../../support/reknit-command.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+/** The last one loads modules through hooks, whose interface depends on the version. */
+const FILES = ['tests/smoke', 'alone/demo', 'e2e/replaced-package'];
 const run = promisify(execFile);
 
 test.each(['20.19', '22', '26'])('the smoke tests pass on Node.js %s', async (version) => {
@@ -18,7 +20,6 @@ test.each(['20.19', '22', '26'])('the smoke tests pass on Node.js %s', async (ve
   const options = { cwd: ROOT, env: { ...process.env, PATH: `${bench.path('package/bin')}:${process.env.PATH}` } };
   expect((await run('node', ['--version'], options)).stdout).toContain(`v${version}.`);
   expect(
-    (await run('node', ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'affected', 'tests/smoke', 'alone/demo'], options))
-      .stdout,
+    (await run('node', ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'affected', ...FILES], options)).stdout,
   ).toContain('passed');
 });
