@@ -34,6 +34,8 @@ export interface SpawnOptions {
   readonly markerFile?: string;
   /** The text on its standard input. By default it has none. */
   readonly input?: string;
+  /** Open descriptors of this process, which it gets in place of `input` and `logFile`. The caller closes them. */
+  readonly descriptors?: { readonly input?: number; readonly output?: number };
   /**
    * The user and group that it runs as, without supplementary groups. That user gets the log file, so that `/dev/stdout` can
    * be opened.

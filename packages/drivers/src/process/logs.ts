@@ -2,17 +2,19 @@
 // rotation.
 import { dirname, join } from 'node:path';
 import type { TailPosition } from '@reknit/recovery';
-import type { Runtime, SpawnOptions } from '@reknit/runtime';
+import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { UnsafePath } from '../files/pinned-path.js';
 import { readEnd } from '../node/exit-files.js';
+import { resolveAccount } from './accounts.js';
 import type { ProcessInstance } from './instantiate.js';
 import { LAST_BYTES_MAX, linesOf } from './last-output.js';
-import { LogRotator } from './log-rotator.js';
+import { LogRotator, type RotatedLog } from './log-rotator.js';
+import type { OutputRelays, RelayedLog } from './output-relays.js';
 import type { ProcessPlatform } from './process-platform.js';
 
 export interface LogsOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log'>;
-  readonly platform: Pick<ProcessPlatform, 'rotate' | 'endOf' | 'logFiles'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
+  readonly platform: Pick<ProcessPlatform, 'rotate' | 'endOf' | 'logFiles' | 'relays'>;
   /** The directory for logs without a path of their own. */
   readonly directory: string;
   readonly instances: () => readonly ProcessInstance[];
@@ -23,17 +25,14 @@ export interface LogsOptions {
 export class Logs {
   readonly #options: LogsOptions;
   readonly #rotator: LogRotator;
+  readonly #relays: OutputRelays | undefined;
   readonly #refused: Set<string> = new Set();
 
   constructor(options: LogsOptions) {
     this.#options = options;
-    const { runtime, platform, instances, pidOf } = options;
-    this.#rotator = new LogRotator({
-      runtime,
-      rotate: platform.rotate,
-      logs: () =>
-        instances().map((each) => ({ ...each.log, subject: each.subject, path: this.fileOf(each), pid: pidOf(each.subject) })),
-    });
+    const { runtime, platform, directory } = options;
+    this.#relays = platform.relays?.(runtime, directory);
+    this.#rotator = new LogRotator({ runtime, rotate: platform.rotate, logs: () => this.#review() });
   }
 
   fileOf({ subject, log }: ProcessInstance): string {
@@ -63,6 +62,16 @@ export class Logs {
     return use(file);
   }
 
+  /** Starts a process whose output reaches the log through a pipe. Returns undefined without starting it if there can be none. */
+  withPipe(instance: ProcessInstance, spawn: (output: number) => ProcessIdentity): ProcessIdentity | undefined {
+    return this.#relays?.start(this.#relayed(instance), spawn);
+  }
+
+  /** Resolves once all that an ended instance has written is in its log. It is undefined if that is so already. */
+  drained(subject: string): Promise<unknown> | undefined {
+    return this.#relays?.drained(subject);
+  }
+
   /** @param from where the output of the incarnation in question begins */
   lastLines(instance: ProcessInstance, from: TailPosition | undefined, redact: (text: string) => string): readonly string[] {
     const { runtime, platform } = this.#options;
@@ -76,5 +85,27 @@ export class Logs {
 
   end(): void {
     this.#rotator.end();
+  }
+
+  /** Lists the logs with the processes that write them. */
+  #review(): readonly RotatedLog[] {
+    const all = this.#options.instances().map((instance) => ({ instance, leader: this.#options.pidOf(instance.subject) }));
+    const relays = this.#relays?.review(
+      all.flatMap(({ instance, leader }) => (leader === undefined ? [] : [{ leader, ...this.#relayed(instance) }])),
+    );
+    return all.map(({ instance, leader }) => {
+      const { subject, log } = instance;
+      return { ...log, subject, path: this.fileOf(instance), pid: relays?.get(subject) ?? leader };
+    });
+  }
+
+  #relayed(instance: ProcessInstance): RelayedLog {
+    return {
+      subject: instance.subject,
+      withOpen: (use) => {
+        const { ids } = resolveAccount(instance);
+        return this.withOpen(instance, ids, (path) => use(path, ids));
+      },
+    };
   }
 }

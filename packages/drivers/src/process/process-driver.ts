@@ -481,8 +481,8 @@ export class ProcessDriver implements Driver {
       this.#managed(subject).watched = undefined;
       this.#detectors?.unwatch(subject);
     }
-    const clearing = this.#incarnations.clearing(subject);
-    if (clearing === undefined) tell();
-    else void clearing.then(tell);
+    const awaited = [this.#incarnations.clearing(subject), this.#logs.drained(subject)].filter((each) => each !== undefined);
+    if (awaited.length === 0) tell();
+    else void Promise.all(awaited).then(tell);
   }
 }

@@ -5,13 +5,14 @@ import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
-import type { Processes } from '@reknit/runtime';
+import type { Processes, Runtime } from '@reknit/runtime';
 import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { type LogFiles, logFiles } from './log-files.js';
 import { missingScript } from './missing-script.js';
+import { OutputRelays } from './output-relays.js';
 import { OWNER_VARIABLE } from './owner-variables.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
@@ -40,6 +41,8 @@ export interface ProcessPlatform {
   endOf(path: string): TailPosition | undefined;
   /** Without it, logs are files of `Runtime`. */
   readonly logFiles?: LogFiles;
+  /** Without it, every program writes to its log directly. */
+  relays?(runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>, directory: string): OutputRelays;
   /** Sets the output aside if it is too large, and brings it back if it was removed. */
   // biome-ignore lint/suspicious/noConfusingVoidType: a platform may rotate at once and return nothing
   rotate(path: string, options: RotationOptions): Promise<Rotation> | void;
@@ -70,6 +73,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
     return found === undefined ? undefined : { file: found.ino, offset: found.size };
   },
   logFiles,
+  relays: (runtime, directory) => new OutputRelays(runtime, directory),
   rotate,
   readEffort,
   lookAt,

@@ -8,6 +8,7 @@ import type { Logs } from './logs.js';
 import type { ManagedInstance } from './managed-instance.js';
 import type { ProcessPlatform } from './process-platform.js';
 import type { ProcessTrees } from './process-trees.js';
+import { mayReopenOutput } from './reopens-output.js';
 import type { Secrets } from './secrets.js';
 
 export interface Spawner {
@@ -17,6 +18,11 @@ export interface Spawner {
   readonly logs: Logs;
   readonly secrets: Secrets;
 }
+
+type Output = Pick<SpawnOptions, 'logFile' | 'descriptors'>;
+
+/** Python holds its output back in blocks unless it writes to a terminal. An empty value, declared or inherited, lets it do that. */
+const unbuffered = (): Readonly<Record<string, string>> => ({ PYTHONUNBUFFERED: process.env.PYTHONUNBUFFERED ?? '1' });
 
 /** @param marks the variables by which its processes are found again @throws if it cannot be started */
 export function spawnInstance(
@@ -41,16 +47,17 @@ export function spawnInstance(
   managed.notReady = undefined;
   managed.isAnsweringBadly = false;
   managed.variables = options.env;
-  const env = { ...options.env, ...marks };
-  const spawn = (logFile: string, marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
-    spawnAs(runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
+  const env = { ...unbuffered(), ...options.env, ...marks };
+  const spawn = (files: Output & Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
+    spawnAs(runtime.processes, { ...options, command, args, env, ...files }, ({ code, signal }) => {
       onExit({ ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) });
     });
-  const process = logs.withOpen(
-    instance,
-    options.ids,
-    (log) => trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn(log, marker), limits) ?? spawn(log, {}),
-  );
+  const start = (output: Output): ProcessIdentity =>
+    trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn({ ...output, ...marker }), limits) ?? spawn(output);
+  const needsPipe = platform.relays !== undefined && managed.component.replication === undefined && mayReopenOutput({ ...instance, env });
+  const process =
+    (needsPipe ? logs.withPipe(instance, (output) => start({ logFile: '/dev/null', descriptors: { output } })) : undefined) ??
+    logs.withOpen(instance, options.ids, (logFile) => start({ logFile }));
   const created = platform.endOf(logs.fileOf(instance));
   managed.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
   return process;

@@ -98,11 +98,14 @@ export const isClosedTo = (uid: number, stats: Stats | undefined): boolean =>
 
 export const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
 
-function interpreterOf(file: string): string | undefined {
+const interpreterOf = (file: string): string | undefined => /^#![ \t]*([^ \t\n]+)[ \t\n]/.exec(headOf(file))?.[1];
+
+/** @throws if it is no file that can be read */
+export function headOf(file: string): string {
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);
   const descriptor = guardedFs.openSync(file, 'r');
   try {
-    return /^#![ \t]*([^ \t\n]+)[ \t\n]/.exec(head.toString('utf8', 0, readSync(descriptor, head)))?.[1];
+    return head.toString('utf8', 0, readSync(descriptor, head));
   } finally {
     closeSync(descriptor);
   }

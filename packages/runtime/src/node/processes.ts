@@ -41,7 +41,8 @@ const ownIdentity = (): ProcessIdentity =>
   identify(process.pid) ?? { pid: process.pid, startTime: Math.round(performance.timeOrigin) };
 
 function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
-  const output = openLog(options.logFile);
+  const given = options.descriptors ?? {};
+  const output = given.output ?? openLog(options.logFile);
   const marker = options.markerFile === undefined ? undefined : openMarker(options.markerFile);
   const beyondStreams = marker === undefined ? [] : [...new Array<'ignore'>(MARKER_DESCRIPTOR - 3).fill('ignore'), marker];
   const input = options.input === undefined ? 'ignore' : openInput(options.input, options.ids);
@@ -52,14 +53,14 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
       detached: true,
       ...options.ids,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
-      stdio: [input, output, output, ...beyondStreams],
+      stdio: [given.input ?? input, output, output, ...beyondStreams],
       env: { ...process.env, ...options.env },
     });
     // The process need not read its input.
     child.stdin?.on('error', () => {}).end(options.input);
     return observe(child, options.command, onExit);
   } finally {
-    fs.closeSync(output);
+    if (given.output === undefined) fs.closeSync(output);
     if (marker !== undefined) fs.closeSync(marker);
     if (typeof input === 'number') fs.closeSync(input);
   }
