@@ -27,7 +27,7 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
     each.by,
     `${OUTCOMES[each.outcome] ?? each.outcome}${each.isOfFleet ? ' (fleet)' : ''}`,
     ...(hasReleases ? [describeReleases(each)] : []),
-    describeChanges(each),
+    [describeChanges(each), ...(each.killed ? [`killed ${each.killed.join(', ')} at the end of stop.grace`] : [])].join('; '),
   ]);
   if (rows.length > 0)
     printTable(terminal, ['revision', 'started', 'by', 'outcome', ...(hasReleases ? ['release'] : []), ''], rows);

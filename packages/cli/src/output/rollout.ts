@@ -94,7 +94,7 @@ export function progressPrinter(
     clearTimeout(timer);
     const ended = (rollout.steps ?? []).filter(({ outcome }) => outcome !== undefined);
     if (ended.length > told.ended) told.wait = undefined;
-    for (const step of ended.slice(told.ended)) say(step, step.outcome === 'failed' ? paint.red : paint.green, outcomeOf(step));
+    for (const step of ended.slice(told.ended)) say(step, colourOf(paint, step), outcomeOf(step));
     told.ended = ended.length;
     const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
     if (step === undefined) return;
@@ -120,7 +120,18 @@ const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
 function outcomeOf(step: Step): string {
   const { outcome, detail, host } = step;
   const word = `${outcome === 'done' ? wordsOf(step).done : outcome}${host === undefined ? '' : ` on ${host}`}`;
-  return detail === undefined ? word : `${word}: ${detail}`;
+  const text = detail === undefined ? word : `${word}: ${detail}`;
+  return step.wasKilled ? `${text}; its previous process was killed at the end of stop.grace` : text;
+}
+
+const colourOf = (paint: Paint, { outcome, wasKilled }: Step): ((text: string) => string) =>
+  outcome === 'failed' ? paint.red : wasKilled ? paint.yellow : paint.green;
+
+/** Returns the warning for instances that have outlasted their grace, if there are any. */
+export function warningOfKills(subjects: readonly string[]): readonly string[] {
+  if (subjects.length === 0) return [];
+  const names = [...new Set(subjects)].join(', ');
+  return [`warning: ${names} did not exit within stop.grace and had to be killed, so work may have been cut off; raise stop.grace`];
 }
 
 const failureLines = (paint: Paint, { subject, rootCause, lastWords = [] }: Step): readonly string[] => [
@@ -140,6 +151,7 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const end = skipped.length === 0 ? endOf(rollout, isRestart) : `has left out ${skipped.join(', ')}.`;
   line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${end}`);
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
+  for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject))) line(`    ${text}`);
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);
 }

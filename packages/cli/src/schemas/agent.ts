@@ -81,6 +81,7 @@ export const AGENT_OUTPUTS = {
       changes: list(CHANGE),
       releases: v.optional(rows(DEPLOYED_RELEASE)),
       isOfFleet: v.optional(flag('It has this number on all hosts.')),
+      killed: v.optional(list(text(), 'the instances that it has killed at the end of stop.grace')),
       undoes: v.optional(integer('the failed revision that this one rolls back')),
     }),
   }),

@@ -40,8 +40,9 @@ export function stopInstances(
       const { subject: name, state } = each;
       if (state === 'elsewhere') return elsewhere(each);
       if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
-      if ((await agent.plannedStop(name, UNTIL_STARTED_MS, by)) === 'still-there')
-        return { name, outcome: 'failed', detail: 'its process was killed, but has not exited' };
+      const stopped = await agent.plannedStop(name, UNTIL_STARTED_MS, by);
+      if (stopped === 'still-there') return { name, outcome: 'failed', detail: 'its process was killed, but has not exited' };
+      if (stopped === 'killed') return { name, outcome: 'stopped', detail: 'killed, because it had not exited at the end of stop.grace' };
       return state === 'parked' ? { name, outcome: 'unchanged', detail: 'it was stopped already' } : { name, outcome: 'stopped' };
     };
     return await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));

@@ -369,7 +369,9 @@ export class SupervisedCluster {
     // An agent in a fleet may need a minute, so its events are shown from here on.
     const follow = ({ text }: EngineEvent): void => onProgress?.(text);
     if (otherAgents !== undefined && onProgress !== undefined) await connection.subscribe(follow, Number.MAX_SAFE_INTEGER);
-    const { moves = [] } = await connection.call('stop-all', { by, handsOver });
+    const { moves = [], outcomes } = await connection.call('stop-all', { by, handsOver });
+    for (const [subject, outcome] of otherAgents === undefined ? Object.entries(outcomes) : [])
+      if (outcome === 'killed') onProgress?.(`${subject} was killed, because it had not exited at the end of stop.grace`);
     onMoves?.(moves);
     markStopping(this.dataDir);
     const own = subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])));

@@ -2,7 +2,7 @@
 // `createAgent` of @reknit/host builds on it. So do the simulator, which also runs in a browser, and the tests of this package.
 
 import { RolloutExecutor, type RolloutOptions } from '../deploy/rollout/executor.js';
-import { reportingExits } from '../deploy/rollout/exits.js';
+import { reportingExits, reportingKills } from '../deploy/rollout/exits.js';
 import { changedByStart } from '../deploy/rollout/in-effect.js';
 import { Journal } from '../state/journal/journal.js';
 import { Engine } from './engine.js';
@@ -35,7 +35,11 @@ export interface AgentCore<Rollouts = RolloutExecutor | undefined> {
 export function createAgentCore(options: AgentCoreOptions & { readonly rollouts: object }): AgentCore<RolloutExecutor>;
 export function createAgentCore(options: AgentCoreOptions): AgentCore;
 export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentCoreOptions): AgentCore {
-  const { runtime, driver, health, moves, settings } = options;
+  const { runtime, health, moves, settings } = options;
+  const driver = reportingKills(options.driver, (subject, pid) => {
+    engine.tell(subject, `${subject}: pid ${pid} was killed, because it had not exited at the end of stop.grace`);
+    rollouts?.noteKill(subject);
+  });
   const journal = typeof options.journal === 'string' ? Journal.open(runtime, options.journal) : options.journal;
   const linkToRollouts: Partial<EngineOptions> | undefined = rolloutOptions && {
     supersededDigests: () => {
@@ -47,7 +51,7 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
     ...(moves && { moves: { ...moves, awaitedBy: (stop) => rollouts!.awaitedBy(stop) } }),
     ...(health && { health: { ...health, isDrained: (subject) => rollouts?.leftDrained(subject) === true } }),
   };
-  const engine = new Engine({ ...options, ...linkToRollouts, journal });
+  const engine: Engine = new Engine({ ...options, driver, ...linkToRollouts, journal });
   const { soakMs } = settings?.verification ?? ENGINE_DEFAULTS.verification;
   const complete = rolloutOptions && { runtime, engine, soakMs, ...rolloutOptions };
   const rollouts: RolloutExecutor | undefined = complete && new RolloutExecutor(complete.adapt?.(complete) ?? complete);

@@ -233,6 +233,11 @@ export class Engine {
     this.#reporter.notify(notice);
   }
 
+  /** Records an event for `why` and for whoever follows the agent. Nobody is paged. */
+  tell(subject: string, text: string): void {
+    if (!this.#host.hasEnded) this.#reporter.tell(subject, text);
+  }
+
   /**
    * Opens an incident for each problem of the backup that has none, and resolves those whose problem is gone. Nothing is repaired.
    * @param isUndecided whether it is too early to say that a kind of problem is over

@@ -152,6 +152,7 @@ export const STEP = v.object({
   host: v.optional(text('In the rollout of a fleet: the host that has finished it.')),
   replaces: v.optional(text('In the restart of a component: the process that is replaced.')),
   isDrained: mark('The step failed while the instance was drained.'),
+  wasKilled: mark('The process that the step stopped had not exited at the end of stop.grace, and was killed.'),
   handsOver: mark(),
   dataset: v.optional(text('the dataset on which the step verifies a write')),
   isRestoring: mark(),

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
-import type { Change, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
+import type { Change, Rollout, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { type Release, withDeploy } from './releases.js';
@@ -20,6 +20,8 @@ export interface Revision {
   readonly changes: readonly Change[];
   /** This is the failed revision whose way back it is. With `changes`, only those programs have fallen back. */
   readonly undoes?: number;
+  /** The instances that it has killed at the end of their `stop.grace`. */
+  readonly killed?: readonly string[];
   readonly components: Declaration['components'];
   /** For a revision of the fleet, this is what every host declared in it, and before it. */
   readonly fleet?: Shares & { readonly before?: Shares & { readonly revision: number } };
@@ -85,7 +87,7 @@ function withRecord(known: readonly Revision[], record: RolloutRecord<Declaratio
   const earlier = known
     .filter((each) => each.revision < revision)
     .map((each): Revision => {
-      if (each.revision === rollout?.revision) return { ...each, outcome: rollout.phase };
+      if (each.revision === rollout?.revision) return { ...each, outcome: rollout.phase, ...killedIn(rollout, 'forward') };
       if (rollout?.isFallBack === true && hasFailedProgram(each, record)) return { ...each, outcome: 'failed' };
       return each.outcome === 'applying' || each.outcome === 'restoring' ? { ...each, outcome: 'replaced' } : each;
     });
@@ -114,11 +116,16 @@ function sharesOf({ revision, fleet }: RolloutRecord): Pick<Revision, 'fleet'> {
 function originOf({
   revision,
   rollout,
-}: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'code' | 'outcome' | 'changes' | 'undoes'> {
+}: RolloutRecord<Declaration>): Pick<Revision, 'by' | 'code' | 'outcome' | 'changes' | 'undoes' | 'killed'> {
   if (rollout === undefined) return { by: 'reknit up', outcome: 'applied', changes: [] };
   const { by, code, phase, changes } = rollout;
   if (rollout.isFallBack === true) return { by, outcome: phase, changes, undoes: revision - 1 };
-  if (rollout.revision === revision) return { by, outcome: phase, changes, ...(code && { code }) };
+  if (rollout.revision === revision) return { by, outcome: phase, changes, ...(code && { code }), ...killedIn(rollout, 'forward') };
   const outcome = phase === 'restored' ? 'applied' : phase === 'restoring' ? 'applying' : phase;
-  return { by: 'the agent', outcome, changes: [], undoes: rollout.revision };
+  return { by: 'the agent', outcome, changes: [], undoes: rollout.revision, ...killedIn(rollout, 'back') };
+}
+
+function killedIn({ steps = [] }: Rollout, direction: 'forward' | 'back'): Pick<Revision, 'killed'> {
+  const killed = steps.filter(({ wasKilled, isRestoring = false }) => wasKilled && isRestoring === (direction === 'back'));
+  return killed.length === 0 ? {} : { killed: [...new Set(killed.map(({ subject }) => subject))] };
 }

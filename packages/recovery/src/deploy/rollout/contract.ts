@@ -67,6 +67,8 @@ export type Input =
   /** Ends the rollout that is under way, and restores the previous declaration if there is one. */
   | { readonly kind: 'cancel'; readonly by: string }
   | { readonly kind: 'exit'; readonly subject: string; readonly exit: Exit }
+  /** A process that was asked to stop has outlasted its grace. */
+  | { readonly kind: 'killed'; readonly subject: string }
   | { readonly kind: 'answer'; readonly id: number; readonly result: Results[keyof Results] }
   /** The command, or the decision that followed its answer, has thrown. */
   | { readonly kind: 'error'; readonly message: string }

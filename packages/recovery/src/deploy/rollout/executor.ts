@@ -181,6 +181,10 @@ export class RolloutExecutor {
     this.#send({ kind: 'exit', subject, exit });
   }
 
+  noteKill(subject: string): void {
+    this.#send({ kind: 'killed', subject });
+  }
+
   interrupt(): void {
     this.#send({ kind: 'interrupt' });
   }

@@ -6,6 +6,22 @@ import type { Exit } from './contract.js';
 
 type ExitListener = (subject: string, exit: Exit) => void;
 
+/** Tells the listener of each orderly stop that has needed SIGKILL. @param driver a plain object, as `combineDrivers` makes it */
+export function reportingKills(driver: Driver, listener: (subject: string, pid: number) => void): Driver {
+  return {
+    ...routeDriver(() => driver),
+    get subjects() {
+      return driver.subjects;
+    },
+    stop: (subject, process, graceMs) => {
+      const stopping = driver.stop(subject, process, graceMs);
+      // The caller gets the same promise, and handles its failure.
+      stopping.then((outcome) => outcome === 'killed' && listener(subject, process.pid)).catch(() => undefined);
+      return stopping;
+    },
+  };
+}
+
 /** @param driver a plain object, as `combineDrivers` makes it */
 export function reportingExits(driver: Driver, listener: ExitListener): Driver {
   const reporting =

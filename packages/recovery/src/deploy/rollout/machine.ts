@@ -76,6 +76,8 @@ export class RolloutMachine {
   #progress: Progress = {};
   #hasEnded = false;
   #failedUndrains = 0;
+  /** Whether the present attempt has had to kill its instance. */
+  #hasKilled = false;
 
   constructor(record: RolloutRecord) {
     this.#record = record;
@@ -112,6 +114,9 @@ export class RolloutMachine {
         return this.#finishStep(view, input.step);
       case 'exit':
         this.#attempt?.exited(view, input.subject, input.exit);
+        return [];
+      case 'killed':
+        this.#hasKilled ||= this.#attempt !== undefined && currentStep(this.#rollout)?.subject === input.subject;
         return [];
       case 'answer': {
         if (this.#awaited?.id !== input.id) return [];
@@ -282,7 +287,7 @@ export class RolloutMachine {
   }
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
-    if ('finished' in next) return this.#endAttempt(view, next.finished);
+    if ('finished' in next) return this.#endAttempt(view, { ...next.finished, ...(this.#hasKilled && { wasKilled: true }) });
     if ('awaited' in next) return this.#holdBack(view, next.awaited, next.waitedMs);
     if (next.command.kind === 'guard') return [this.#send(next.command)];
     const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor, isPausing: this.#attempt?.isPausing };
@@ -402,6 +407,7 @@ export class RolloutMachine {
 
   #dropAttempt(): void {
     this.#attempt = undefined;
+    this.#hasKilled = false;
     this.#finished = undefined;
     this.#awaited = undefined;
     this.#progress = {};

@@ -77,6 +77,8 @@ export interface Step {
   readonly rootCause?: RootCause;
   /** The step has ended while the instance was drained, and it has not been undrained since. */
   readonly isDrained?: true;
+  /** The process that it stopped had not exited at the end of its grace, and was killed. */
+  readonly wasKilled?: true;
 }
 
 export type RolloutPhase =
