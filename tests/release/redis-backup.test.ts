@@ -58,9 +58,8 @@ test('a FLUSHALL is undone, and the file and the key bring the database back aft
   expect(await json('backup', 'now', ...DB)).toMatchObject({ ok: true, backups: [{}, {}] });
   const to = new Date().toISOString();
   await send(1, 'FLUSHALL');
-  expectFailure(await site.command('restore', '--into', 'copy'), 2, 'add --component');
   expectFailure(await site.command('backup', 'list', ...DB, '--storage', PLACE), 2, '--storage');
-  const plan = await site.command('restore', ...DB, '--to', to);
+  const plan = await site.command('restore', '--to', to);
   expect(plan).toMatchObject({ code: 2, output: expect.stringContaining('It loses every write after') });
   expect(await copies()).toEqual([null, null]);
   const approval = /To approve it: +reknit (.*)/.exec(plan.output)![1]!.split(' ');

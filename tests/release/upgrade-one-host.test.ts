@@ -4,13 +4,13 @@ import { createClient } from '@reknit/client';
 import { connectAgent } from '@reknit/host/agent';
 import { expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
-import { isAlive, LAUNCHER, useBench } from '../support/reknit-command.js';
+import { LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 import { RELEASES } from '../support/releases.js';
 
 const RELEASED = releasedLauncher(RELEASES['0.2.0']);
 
-test.skipIf(RELEASED === undefined)('on one host the upgrade names each step, and says truly what leads back', async () => {
+test.skipIf(RELEASED === undefined)('on one host the upgrade takes one command, and says truly what leads back', async () => {
   const bench = useBench();
   const port = await freePortBlock(60);
   const cluster = { nodes: 3, clientPort: port, keyspaces: { orders: { shards: 2, replicas: 3 } } };
@@ -46,20 +46,11 @@ test.skipIf(RELEASED === undefined)('on one host the upgrade names each step, an
 
   let running = await up(RELEASED);
   await write('before', 'default', 'orders');
-  const advice = await must('upgrade --snapshot before.db');
-  expect(advice).toMatch(/finishes the upgrade by itself.*Next: start /s);
-  expect(advice).not.toContain('upgrade finish');
-
-  const { pid } = JSON.parse((await reknit('status --json')).output).agent;
-  await running.kill('SIGKILL');
-  process.kill(pid, 'SIGTERM');
-  await expect.poll(() => isAlive(pid)).toBe(false);
-  running = await up(LAUNCHER);
-  await expect.poll(() => must('upgrade')).toContain('reknit restart');
-  for (let older = cluster.nodes; older > 0; older--) {
-    expect(await level()).toBe(5);
-    await must(/Next: run {2}reknit (restart n\d)/.exec(await must('upgrade'))[1]);
-  }
+  expect(await level()).toBe(5);
+  const steps = await must('upgrade --snapshot before.db');
+  expect(steps).toMatch(/finishes the upgrade by itself.*replacing the agent(.*restarting the member n\d){3}.*Every host runs/s);
+  expect(steps).not.toContain('upgrade finish');
+  expect(await must('upgrade')).not.toMatch(/replacing|restarting/);
   await expect.poll(level).toBe(newestLevel());
   expect(await reknit('upgrade --back')).toMatchObject({
     code: 1,

@@ -2,6 +2,7 @@
 
 import {
   checkingDefaultChoice,
+  databasesMeant,
   directoryOfFile,
   LAYOUT_DEFAULTS,
   NoDeployment,
@@ -38,7 +39,8 @@ export class ReknitCommand extends Command {
   /** The options that `locates` has added. */
   readonly #locators: Set<'data' | 'file'> = new Set();
   #routing: Routing | undefined;
-  #takesDatabase = false;
+  /** The flags that only a database takes, and those that it does not take. */
+  #databaseFlags: Readonly<Record<'own' | 'others', readonly string[]>> | undefined;
   #asksAnyHost = false;
 
   constructor(name: string | undefined, onExit: (code: number) => void) {
@@ -52,10 +54,23 @@ export class ReknitCommand extends Command {
 
   /** Sets an action that returns the exit code. */
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
-    return this.action(async (...words) => {
-      const withFlags = (flags: object) => action(...this.processedArgs, flags, this);
-      const runHere = async () => (await this.#runOnHosts(withFlags)) ?? action(...words);
-      const run = async () => (await this.#runOverSsh()) ?? this.#inNamedDirectory(runHere);
+    return this.action(async () => {
+      const takesNames = this.#routing?.byTarget === true && this.registeredArguments[0]?.variadic === true;
+      const runFor = async (names: readonly string[]): Promise<number> => {
+        const withFlags = (flags: object) => action(...(takesNames ? [names] : this.processedArgs), flags, this);
+        // Several names come together only if this host has them all.
+        const routed = takesNames && names.length > 1 ? undefined : await this.#runOnHosts(withFlags, names[0]);
+        return routed ?? (await withFlags(this.opts()));
+      };
+      const runHere = async (): Promise<number> => {
+        const names = [...new Set(this.args)];
+        if (!takesNames || names.length < 2) return await runFor(names);
+        return await (await import('./commands/several-names.js')).runForEach(this, names, runFor);
+      };
+      const run = async (): Promise<number> => {
+        await this.#chooseDatabase();
+        return (await this.#runOverSsh()) ?? this.#inNamedDirectory(runHere);
+      };
       const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
       try {
         this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
@@ -70,7 +85,10 @@ export class ReknitCommand extends Command {
   locates(): this {
     const has = (flag: string): boolean => this.options.some(({ short, long }) => short === flag || long === flag);
     const options = {
-      data: new Option('--data <dir>', 'the data directory (default: REKNIT_DATA, else that of the last "reknit up")'),
+      data: new Option(
+        '--data <dir>',
+        'the data directory (default: REKNIT_DATA, else that of this folder or of the last "reknit up")',
+      ),
       file: new Option(`${has('-f') ? '' : '-f, '}--file <file>`, 'use the data directory that this reknit.yaml names'),
     };
     for (const name of ['data', 'file'] as const) {
@@ -112,17 +130,29 @@ export class ReknitCommand extends Command {
   takesDatabase(schema: OutputName, { own, shared }: Readonly<Record<'own' | 'shared', readonly string[]>>): this {
     const allowed = [...own, ...shared, 'data', 'file', 'json'];
     const others = this.options.map((option) => option.attributeName()).filter((name) => !allowed.includes(name));
-    const help = `a database of the running fleet instead of the store (JSON: schemas/${schema}.schema.json)`;
-    this.#takesDatabase = true;
-    return this.addOption(new Option('--component <name>', help).conflicts(others)).hook('preAction', () => {
-      const stray = own.find((name) => this.getOptionValue(name) !== undefined);
-      if (stray !== undefined && this.#database === undefined)
-        this.error(`${this.options.find((each) => each.attributeName() === stray)?.long} is for a database: add --component`);
-    });
+    const help = `a database of the running fleet instead of the store (default: the only one with a backup, if the store has none; JSON: schemas/${schema}.schema.json)`;
+    this.#databaseFlags = { own, others };
+    return this.addOption(new Option('--component <name>', help).conflicts(others));
+  }
+
+  /** Sets `--component` if the command cannot mean the store, and only one database fits. */
+  async #chooseDatabase(): Promise<void> {
+    if (this.#databaseFlags === undefined || this.#database !== undefined) return;
+    const { file, data, from, ...flags } = this.opts();
+    const { own, others } = this.#databaseFlags;
+    const stray = own.find((name) => flags[name] !== undefined);
+    const namesStore =
+      this.args.length > 0 || others.some((name) => flags[name] !== undefined) || (from !== undefined && stray === undefined);
+    const meant = namesStore ? [] : await databasesMeant({ file, data, isForDatabase: stray !== undefined });
+    if (meant.length === 1) return void this.setOptionValue('component', meant[0]);
+    const cure = meant.length === 0 ? '--component' : meant.map((name) => `--component ${name}`).join(' or ');
+    if (stray !== undefined)
+      this.error(`${this.options.find((each) => each.attributeName() === stray)?.long} is for a database: add ${cure}`);
+    if (meant.length > 1) this.error(`several databases have a backup: add ${cure}`);
   }
 
   get #database(): string | undefined {
-    return this.#takesDatabase ? this.getOptionValue('component') : undefined;
+    return this.#databaseFlags && this.getOptionValue('component');
   }
 
   async #runOverSsh(): Promise<number | undefined> {
@@ -133,16 +163,26 @@ export class ReknitCommand extends Command {
     return await (await import('./commands/over-ssh.js')).runOverSsh(dir, this, this.#asksAnyHost ? 'query' : 'change');
   }
 
-  async #runOnHosts(action: (flags: object) => Promise<number>): Promise<number | undefined> {
-    const [flags, words, database] = [this.opts(), (this.parent!.parent ?? this.parent!).args, this.#database];
+  async #runOnHosts(action: (flags: object) => Promise<number>, name: string | undefined): Promise<number | undefined> {
+    const [flags, database] = [this.opts(), this.#database];
     const routing = database === undefined ? this.#routing : {};
-    const target = routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
+    const target = routing?.byTarget === true && flags.endpoints === undefined ? name : undefined;
     // A command that has declared `--fleet` by itself also carries it out.
     const fleet = routing?.fleet === true || (this.name() === 'logs' && target === undefined) ? flags.fleet : undefined;
     if (routing === undefined || (flags.host ?? fleet ?? target ?? database) === undefined) return undefined;
     const isNearest = database === undefined && !this.#locators.has('data');
     const { runOnHosts } = await import('./commands/on-hosts.js');
+    const words = this.#wordsFor(target);
     return await runOnHosts({ words, action, target, database, isNearest, flags: { ...flags, fleet } });
+  }
+
+  /** Returns the command line without the other names. */
+  #wordsFor(target: string | undefined): readonly string[] {
+    const typed = (this.parent!.parent ?? this.parent!).args;
+    if (target === undefined || this.args.length < 2) return typed;
+    const isValue = (at: number): boolean =>
+      this.options.some(({ required, short, long }) => required && [short, long].includes(typed[at - 1]));
+    return [this.name(), target, ...typed.filter((word, at) => at > 0 && (isValue(at) || !this.args.includes(word)))];
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

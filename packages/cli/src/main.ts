@@ -21,6 +21,7 @@ async function run(): Promise<number> {
     return (await packed('agent', () => import('@reknit/host/agent'))).runAgentCommand(configFile, {
       json: words.includes('--json'),
       loadDashboard,
+      release: ownVersion(),
     });
   return (await packed('program', () => import('./program.js'))).runProgram(given);
 }

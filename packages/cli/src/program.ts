@@ -171,7 +171,7 @@ function addUp(program: ReknitCommand): void {
     .command('up')
     .summary('Start and supervise a cluster, programs, or both')
     .description(
-      'Starts a local cluster, the components of a reknit.yaml, or both, and repairs them when they fail. Node i serves clients on CLIENT-PORT + (i-1) × PORT-STEP, and peers on the next port. The settings are saved in the data directory, so later runs need no flags. Ctrl-C stops everything gracefully.',
+      'Starts a local cluster, the components of a reknit.yaml, or both, and repairs them when they fail. Node i serves clients on CLIENT-PORT + (i-1) × PORT-STEP, and peers on the next port. The settings are saved in the data directory, so later runs need no flags. Ctrl-C stops everything gracefully. At a terminal, a plain "reknit up" beside a reknit.yaml asks whether to run it.',
     )
     .option('-f, --file <file>', 'read nodes and components from this reknit.yaml; flags override it')
     .nodes()
@@ -283,13 +283,13 @@ function addRestart(program: ReknitCommand): void {
     .description(
       'Stops a member or an instance gracefully, starts it again and verifies it. It also starts one that the agent has stopped retrying. The instances of a component are restarted one at a time, as by "reknit apply", and --json then follows schemas/apply.schema.json. Refused if the cluster would lose its quorum, or if the program could not be started again. Exit code 0: verified; 1: failed or refused; 3: no agent answers.',
     )
-    .argument('<target>', 'for example n2, web-1 or web')
+    .argument('<target...>', 'for example n2, web-1 or web; several are restarted in turn')
     .option('--force', 'proceed even if the cluster loses its quorum, or the start is expected to fail')
     .option('--no-wait', 'return as soon as the restart has started')
     .queries('restart')
-    .examples('restart n2', 'restart web', 'restart n2 --no-wait --json')
+    .examples('restart n2', 'restart web', 'restart web worker', 'restart n2 --no-wait --json')
     .routes({ byTarget: true })
-    .runs(async (target, options) => (await import('./commands/order.js')).order('restart', target, options));
+    .runs(async ([target], options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 
 /** No maintenance takes longer than this. A longer pause must be renewed. */

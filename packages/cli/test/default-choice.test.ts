@@ -45,9 +45,8 @@ async function start(folder: string, data = `${folder}/.reknit`): Promise<string
   return dataDir;
 }
 
-test("in another deployment's folder nothing is changed or saved without a flag or a variable", async () => {
-  const [staging, production] = [await start('staging'), await start('production')];
-  enter('staging');
+test('if two run that were started in this folder, nothing is changed or saved without a flag or a variable', async () => {
+  const [staging, production] = [await start('staging'), await start('staging', 'production')];
   for (const line of [
     'stop web',
     'restart web',
@@ -69,14 +68,17 @@ test("in another deployment's folder nothing is changed or saved without a flag 
 });
 
 test('a command names its choice only if there are several', async () => {
-  await start('staging');
+  const staging = await start('staging');
   await runProgram(['resume']);
   expect(notes).toEqual([]);
   const production = await start('production');
   await runProgram(['resume']);
   enter('staging');
   await runProgram(['incidents']);
-  expect(notes).toEqual([1, 2].map(() => expect.stringContaining(`using ${production}, which was started last`)));
+  expect(notes).toEqual([
+    expect.stringContaining(`using ${production}, which was started last`),
+    expect.stringContaining(`using ${staging} of this folder`),
+  ]);
 });
 
 test('a deployment belongs to the folder that it was started from, and to that of its file', async () => {
@@ -86,11 +88,27 @@ test('a deployment belongs to the folder that it was started from, and to that o
   writeFileSync('reknit.yaml', 'data: "../data" # shared\n');
   for (const folder of ['copy', 'staging']) {
     enter(folder);
-    await expect(runProgram(['scale', 'web', '0'])).rejects.toThrow(`--data ${staging}  for this folder's`);
+    await runProgram(['resume']);
   }
+  expect(asked).toEqual([staging, staging]);
 });
 
-test('a stopped deployment in the folder, or a second one beside its own, forbids nothing', async () => {
+test("the folder's deployment comes before a stopped demo, and beside its file even if it is stopped itself", async () => {
+  const [shop, demo] = [await start('shop'), join(home, 'shop/.reknit/demo')];
+  writeDeployment(demo, { settings: { isDemo: true } });
+  rememberUp({ dataDir: demo, endpoints: [] });
+  writeDeployment(join(home, 'blog/.reknit'), {});
+  vi.stubEnv('REKNIT_DATA', '');
+  await runProgram(['resume']);
+  expect([asked, notes]).toEqual([[shop], []]);
+  await start('production');
+  enter('blog');
+  writeFileSync('reknit.yaml', '');
+  await expect(runProgram(['resume'])).rejects.toMatchObject({ exitCode: 3 });
+  expect(asked).toEqual([shop]);
+});
+
+test('a stopped deployment in a folder without a file, or a second one beside its own, forbids nothing', async () => {
   await start('production', 'production/.reknit/run/job');
   writeDeployment(join(home, 'old/.reknit'), {});
   const production = await start('production');

@@ -26,6 +26,7 @@ test.each([
   'stop',
   'start',
   'reload',
+  'exec',
   'down',
   'status',
   'incidents',

@@ -46,7 +46,8 @@ export {
 } from './process/component.js';
 export type { ProcessDriverOptions } from './process/driver-options.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
-export { envFileEntries, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
+export { envFileEntries, type Launch, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
+export { launchBeside } from './process/launch-beside.js';
 export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';

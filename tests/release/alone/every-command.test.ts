@@ -41,6 +41,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
       'check',
       'member list',
       'pages test',
+      'exec web -- true',
     ],
     ...['web', 'migrate', 'db', ...FRONTS, 'db-proxy-2'].flatMap((name) => [`why ${name}`, `logs ${name}`]),
     ...[`config check ${YAML}`, 'ports', `unit -f ${YAML}`, 'certs show /etc/reknit/certs'],

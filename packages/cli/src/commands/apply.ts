@@ -32,8 +32,8 @@ type Planned = Parameters<Required<ChangeOptions>['onPlanned']>;
 
 export function apply(flags: ChangeFlags): Promise<number> {
   if (flags.cancel === true || flags.file !== undefined) return show({ kind: flags.cancel ? 'cancel' : 'apply' }, flags);
-  const flag = flags.forAllFrom ? '-f reknit.yaml --fleet' : nearbyFleetFolder() === undefined ? '-f reknit.yaml' : '--fleet';
-  throw invalidError('no file was given', `use  reknit apply ${flag}`);
+  const flag = flags.forAllFrom ? '-f FILE --fleet' : nearbyFleetFolder() === undefined ? '-f FILE' : '--fleet';
+  throw invalidError('no file was given, and this folder has no reknit.yaml for this machine', `use  reknit apply ${flag}`);
 }
 
 export function restart(name: string, flags: ChangeFlags): Promise<number> {

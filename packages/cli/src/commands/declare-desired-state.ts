@@ -1,5 +1,7 @@
 // Declares `reknit apply`, `scale`, `history`, `rollback`, `reload` and `down`. Their code is loaded when they run.
 
+import { join } from 'node:path';
+import { nearbyFile, nearbyFleetFolder } from '@reknit/operations/cluster';
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { whole } from '../flag-values.js';
@@ -23,16 +25,23 @@ function addApply(program: ReknitCommand): void {
     .description(
       'Compares a file with what is running, and applies the difference. The instances of a changed component are restarted one at a time, and each is verified before the next. If one fails, the change is rolled back. A rollout in progress is replaced. The agent does the work, so Ctrl-C only stops the progress display; use --cancel to stop the rollout.',
     )
-    .option('-f, --file <file>', 'the reknit.yaml to apply')
+    .option('-f, --file <file>', 'the file to apply (default: reknit.yaml)')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
-      'apply -f reknit.yaml --dry-run',
-      'apply -f reknit.yaml',
+      'apply --dry-run',
+      'apply',
       'apply -f /etc/reknit/reknit.yaml --fleet',
       'apply --cancel',
       'apply -f deploy/reknit.yaml --data /srv/shop --json',
     ])
+    .hook('preAction', (apply) => {
+      const { file, cancel, fleet } = apply.opts();
+      // The file in the folder of `reknit init` is for other machines, and `--fleet` finds it by itself.
+      const isForFleet =
+        nearbyFleetFolder() !== undefined && (fleet === true || nearbyFile() === join(nearbyFleetFolder()!, 'reknit.yaml'));
+      if (file === undefined && cancel !== true && !isForFleet) apply.setOptionValue('file', nearbyFile());
+    })
     .runs(async (options) => (await import('./apply.js')).apply(options));
 }
 

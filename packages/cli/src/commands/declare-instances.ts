@@ -1,8 +1,30 @@
-// Declares `reknit logs`, `stop`, `start`, `switchover` and `copies`. Their code is loaded when they run.
+// Declares `reknit logs`, `stop`, `start`, `exec`, `switchover` and `copies`. Their code is loaded when they run.
+import { invalidError } from '@reknit/operations/common';
 import type { ReknitCommand } from '../command.js';
 import { moment, whole } from '../flag-values.js';
 
 const EXIT_CODES = 'Exit code 0: done, or nothing to do; 1: failed for an instance; 3: no agent answers.';
+
+const SEVERAL_NAMES = 'for example web or web-1; several are taken in turn';
+
+function addExec(program: ReknitCommand): void {
+  const exec: ReknitCommand = program
+    .command('exec')
+    .summary('Run a command with the environment of a component')
+    .description(
+      "Runs a command on this host with the variables, the working directory and the user of a component, which need not be running. The command is not supervised, and the component's limits do not apply. The exit code is that of the command, or 126 or 127 if it cannot be started.",
+    )
+    .usage('[options] <name> -- <command...>')
+    .argument('<name>', 'an instance, or a component for its first instance')
+    .argument('<command...>', 'the program and its arguments')
+    .locates()
+    .examples('exec web -- python manage.py createsuperuser', "exec web-2 -- sh -c 'echo $PORT'")
+    .runs(async (name, command) => {
+      // Without the separator, an option of the command could be taken for one of ours.
+      if (program.args.at(-command.length - 1) !== '--') exec.error('put  --  between the name and the command');
+      return (await import('./exec.js')).exec(name, command);
+    });
+}
 
 export function addInstances(program: ReknitCommand): void {
   program
@@ -11,36 +33,41 @@ export function addInstances(program: ReknitCommand): void {
     .description(
       'Shows the logs on this host, including rotated files. They are merged by the times that the programs write into their lines; a log without times appears as one block. No agent needs to run.',
     )
-    .argument('[name]', 'a component, an instance, a member, or "agent" (default: all instances and members)')
+    .argument('[name...]', 'components, instances, members, or "agent" (default: all instances and members)')
     .option('-f, --follow', 'keep printing new lines')
     .option('-n, --lines <n>', 'show the last N lines of each log (default: 50, or all with --since)', whole('--lines', 0, 1e9))
     .option('--since <time>', 'show only lines after this time, for example 10m or "2030-01-31 14:05"', moment('--since'))
     .locates()
     .option('--json', 'print one JSON object per line (see schemas/logs.schema.json)')
-    .examples('logs', 'logs -f web', 'logs -n 200 web-1', 'logs --since 10m agent')
+    .examples('logs', 'logs -f web worker', 'logs -n 200 web-1', 'logs --since 10m agent')
     .routes({ byTarget: true })
     .asksAnyHost()
-    .runs(async (name, options) => (await import('./logs.js')).logs(name, options));
+    .hook('preAction', ({ args }) => {
+      const file = args.find((name) => /\.ya?ml$/.test(name));
+      if (file !== undefined) throw invalidError('here -f means --follow', `name the file with  --file ${file}`);
+    })
+    .runs(async (names, options) => (await import('./logs.js')).logs(names, options));
   program
     .command('stop')
     .summary('Stop a component or an instance')
     .description(`Stops instances gracefully, and keeps them down until "reknit start" or the next "reknit down". ${EXIT_CODES}`)
-    .argument('<name>', 'for example web or web-1')
+    .argument('<name...>', SEVERAL_NAMES)
     .locates()
     .json('instances')
-    .examples('stop web', 'stop web-2 --json')
+    .examples('stop web', 'stop web worker', 'stop web-2 --json')
     .routes({ byTarget: true })
-    .runs(async (name, options) => (await import('./stop-start.js')).stop(name, options));
+    .runs(async ([name], options) => (await import('./stop-start.js')).stop(name, options));
   program
     .command('start')
     .summary('Start a stopped component or instance')
     .description(`Starts and verifies instances that are stopped, failed or finished. Running ones are left alone. ${EXIT_CODES}`)
-    .argument('<name>', 'for example web or web-1')
+    .argument('<name...>', SEVERAL_NAMES)
     .locates()
     .json('instances')
     .examples('start web', 'start web-2 --json')
     .routes({ byTarget: true })
-    .runs(async (name, options) => (await import('./stop-start.js')).start(name, options));
+    .runs(async ([name], options) => (await import('./stop-start.js')).start(name, options));
+  addExec(program);
   program
     .command('switchover')
     .summary('Make a replica the primary of a database')

@@ -7,7 +7,10 @@ import { duration } from '../flag-values.js';
 const TIMEOUT_MAX = 24 * 3_600_000;
 
 const ABOUT_UPGRADES = `
-Steps (use the reknit command of the newer version):
+On a single machine, install the new version and run its  reknit upgrade . It saves the store's data, replaces the agent, and restarts
+the members in turn. Programs keep running.
+
+In a fleet (use the reknit command of the newer version):
   1. reknit upgrade   saves a snapshot and names the first host.
   2. Install the new version on one host after the other, and start its agent and its members again. Both versions work side by side.
      After each host,  reknit upgrade  verifies the cluster and names the next. With --run it does all of this by itself.
@@ -27,9 +30,9 @@ Exit codes: 0 continue, or done; 1 do not continue; 2 wrong usage; 3 no member a
 export function addUpgrade(program: ReknitCommand): void {
   const upgrade = program
     .command('upgrade')
-    .summary('Upgrade Reknit one host at a time')
+    .summary('Upgrade Reknit on this machine, or one host at a time')
     .description(
-      'Guides a rolling upgrade, followers first. Before each host it checks that all members are healthy and have the same data, and moves the leadership away. Without a running cluster it prints this help.',
+      'Upgrades a single machine to the version of this command, without restarting its programs. In a fleet it guides a rolling upgrade, followers first. Before each host it checks that all members are healthy and have the same data, and moves the leadership away. If nothing runs, it prints this help.',
     )
     .argument('[word]')
     .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')
@@ -49,7 +52,7 @@ export function addUpgrade(program: ReknitCommand): void {
       const commands = await import('./upgrade.js');
       if (options.check === true)
         return Object.keys(options).length === 1 ? commands.check() : upgrade.error('--check takes no other flag');
-      if (Object.keys(options).length === 0 && !(await commands.hasMembers())) return upgrade.help();
+      if (Object.keys(options).length === 0 && !(await commands.isAnythingToUpgrade())) return upgrade.help();
       return commands.upgrade(options);
     });
   const finish: ReknitCommand = upgrade

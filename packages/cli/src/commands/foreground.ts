@@ -11,6 +11,7 @@ import {
   announceStopping,
   clusterIn,
   databaseWarnings,
+  failedJobWarnings,
   type Layout,
   livesOn,
   notesOnPages,
@@ -163,6 +164,7 @@ function firstNotes({ hint }: Foreground, secretFile: string): readonly string[]
 /** In the foreground an incident tells of a failing etcd, but `up -d` has returned by then. */
 async function warnAfterStart(dataDir: string, { isDetached }: Foreground, tell: (text: string) => void): Promise<undefined> {
   for (const text of await warningsOfAgent(dataDir)) tell(text);
+  for (const text of await failedJobWarnings(dataDir, 'all that run')) tell(text);
   if (isDetached === true) for (const text of await warningsOfEtcd(dataDir)) tell(text);
 }
 

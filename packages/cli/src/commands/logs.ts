@@ -1,7 +1,7 @@
 // `reknit logs`: the output of instances and members, each line with the name of its source.
 
 import { deploymentIn, findCluster, task } from '@reknit/operations/cluster';
-import { invalidError, orElse, unreachableError } from '@reknit/operations/common';
+import { orElse, unreachableError } from '@reknit/operations/common';
 import { type LogLine, type LogSource, logSources, readLogs } from '@reknit/operations/logs';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
@@ -18,21 +18,31 @@ export interface LogsFlags extends RoutedFlags {
 const LINES_DEFAULT = 50;
 
 const NUMBER = v.exactOptional(v.number());
-const QUERY = v.object({ name: v.optional(v.string()), follow: v.exactOptional(v.boolean()), lines: NUMBER, since: NUMBER });
+/** Another host gets one name at a time, because an older one would ignore `others`. */
+const QUERY = v.object({
+  name: v.optional(v.string()),
+  others: v.optional(v.array(v.string())),
+  follow: v.exactOptional(v.boolean()),
+  lines: NUMBER,
+  since: NUMBER,
+});
 
 /** `width` is that of the longest name. */
 export const LOGS = task(
   'logs',
   QUERY,
   async (query: v.InferOutput<typeof QUERY>, onLine: (line: LogLine & { width: number }) => unknown) => {
-    const { name, follow, since, lines = since === undefined ? LINES_DEFAULT : Number.POSITIVE_INFINITY } = query;
+    const { name, others = [], follow, since, lines = since === undefined ? LINES_DEFAULT : Number.POSITIVE_INFINITY } = query;
     const found = findCluster(undefined).dataDir;
     if (found === undefined) throw unreachableError('no data directory is known here', 'name it with --data');
     const { dataDir } = deploymentIn(found);
-    let known = logSources(dataDir, name);
+    const find = (): readonly LogSource[] => [
+      ...new Map([name, ...others].flatMap((each) => logSources(dataDir, each)).map((each) => [each.path, each])).values(),
+    ];
+    let known = find();
     // A component that is removed meanwhile may come back.
     const sources = (): readonly LogSource[] => {
-      known = orElse(() => logSources(dataDir, name), known);
+      known = orElse(find, known);
       return known;
     };
     const readerGone = new AbortController();
@@ -42,12 +52,11 @@ export const LOGS = task(
   },
 );
 
-export async function logs(name: string | undefined, flags: LogsFlags): Promise<number> {
-  if (/\.ya?ml$/.test(name ?? '')) throw invalidError('here -f means --follow', `name the file with  --file ${name}`);
+export async function logs([name, ...others]: readonly string[], flags: LogsFlags): Promise<number> {
   const { line, paint } = createTerminal();
   const undated = new Set<string>();
   let isEmpty = true;
-  await LOGS.run({ ...flags, name }, ({ subject, at, text, width }) => {
+  await LOGS.run({ ...flags, name, ...(others.length > 0 && { others }) }, ({ subject, at, text, width }) => {
     isEmpty = false;
     if (flags.since !== undefined && at === undefined && !undated.has(subject)) {
       undated.add(subject);

@@ -1,6 +1,6 @@
 // `reknit restart`, `reload`, `repair` and `recreate`: they print the incident of an order, and what came of it.
 
-import { databaseWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
+import { databaseWarnings, failedJobWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
@@ -48,6 +48,7 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   const restarted = kind === 'restart' ? [target] : [];
   for (const text of await databaseWarnings(siteOf(options.endpoints), restarted, flags.force ? 'warn' : 'refuse', restarted))
     note(terminal, text);
+  for (const text of kind === 'reload' ? [] : await failedJobWarnings(siteOf(options.endpoints), [target])) note(terminal, text);
   const incidents: Incident[] = [];
   try {
     for (const subject of await subjectsOfOrder(target, options.endpoints)) {

@@ -1,6 +1,6 @@
 // `reknit stop` and `reknit start`: they print one line for each instance.
 
-import { databaseWarnings, siteOf } from '@reknit/operations/cluster';
+import { databaseWarnings, failedJobWarnings, siteOf } from '@reknit/operations/cluster';
 import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
@@ -15,7 +15,10 @@ export async function stop(target: string, flags: RoutedFlags): Promise<number> 
 }
 
 export async function start(target: string, flags: RoutedFlags): Promise<number> {
-  return show(await startInstances(target, printingOrder(flags)), flags);
+  const outcomes = await startInstances(target, printingOrder(flags));
+  const started = outcomes.filter(({ outcome }) => outcome === 'started' || outcome === 'failed').map(({ name }) => name);
+  for (const text of await failedJobWarnings(siteOf(flags.remote), started)) note(terminalFor(flags), text);
+  return show(outcomes, flags);
 }
 
 const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import {
   awaitOwnName,
+  DATA_DEFAULT,
   deploymentIn,
   directoryToStart,
   isAgentRunning,
@@ -25,6 +26,8 @@ import {
   withRunningHomes,
 } from '@reknit/operations/cluster';
 import { invalidError, reasonOf } from '@reknit/operations/common';
+import { ask, isAttended } from '../ask.js';
+import { isInForeground } from '../invocation.js';
 import { note } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
@@ -44,11 +47,24 @@ type Start = Parameters<typeof runInForeground>;
 
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
-export async function up({ detach, ...options }: UpOptions): Promise<number> {
+export async function up({ detach, ...given }: UpOptions): Promise<number> {
   requireLinux();
+  const file = Object.keys(given).length === 0 ? await askForFile() : undefined;
+  const options = file === undefined ? given : { file };
   if (detach === true) return await runDetached(options);
   const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
   return await runInForeground(...start);
+}
+
+/** Returns the file of this folder, if a person wants it run. A script, and a command that attaches, are not asked. */
+async function askForFile(): Promise<string | undefined> {
+  const found = FILE_NAMES.find((name) => existsSync(name));
+  if (found === undefined || !isAttended() || !isInForeground()) return undefined;
+  if (await isAgentRunning(resolve(namedDirectory(undefined) ?? DATA_DEFAULT))) return undefined;
+  const answer = await ask(`Run what ./${found} declares? With "n" a store starts without it. [Y/n] `);
+  if (/^no?$/.test(answer ?? '')) return undefined;
+  if (answer !== undefined && /^(y(es)?)?$/.test(answer)) return found;
+  throw invalidError('nothing was started', `answer y or n, or use  reknit up -f ${found}`);
 }
 
 async function declaredStart(options: UpOptions): Promise<Start> {
@@ -85,7 +101,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
       dataDir,
       layout,
       declaredKeyspaces,
-      settings: { ...declared, host, tls, metricsPort, dashboardPort },
+      settings: { ...declared, host, tls, metricsPort, dashboardPort, file: file && resolve(file) },
     },
     {
       command: 'reknit up',

@@ -3,14 +3,23 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { OperationError } from '@reknit/operations/common';
-import { checkMachine, finishUpgrade, type Host, rollUpgrade, type UpgradeOptions } from '@reknit/operations/upgrade';
+import {
+  checkMachine,
+  finishUpgrade,
+  type Host,
+  hasMembers,
+  rollUpgrade,
+  singleMachine,
+  type UpgradeOptions,
+  upgradeMachine,
+} from '@reknit/operations/upgrade';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
 
-export { hasMembers } from '@reknit/operations/upgrade';
+export const isAnythingToUpgrade = async (): Promise<boolean> => singleMachine() !== undefined || (await hasMembers());
 
 type UpgradeFlags = QueryOptions & Pick<UpgradeOptions, 'back' | 'snapshot' | 'timeout'> & { readonly run?: string };
 
@@ -18,7 +27,10 @@ export async function upgrade({ run, ...flags }: UpgradeFlags): Promise<number> 
   const terminal = terminalFor(flags);
   const changeHost = run === undefined ? undefined : (host: Host) => runFor(host, run);
   const options = { ...flags, release: ownVersion(), changeHost, onStep: stepPrinter(terminal) };
-  const rolled = await rollUpgrade(options).finally(terminal.endProgress);
+  const machine = run === undefined && flags.back !== true && flags.endpoints === undefined ? singleMachine() : undefined;
+  const rolled = await (machine === undefined ? rollUpgrade(options) : upgradeMachine(machine, options)).finally(
+    terminal.endProgress,
+  );
   if (flags.json === true) jsonDocument<'upgrade-steps'>({ format: 1, ...rolled });
   return EXIT.ok;
 }

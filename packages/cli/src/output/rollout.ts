@@ -131,7 +131,9 @@ const colourOf = (paint: Paint, { outcome, wasKilled }: Step): ((text: string) =
 export function warningOfKills(subjects: readonly string[]): readonly string[] {
   if (subjects.length === 0) return [];
   const names = [...new Set(subjects)].join(', ');
-  return [`warning: ${names} did not exit within stop.grace and had to be killed, so work may have been cut off; raise stop.grace`];
+  return [
+    `warning: ${names} did not exit within stop.grace and had to be killed, so work may have been cut off; raise stop.grace`,
+  ];
 }
 
 const failureLines = (paint: Paint, { subject, rootCause, lastWords = [] }: Step): readonly string[] => [
@@ -151,7 +153,8 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const end = skipped.length === 0 ? endOf(rollout, isRestart) : `has left out ${skipped.join(', ')}.`;
   line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${end}`);
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
-  for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject))) line(`    ${text}`);
+  for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject)))
+    line(`    ${text}`);
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);
 }

@@ -68,8 +68,8 @@ export class Logs {
   }
 
   /** Resolves once all that an ended instance has written is in its log. It is undefined if that is so already. */
-  drained(subject: string): Promise<unknown> | undefined {
-    return this.#relays?.drained(subject);
+  drained(subject: string, ended: ProcessIdentity): Promise<unknown> | undefined {
+    return this.#relays?.drained(subject, ended);
   }
 
   /** @param from where the output of the incarnation in question begins */

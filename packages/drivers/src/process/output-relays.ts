@@ -3,18 +3,15 @@
 // The program does not depend on the agent. The relay is a shell in a session of its own, which ends when the last
 // writer has closed the pipe, and drops what a full disk refuses. The program holds the pipe open for reading too, so it gets no SIGPIPE
 // if the relay is killed. The agent then starts another one.
-import { spawnSync } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { closeSync, constants, fchownSync, fstatSync, openSync, rmSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
 import { attempt, type Millis, messageOf } from '@reknit/base';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
+import { guardedFs } from '../files/guarded-fs.js';
+import { isOutputPipe, makePipe, openPipe } from '../files/pipes.js';
 import { goneWithin } from '../gone-within.js';
 import { listPids, readLink } from './proc-table.js';
 
-const PIPE_PREFIX = 'reknit-output-';
-const MKFIFO_TIMEOUT_MS: Millis = 2000;
 /** A relay ends right after its program, unless a process that has escaped the instance still holds the pipe. */
 const DRAINED_WITHIN_MS: Millis = 1000;
 
@@ -70,8 +67,9 @@ export class OutputRelays {
   }
 
   /** Resolves once the last output of an ended instance is in its log. It is undefined if there is nothing to wait for. */
-  drained(subject: string): Promise<unknown> | undefined {
-    const relay = this.#outputs.get(subject)?.relay;
+  drained(subject: string, ended: ProcessIdentity): Promise<unknown> | undefined {
+    const { leader, relay } = this.#outputs.get(subject) ?? {};
+    if (leader !== ended.pid) return undefined;
     this.#outputs.delete(subject);
     if (relay === undefined || this.#isGone(relay)) return undefined;
     return goneWithin(this.#runtime.clock, DRAINED_WITHIN_MS, () => this.#isGone(relay));
@@ -84,7 +82,7 @@ export class OutputRelays {
       const { subject, leader } = each;
       const known = this.#outputs.get(subject);
       if (known?.leader === leader && (known.relay === undefined || !this.#isGone(known.relay))) continue;
-      const path = [1, 2].map((stream) => `/proc/${leader}/fd/${stream}`).find((link) => isOwnPipe(readLink(link)));
+      const path = [1, 2].map((stream) => `/proc/${leader}/fd/${stream}`).find((link) => isOutputPipe(readLink(link)));
       if (path === undefined) {
         this.#outputs.set(subject, { leader, relay: undefined });
         continue;
@@ -98,11 +96,9 @@ export class OutputRelays {
   }
 
   #replace(log: RelayedLog, path: string): ProcessIdentity | undefined {
-    const pipe = attempt(() => openSync(path, constants.O_RDWR | constants.O_NONBLOCK));
+    const pipe = attempt(() => openPipe(path, 'read and write'));
     if (pipe === undefined) return undefined;
     try {
-      // The program may have put another file in its place since it was looked at.
-      if (!fstatSync(pipe).isFIFO() || !isOwnPipe(readLink(`/proc/self/fd/${pipe}`))) return undefined;
       const { subject } = log;
       this.#runtime.log.log('warn', `the process that writes the log of ${subject} has exited; starting another`, { subject });
       return attempt(() => this.#spawnRelay(log, pipe));
@@ -112,13 +108,20 @@ export class OutputRelays {
   }
 
   #spawnRelay(log: RelayedLog, pipe: number): ProcessIdentity {
-    const input = openSync(`/proc/self/fd/${pipe}`, constants.O_RDONLY);
+    const input = openPipe(`/proc/self/fd/${pipe}`, 'read');
     try {
       return log.withOpen((logFile, ids) => {
         // Only its owner can open it again as /dev/stderr.
-        if (ids !== undefined) fchownSync(pipe, ids.uid, ids.gid);
+        if (ids !== undefined) guardedFs.fchownSync(pipe, ids.uid, ids.gid);
         const args = ['-c', 'eval "$REKNIT_RELAY_SCRIPT"', 'log writer'];
-        const options = { command: '/bin/sh', args, cwd: '/', env: { REKNIT_RELAY_SCRIPT: SCRIPT }, logFile, ...(ids && { ids }) };
+        const options = {
+          command: '/bin/sh',
+          args,
+          cwd: '/',
+          env: { REKNIT_RELAY_SCRIPT: SCRIPT },
+          logFile,
+          ...(ids && { ids }),
+        };
         return this.#runtime.processes.spawn({ ...options, descriptors: { input } }, () => undefined);
       });
     } finally {
@@ -138,24 +141,5 @@ export class OutputRelays {
 
   #isGone(process: ProcessIdentity): boolean {
     return this.#runtime.processes.state(process) === 'gone';
-  }
-}
-
-const isOwnPipe = (link: string): boolean => basename(link).startsWith(PIPE_PREFIX);
-
-/** What Node.js calls a pipe is a socket, which cannot be opened as /dev/stderr. @returns a descriptor for reading and writing */
-function makePipe(directory: string): number {
-  const path = join(directory, `${PIPE_PREFIX}${randomUUID()}`);
-  try {
-    const { status, stderr, error } = spawnSync('mkfifo', ['-m', '600', path], {
-      env: { PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}` },
-      encoding: 'utf8',
-      timeout: MKFIFO_TIMEOUT_MS,
-      killSignal: 'SIGKILL',
-    });
-    if (status !== 0) throw error ?? new Error(stderr.trim());
-    return openSync(path, constants.O_RDWR | constants.O_NOFOLLOW);
-  } finally {
-    rmSync(path, { force: true });
   }
 }

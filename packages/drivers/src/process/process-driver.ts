@@ -481,8 +481,8 @@ export class ProcessDriver implements Driver {
       this.#managed(subject).watched = undefined;
       this.#detectors?.unwatch(subject);
     }
-    const awaited = [this.#incarnations.clearing(subject), this.#logs.drained(subject)].filter((each) => each !== undefined);
-    if (awaited.length === 0) tell();
+    const awaited = [this.#incarnations.clearing(subject), this.#logs.drained(subject, incarnation.process)];
+    if (awaited.every((each) => each === undefined)) tell();
     else void Promise.all(awaited).then(tell);
   }
 }

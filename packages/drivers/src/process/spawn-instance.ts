@@ -54,7 +54,8 @@ export function spawnInstance(
     });
   const start = (output: Output): ProcessIdentity =>
     trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn({ ...output, ...marker }), limits) ?? spawn(output);
-  const needsPipe = platform.relays !== undefined && managed.component.replication === undefined && mayReopenOutput({ ...instance, env });
+  const needsPipe =
+    platform.relays !== undefined && managed.component.replication === undefined && mayReopenOutput({ ...instance, env });
   const process =
     (needsPipe ? logs.withPipe(instance, (output) => start({ logFile: '/dev/null', descriptors: { output } })) : undefined) ??
     logs.withOpen(instance, options.ids, (logFile) => start({ logFile }));

@@ -11,6 +11,7 @@ import type { LoadDashboard } from './dashboard/listener.js';
 import { Installation } from './guards/installation.js';
 import { type Keeper, startKeeper, takeKeeperRequest } from './keeper.js';
 import { runAgent } from './run-agent.js';
+import { noteVersion, replaceAgent, takeSuccessionRequest, versionOf } from './succession.js';
 import { startWatchdog } from './watchdog.js';
 
 export interface AgentCommandOptions {
@@ -18,12 +19,14 @@ export interface AgentCommandOptions {
   readonly json?: boolean;
   /** Without it no dashboard is served. */
   readonly loadDashboard?: LoadDashboard;
+  /** The version of this program, by which `reknit upgrade` knows that the agent needs no replacement. */
+  readonly release?: string;
 }
 
 /** Runs until a signal or a stop of all; the result is the exit code. Errors are told on standard error. */
 export async function runAgentCommand(
   configFile: string,
-  { json = false, loadDashboard }: AgentCommandOptions = {},
+  { json = false, loadDashboard, release = '' }: AgentCommandOptions = {},
 ): Promise<number> {
   let endWatchdog = (): void => undefined;
   let keeper: Keeper | undefined;
@@ -31,18 +34,24 @@ export async function runAgentCommand(
   // Only `reknit up` speaks to systemd. A program that inherited its socket could declare the whole service stopped.
   takeSystemd(process.env);
   const inherited = takeKeeperRequest(process.env);
+  const predecessor = takeSuccessionRequest(process.env);
   try {
     const obstacle = supervisionObstacle();
     if (obstacle !== undefined) throw new AgentError('refused', `${obstacle.cause}; ${obstacle.cure}`);
-    const config = parseAgentConfig(readConfig(configFile));
+    const stored = parseAgentConfig(readConfig(configFile));
     const runtime = createNodeRuntime({ log: stderrLogger() });
-    const { dataDir } = config;
+    const { dataDir } = stored;
     process.execPath = nodePath();
+    const program = [process.execPath, process.argv[1] ?? ''] as const;
+    const version = attempt(() => versionOf(program[1], release));
+    const config =
+      predecessor === undefined ? stored : await replaceAgent(predecessor, { runtime, dataDir, configFile, program });
     const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const onLocked = (): void => {
+      if (version !== undefined) noteVersion(dataDir, runtime.processes.self, version);
       endWatchdog = startWatchdog({ runtime, dataDir, command, environment: process.env, inherited });
     };
-    const installation = attempt(() => new Installation(process.argv[1] ?? ''));
+    const installation = attempt(() => new Installation(program[1]));
     const check = (): readonly Problem[] => [...(installation?.check() ?? []), ...(keeper?.problems() ?? [])];
     const agent = await runAgent(
       config,

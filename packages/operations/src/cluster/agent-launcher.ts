@@ -11,6 +11,7 @@ import {
   hasKeeper,
   isAgentOfOtherContainer,
   isStopping,
+  isSuccessionForUpgrade,
   keeperEnvironment,
   readAgentFile,
   watchdogEnvironment,
@@ -27,8 +28,8 @@ import { MAIN } from './installation.js';
 
 export interface LauncherCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
-  /** Another agent is being started in place of one that died, or that its watchdog has killed. */
-  readonly onAgentLost: (how: 'died' | 'hung') => void;
+  /** Another agent is being started in place of one that died, that its watchdog has killed, or that is upgraded. */
+  readonly onAgentLost: (how: 'died' | 'hung' | 'upgraded') => void;
   readonly onAgentBack: (pid: number) => void;
   /** Another command stopped the whole cluster. */
   readonly onStoppedElsewhere: () => void;
@@ -113,7 +114,8 @@ export class AgentLauncher {
     if (this.connection !== connection) return;
     if (isStopping(this.#dataDir)) return this.#watcher.onStoppedElsewhere();
     this.#state = { kind: 'reconnecting' };
-    this.#watcher.onAgentLost(isBeingReplaced(this.#dataDir) ? 'hung' : 'died');
+    const replaced = isSuccessionForUpgrade(this.#dataDir) ? 'upgraded' : 'hung';
+    this.#watcher.onAgentLost(isBeingReplaced(this.#dataDir) ? replaced : 'died');
     for (;;) {
       try {
         await this.#again();

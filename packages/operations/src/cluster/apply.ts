@@ -14,8 +14,9 @@ import { componentsIn, type Hosts, hostsFor, NoCommonRollout, type Share, withUn
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
 import { warningsOfDatabases } from './database-warnings.js';
-import { DATA_DEFAULT, type Deployment, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
+import { type Deployment, deploymentIn, directoryRunning, namedDirectory, nearestDirectory } from './deployment.js';
 import { prepareStoreChange } from './existing-etcd.js';
+import { warningsOfFailedJobs } from './failed-jobs.js';
 import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from './fleet-host.js';
@@ -61,7 +62,7 @@ export async function readDeployedFile(
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
-  const deployment = deploymentIn(namedDirectory(data) ?? read.data ?? DATA_DEFAULT);
+  const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
   refuseOtherCluster(read, deployment.layout);
   const host = requireSameFleet(read, deployment.layout, deployment.config);
   const named = host && (await withRecordedNames(read, { dataDir: deployment.dataDir, host: host.seat.host, asks: 'always' }));
@@ -187,7 +188,7 @@ export async function restartComponent(directory: string, name: string, options:
   if (!shares.some(({ components }) => components.some((each) => each.name === name && each.instances > 0)))
     throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
   await refuseUndoneJob(dataDir, name, options.fleet ? running : undefined);
-  const warnings = warningsOfDatabases(running, [name]);
+  const warnings = [...warningsOfDatabases(running, [name]), ...warningsOfFailedJobs(running, [name])];
   const begun = await ask({ kind: 'restart', component: name, by: options.by });
   options.onPlanned?.({ dataDir, revision: begun.revision, changes: begun.changes }, warnings);
   const result = await follow(hosts, begun, options);

@@ -5,6 +5,7 @@ import type { FleetRequest } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
 import { type Running, restartedInPlace, warningsOfDatabases } from './database-warnings.js';
+import { warningsOfFailedJobs } from './failed-jobs.js';
 import { fileWarnings } from './file-warnings.js';
 import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
 import { queryAgent } from './query-agent.js';
@@ -77,7 +78,11 @@ export async function follow({ dataDir, ask }: Hosts, begun: Answer, options: Ch
 function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answer): readonly string[] {
   const components = componentsIn(shares);
   const restarted = changes.filter(({ kind }) => kind === 'restarted').flatMap(({ component }) => component ?? []);
+  const started = changes.flatMap(({ kind, instances, subjects: changed }) =>
+    kind === 'added' || kind === 'restarted' || (instances !== undefined && instances.to > instances.from) ? changed : [],
+  );
   return [
+    ...warningsOfFailedJobs({ components, subjects }, started),
     ...unenforcedLimits(components),
     ...fileWarnings(components),
     ...components.flatMap(({ name }) => warningOfLinks(name, shares)),

@@ -1,6 +1,6 @@
-// Checks the deployment that a command gets by default, which is the one that this user has started last. It may not be the one that is
-// meant: a command names it if others run, and changes nothing if one of those belongs to the current folder.
-import { readdirSync, realpathSync } from 'node:fs';
+// Chooses the deployment that a command gets by default: that of the current folder, or else the one that this user has started last.
+// A command names its choice if others run, and changes nothing if it cannot tell which of them is meant.
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { orElse, textOf } from '../common/files.js';
@@ -15,7 +15,11 @@ export const DATA_DEFAULT = '.reknit';
 /** A command that saves something, such as a backup, counts as one that changes. */
 type Intent = 'reads' | 'changes';
 
-let command: { readonly intent: Intent; isChecked?: true; refusal?: OperationError | undefined } | undefined;
+const FILE_NAMES: readonly string[] = ['reknit.yaml', 'reknit.yml'];
+
+let command:
+  | { readonly intent: Intent; made?: { readonly choice: LastUp | undefined }; refusal?: OperationError | undefined }
+  | undefined;
 
 /** Runs the one command of this process with that check. The library makes none. */
 export async function checkingDefaultChoice<Result>(intent: Intent, run: () => Promise<Result>): Promise<Result> {
@@ -31,14 +35,46 @@ export async function checkingDefaultChoice<Result>(intent: Intent, run: () => P
 }
 
 /** Call it only if neither a flag nor a variable names a deployment. @throws OperationError */
-export function chooseLastUp(): LastUp | undefined {
+export function chooseDefault(): LastUp | undefined {
   const last = readLastUp();
-  if (last === undefined || command === undefined) return last;
-  if (command.isChecked === undefined) command.refusal = check(real(last.dataDir), command.intent);
-  command.isChecked = true;
+  if (command === undefined) return last;
+  if (command.made === undefined) {
+    const own = orElse(() => insteadOfLast(last), undefined);
+    command.made = { choice: own ?? last };
+    if (own === undefined && last !== undefined) command.refusal = check(real(last.dataDir), command.intent);
+    if (own !== undefined && last !== undefined && hasLivingAgent(last.dataDir))
+      warnings.publish(
+        `reknit: using ${own.dataDir} of this folder; for the one that was started last, add  --data ${shellWord(last.dataDir)}`,
+      );
+  }
   if (command.refusal !== undefined) throw command.refusal;
-  return last;
+  return command.made.choice;
 }
+
+/** Returns the deployment of the current folder, unless the last one has as good a claim. */
+function insteadOfLast(last: LastUp | undefined): LastUp | undefined {
+  const [own, startedHere] = [ownDirectories().filter(isOfThisUser), directoriesStartedHere().filter(isOfThisUser)];
+  const latest = last && real(last.dataDir);
+  const isRunning = latest !== undefined && hasLivingAgent(latest);
+  const isStoppedDemo = latest !== undefined && !isRunning && readAgentConfig(latest)?.dashboard?.isDemo === true;
+  const isFromHere = latest !== undefined && !isStoppedDemo && [...own, ...startedHere].includes(latest);
+  if (isFromHere && isRunning) return undefined;
+  // Without a file, a directory that nothing runs in may be left over from a trial.
+  const stopped = !isRunning || FILE_NAMES.some((name) => existsSync(name)) ? own[0] : undefined;
+  const dataDir = own.find(hasLivingAgent) ?? (isFromHere ? undefined : (startedHere.find(hasLivingAgent) ?? stopped));
+  return dataDir === undefined || dataDir === latest
+    ? undefined
+    : { dataDir, endpoints: readAgentConfig(dataDir)!.clientEndpoints };
+}
+
+/** A copy of a directory still names the agent of its original. */
+const isOfThisUser = (directory: string): boolean =>
+  orElse(() => statSync(directory).uid === process.geteuid?.() && real(readAgentConfig(directory)!.dataDir) === directory, false);
+
+const ownDirectories = (): readonly string[] => [...FILE_NAMES.flatMap(dataNamedIn), DATA_DEFAULT].map(real);
+
+const directoriesStartedHere = (): readonly string[] =>
+  readStarts().flatMap(({ dataDir, folder }) => (folder === process.cwd() ? real(dataDir) : []));
 
 function check(choice: string, intent: Intent): OperationError | undefined {
   const nearby = orElse(() => rivalInFolder(choice), undefined);
@@ -60,12 +96,11 @@ function check(choice: string, intent: Intent): OperationError | undefined {
 
 /** The folder's own deployment comes before others that were started from it, such as those of `reknit run`. */
 function rivalInFolder(choice: string): string | undefined {
-  const own = [...['reknit.yaml', 'reknit.yml'].flatMap(dataNamedIn), DATA_DEFAULT];
   const startedHere = [
-    ...readStarts().flatMap(({ dataDir, folder }) => (folder === process.cwd() ? dataDir : [])),
+    ...directoriesStartedHere(),
     ...orElse(() => readdirSync(resolve(DATA_DEFAULT, 'run')), []).map((name) => resolve(DATA_DEFAULT, 'run', name)),
   ];
-  for (const directories of [own.map(real), startedHere.map(real)]) {
+  for (const directories of [ownDirectories(), startedHere.map(real)]) {
     if (directories.includes(choice)) return undefined;
     const running = directories.find(hasLivingAgent);
     if (running !== undefined) return running;

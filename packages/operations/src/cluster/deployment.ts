@@ -5,7 +5,8 @@ import type { AgentConfig } from '@reknit/host/agent';
 import { environment } from '../common/platform.js';
 import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
-import { chooseLastUp, DATA_DEFAULT } from './default-choice.js';
+import { chooseDefault, DATA_DEFAULT } from './default-choice.js';
+import { hasLivingAgent, readStarts } from './last-up.js';
 import { type Layout, readLayout } from './layout.js';
 import { refuseOrphanedAgent } from './left-running.js';
 import { NoDeployment } from './nearby-fleet.js';
@@ -45,8 +46,18 @@ export function directoryToStart(
   return usual;
 }
 
+/** Returns the file's usual directory, or if nothing was started there, the only one of a single machine in which the file runs. */
+export function directoryRunning(file: string, usual: string = DATA_DEFAULT): string {
+  if (readLayout(usual) !== undefined) return usual;
+  const [only, second] = readStarts().filter(
+    (start) =>
+      start.file === resolve(file) && readAgentConfig(start.dataDir)?.gossip === undefined && hasLivingAgent(start.dataDir),
+  );
+  return only !== undefined && second === undefined ? only.dataDir : usual;
+}
+
 export const nearestDirectory = (given: string | undefined): string =>
-  namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? chooseLastUp()?.dataDir : undefined) ?? DATA_DEFAULT;
+  namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? chooseDefault()?.dataDir : undefined) ?? DATA_DEFAULT;
 
 /** @throws OperationError if nothing was ever started there */
 export function deploymentIn(directory: string): Deployment {

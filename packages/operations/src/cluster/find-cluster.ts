@@ -1,12 +1,12 @@
-// Finds the cluster that a command addresses: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else this user's last `reknit
-// up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
+// Finds the cluster that a command addresses: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else the deployment of the current
+// folder or of this user's last `reknit up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
 // endpoints.
 import { resolve } from 'node:path';
 import { invalidError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
 import { configuredSecret, readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
-import { chooseLastUp } from './default-choice.js';
+import { chooseDefault } from './default-choice.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
 import { NoDeployment } from './nearby-fleet.js';
@@ -24,7 +24,7 @@ export function findCluster(given: ClusterChoice): FoundCluster {
   const data = nonEmpty(environment().REKNIT_DATA);
   if (given === undefined && data !== undefined) return clusterIn(data);
   const named = given ?? nonEmpty(environment().REKNIT_ENDPOINTS);
-  const last = named === undefined ? chooseLastUp() : readLastUp();
+  const last = named === undefined ? chooseDefault() : readLastUp();
   if (named !== undefined) {
     const parsed = parseEndpoints(named, given === undefined ? 'REKNIT_ENDPOINTS' : '--endpoints');
     // HOST:PORT also names a member of the last `up` that uses TLS.

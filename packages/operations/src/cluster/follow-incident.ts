@@ -12,6 +12,10 @@ import type { Site } from './site.js';
 const isSuperseded = ({ phase }: Incident): boolean =>
   phase.kind === 'expired' && means({ text: phase.reason, ...phase }, 'incident.superseded');
 const isOver = (incident: Incident): boolean => isClosed(incident) && !isSuperseded(incident);
+const continues = (latest: Incident, next: Incident): boolean =>
+  isSuperseded(latest) ? next.subject === latest.subject : next.id === latest.id;
+const isKillOf = ({ subject }: Incident, event: EngineEvent): boolean =>
+  event.subject === subject && means(event, 'incident.killed-after-grace');
 
 const LOOK_EVERY_MS = 250;
 
@@ -29,8 +33,8 @@ export async function subscribe(first: AgentConnection, onEvent: (event: EngineE
     for await (const [event] of events) {
       if (event === undefined) throw new AgentError('lost', 'the connection to the agent has ended');
       const { about } = event;
-      const same = isSuperseded(latest) ? 'subject' : 'id';
-      if (about.kind === 'decision' || about.incident[same] !== latest[same]) continue;
+      if (isKillOf(latest, event)) onEvent(event);
+      if (about.kind === 'decision' || !continues(latest, about.incident)) continue;
       latest = about.incident;
       onEvent(event);
       yield latest;

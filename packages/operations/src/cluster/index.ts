@@ -1,7 +1,7 @@
 export { storageFlagsOf } from '@reknit/config';
 export { configuredSecret, readAgentConfig } from './agent-config.js';
 export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent-launcher.js';
-export { askAgent, changeRestraints, instancesNamed, UnknownComponent } from './agent-request.js';
+export { askAgent, changeRestraints, instancesNamed, subjectsNamed, UnknownComponent } from './agent-request.js';
 export { warningsOfAgent } from './agent-warnings.js';
 export { awaitOwnName } from './await-own-name.js';
 export { notesOnPages } from './check-pages.js';
@@ -13,8 +13,10 @@ export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database
 export { databaseWarnings, describeUnreplicated } from './database-warnings.js';
 export { checkingDefaultChoice } from './default-choice.js';
 export { DATA_DEFAULT, deploymentIn, directoryOfFile, directoryToStart, namedDirectory, nearestDirectory } from './deployment.js';
+export { planExec } from './exec.js';
 export { warningsOfEtcd } from './existing-etcd.js';
 export { type Explanation, explain } from './explain.js';
+export { failedJobWarnings } from './failed-jobs.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
 export { hostAddressesOf } from './fleet-host.js';
 export { findIncident, readIncidents, type Source, sourceNote } from './incident-source.js';
@@ -40,6 +42,7 @@ export {
 export { hasRunningPrograms } from './left-running.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
+export { databasesMeant } from './only-database.js';
 export type { OrderKind } from './order-outcome.js';
 export { placementFlagsOf } from './placement-flags.js';
 export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';

@@ -10,6 +10,8 @@ interface Start {
   readonly dataDir: string;
   /** The current directory of the command that started it. */
   readonly folder: string;
+  /** The absolute path of the reknit.yaml that it was started with. */
+  readonly file?: string | undefined;
 }
 
 const STARTS_FILE = 'starts.json';
@@ -29,12 +31,12 @@ function statePath(name = 'last-up.json'): string {
 }
 
 /** A failure is ignored: the cluster runs without this file, and commands accept --endpoints. */
-export function rememberUp(up: LastUp): void {
+export function rememberUp(up: LastUp, file?: string): void {
   try {
     mkdirSync(dirname(statePath()), { recursive: true });
     writeFileSync(statePath(), `${JSON.stringify(up)}\n`);
     const others = readStarts().filter(({ dataDir }) => dataDir !== up.dataDir && existsSync(dataDir));
-    const starts: readonly Start[] = [{ dataDir: up.dataDir, folder: process.cwd() }, ...others].slice(0, STARTS_MAX);
+    const starts: readonly Start[] = [{ dataDir: up.dataDir, folder: process.cwd(), file }, ...others].slice(0, STARTS_MAX);
     writeFileSync(statePath(STARTS_FILE), `${JSON.stringify(starts)}\n`);
   } catch {
     // The home directory is not writable.

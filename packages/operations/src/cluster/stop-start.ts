@@ -42,7 +42,8 @@ export function stopInstances(
       if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
       const stopped = await agent.plannedStop(name, UNTIL_STARTED_MS, by);
       if (stopped === 'still-there') return { name, outcome: 'failed', detail: 'its process was killed, but has not exited' };
-      if (stopped === 'killed') return { name, outcome: 'stopped', detail: 'killed, because it had not exited at the end of stop.grace' };
+      if (stopped === 'killed')
+        return { name, outcome: 'stopped', detail: 'killed, because it had not exited at the end of stop.grace' };
       return state === 'parked' ? { name, outcome: 'unchanged', detail: 'it was stopped already' } : { name, outcome: 'stopped' };
     };
     return await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));

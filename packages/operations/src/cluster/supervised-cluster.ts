@@ -69,6 +69,8 @@ export interface ClusterCallbacks {
 export interface OpenSettings extends AgentSettings {
   /** Whether this user's later commands address this cluster by default. The default is true. */
   readonly remember?: boolean;
+  /** The absolute path of its reknit.yaml, by which `apply` finds it. */
+  readonly file?: string | undefined;
   /** What to do if the running agent has other components. The default is to refuse. */
   readonly onOtherComponents?: 'attach' | 'refuse';
   /** Goes on with the configuration in the directory, even if an agent must be started. */
@@ -92,6 +94,8 @@ const IDENTIFY_MS = 500;
 const IDENTIFY_TRIES = 10;
 const GONE_POLL_MS = 20;
 const GONE_WITHIN_MS = 30_000;
+
+const LOSSES = { died: 'has died: starting it again', hung: 'hung: its watchdog replaces it', upgraded: 'is being upgraded' };
 
 interface StopOptions {
   /** Whether the other hosts of a fleet take this one's instances. The default is true. */
@@ -144,10 +148,7 @@ export class SupervisedCluster {
       onEvent: (event) => {
         if (!this.#stopping) watcher.onEvent(event);
       },
-      onAgentLost: (how) =>
-        watcher.onNote(
-          `the agent ${how === 'hung' ? 'hung: its watchdog replaces it' : 'has died: starting it again'}; its programs keep running`,
-        ),
+      onAgentLost: (how) => watcher.onNote(`the agent ${LOSSES[how]}; its programs keep running`),
       onAgentBack: (pid) => watcher.onNote(`the agent is back (pid ${pid}) and supervises its programs again`),
     });
   }
@@ -187,7 +188,7 @@ export class SupervisedCluster {
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
     const how = await cluster.#launcher.begin(settings.keptBy);
-    if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints });
+    if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints }, settings.file);
     return { cluster, agent: how, wasRunning };
   }
 

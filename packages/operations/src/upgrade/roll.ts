@@ -33,6 +33,8 @@ export interface UpgradeOptions {
   readonly release: string;
   /** Restarts one host with the other version. Without it, only the first host is prepared. */
   readonly changeHost?: ((host: Host) => Promise<void>) | undefined;
+  /** Takes the place of `changeHost` if the cluster has only one host. */
+  readonly changeOnlyHost?: (host: Host, own: ProgramVersion) => Promise<void>;
   readonly onStep: OnStep;
   readonly back?: boolean;
   readonly snapshot?: string;
@@ -58,7 +60,7 @@ interface Roll extends UpgradeAccess {
 }
 
 const RECORD_KEY = 'reknit/upgrade';
-const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 const PAUSE_MS = { first: 100, max: 1000 };
 
 /** Whether a cluster is known here and one of its members answers. */
@@ -107,14 +109,16 @@ async function roll(context: Roll): Promise<Rolled> {
     );
   if (direction === 'forward') await warnOfFencing(options.onStep, now, goal);
   const changed: string[] = [];
+  const { changeOnlyHost } = options;
+  const changeHost = changeOnlyHost && now.hosts.length === 1 ? (host: Host) => changeOnlyHost(host, own) : options.changeHost;
   for (;;) {
     const [next] = hostsToChange(now.hosts, goal);
     if (next === undefined) break;
     if (changed.includes(next.name))
       throw new OperationError(`${next.name} has returned to its former version`, 'find out what starts that version there');
     await handOver(context, next, goal);
-    if (options.changeHost === undefined) break;
-    now = await change(context, next, goal, options.changeHost);
+    if (changeHost === undefined) break;
+    now = await change(context, next, goal, changeHost);
     changed.push(next.name);
   }
   const remaining = hostsToChange(now.hosts, goal).map(({ name }) => name);

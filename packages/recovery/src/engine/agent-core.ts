@@ -1,6 +1,7 @@
 // The part of an agent that runs on every platform: the journal, the engine with its health and replication, and the rollouts.
 // `createAgent` of @reknit/host builds on it. So do the simulator, which also runs in a browser, and the tests of this package.
 
+import { say } from '@reknit/base/codes';
 import { RolloutExecutor, type RolloutOptions } from '../deploy/rollout/executor.js';
 import { reportingExits, reportingKills } from '../deploy/rollout/exits.js';
 import { changedByStart } from '../deploy/rollout/in-effect.js';
@@ -37,7 +38,7 @@ export function createAgentCore(options: AgentCoreOptions): AgentCore;
 export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentCoreOptions): AgentCore {
   const { runtime, health, moves, settings } = options;
   const driver = reportingKills(options.driver, (subject, pid) => {
-    engine.tell(subject, `${subject}: pid ${pid} was killed, because it had not exited at the end of stop.grace`);
+    engine.tell(subject, say('incident.killed-after-grace', { subject, pid }));
     rollouts?.noteKill(subject);
   });
   const journal = typeof options.journal === 'string' ? Journal.open(runtime, options.journal) : options.journal;

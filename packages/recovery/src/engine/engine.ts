@@ -2,7 +2,7 @@
 // remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
 
 import { assert } from '@reknit/base';
-import { say, withCode } from '@reknit/base/codes';
+import { say, type Wording, withCode } from '@reknit/base/codes';
 import { type Timer, untilMultiple } from '@reknit/runtime';
 import type { InstanceBackup } from '../databases/backup/instance-backup.js';
 import type { SwitchoverOrder } from '../databases/replication/contract.js';
@@ -234,7 +234,7 @@ export class Engine {
   }
 
   /** Records an event for `why` and for whoever follows the agent. Nobody is paged. */
-  tell(subject: string, text: string): void {
+  tell(subject: string, text: Wording): void {
     if (!this.#host.hasEnded) this.#reporter.tell(subject, text);
   }
 

@@ -131,11 +131,12 @@ export class Reporter {
   }
 
   /** Journals a decision for `why`, and tells it. */
-  tell(subject: string | undefined, text: string): void {
+  tell(subject: string | undefined, wording: Wording): void {
+    const text = textOf(wording);
     const at = this.#host.stamp();
     const times = this.#host.skewMs() === 0 ? { at } : { at, wallAt: this.#host.wall() };
     this.#host.journal.note({ kind: 'decision', decision: { ...times, ...(subject === undefined ? {} : { subject }), text } });
-    this.#emit(subject, text, { kind: 'decision' });
+    this.#emit(subject, wording, { kind: 'decision' });
   }
 
   /** Tells what the controller writes for an agent that is gone. It is not journalled here. */

@@ -18,7 +18,7 @@ export const CONDITIONS = {
   'agent.client-not-loaded':
     'it cannot load its client for {database} ({reason}), so it cannot check, promote or back up these servers; install Reknit again, and replace the agent with  kill -9 {pid} , which leaves the programs running',
   'agent.installation-changed':
-    '{changes}; restart its service, or end  reknit up  or its keeper with  kill -9 , run  kill {pid} , and start  reknit up  again, which leaves the programs running',
+    '{changes}; on a single machine run  reknit upgrade ; in a fleet restart its service, or end  reknit up  or its keeper with  kill -9 , run  kill {pid} , and start  reknit up  again, which leaves the programs running',
   'agent.no-fencing': 'no database with replicas is promoted here, and a singleton may run twice, because {reason}',
   'agent.warning': '{reason}',
 

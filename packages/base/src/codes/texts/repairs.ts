@@ -110,6 +110,7 @@ export const REPAIRS = {
   'incident.outage-began': 'outage: {problem}',
   'incident.restart-never': '{exit}, and it is declared with restart: never',
   'incident.retries-ended': '{restraint}, so it is no longer started; {reason}',
+  'incident.killed-after-grace': '{subject}: pid {pid} was killed, because it had not exited at the end of stop.grace',
   'incident.root-cause': '{subject}: root cause: {cause}',
   'incident.superseded': 'superseded by a new incident of the same subject',
 

@@ -16,7 +16,7 @@ export const CONDITIONS = {
   'agent.client-not-loaded':
     '无法加载 {database} 的客户端（{reason}），因此不能检查、提升或备份这些服务器；请重新安装 Reknit，再用  kill -9 {pid}  替换代理，各程序不会中断',
   'agent.installation-changed':
-    '{changes}；请重启其服务，或用  kill -9  结束  reknit up  或其守护进程，执行  kill {pid} ，再运行  reknit up ，各程序不会中断',
+    '{changes}；单机上请运行  reknit upgrade ；多机部署中请重启其服务，或用  kill -9  结束  reknit up  或其守护进程，执行  kill {pid} ，再运行  reknit up ，各程序不会中断',
   'agent.no-fencing': '这里不会提升带副本的数据库，单例也可能重复运行，原因：{reason}',
   'agent.warning': '{reason}',
 

@@ -120,7 +120,8 @@ function originOf({
   if (rollout === undefined) return { by: 'reknit up', outcome: 'applied', changes: [] };
   const { by, code, phase, changes } = rollout;
   if (rollout.isFallBack === true) return { by, outcome: phase, changes, undoes: revision - 1 };
-  if (rollout.revision === revision) return { by, outcome: phase, changes, ...(code && { code }), ...killedIn(rollout, 'forward') };
+  if (rollout.revision === revision)
+    return { by, outcome: phase, changes, ...(code && { code }), ...killedIn(rollout, 'forward') };
   const outcome = phase === 'restored' ? 'applied' : phase === 'restoring' ? 'applying' : phase;
   return { by: 'the agent', outcome, changes: [], undoes: rollout.revision, ...killedIn(rollout, 'back') };
 }

@@ -83,7 +83,7 @@ export class Installation {
     return [
       {
         ...say('agent.installation-changed', { changes: causes.join(', and '), pid: process.pid }),
-        next: "pgrep -af 'reknit.* up'",
+        next: 'reknit upgrade',
       },
     ];
   }

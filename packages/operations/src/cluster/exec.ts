@@ -1,0 +1,53 @@
+// Finds the environment, the directory and the user with which a command runs beside a component.
+import { existsSync } from 'node:fs';
+import { messageOf } from '@reknit/base';
+import { type Launch, launchBeside, subjectsOf } from '@reknit/drivers';
+import { componentsDirectory } from '@reknit/host/agent';
+import { createNodeDisk } from '@reknit/runtime/node';
+import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
+import { readAgentProcess, requireOwner } from './agent-process.js';
+import { subjectsNamed } from './agent-request.js';
+import { deploymentIn } from './deployment.js';
+import { findCluster } from './find-cluster.js';
+
+/** The agent keeps these from its programs. */
+const OF_THE_AGENT = /^(?:REKNIT_(?:KEEPER|WATCHDOG|REPLACES)|NOTIFY_SOCKET$|WATCHDOG_(?:USEC|PID)$)/;
+/** These describe the terminal at which the command is typed. */
+const OF_THE_TERMINAL = /^(?:TERM|COLORTERM|COLUMNS|LINES)$/;
+
+const only = (variables: NodeJS.ProcessEnv, keeps: (name: string) => boolean): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(variables).filter(([name]) => keeps(name)));
+
+/**
+ * The environment is complete. As for the program, it begins with that of the agent, or without one with this process's.
+ * @param name an instance, or a component, which stands for its first instance
+ * @throws OperationError
+ */
+export function planExec(name: string): Omit<Launch['options'], 'env'> & { readonly env: NodeJS.ProcessEnv } {
+  const found = findCluster(undefined).dataDir;
+  if (found === undefined) throw unreachableError('no data directory is known here', 'name it with --data');
+  const { dataDir, config } = deploymentIn(found);
+  requireOwner(dataDir);
+  const [subject = name] = subjectsNamed(dataDir, name);
+  const component = config.components?.find((each) => each.name === name || subjectsOf(each).includes(subject));
+  if (component === undefined)
+    throw invalidError(`${name} is a member of the store`, 'name a component, or one of its instances');
+  if (component.observe !== undefined)
+    throw invalidError(`${name} is only observed, so its environment is not known`, 'run the command where it is started');
+  const options = prepared(name, () =>
+    launchBeside(component, name, { disk: createNodeDisk(), directory: componentsDirectory(dataDir) }),
+  );
+  if (!existsSync(options.cwd))
+    throw new OperationError(`the working directory of ${name}, ${options.cwd}, is not there`, 'restore it, or correct  cwd:');
+  const inherited = only(readAgentProcess(dataDir)?.environment ?? process.env, (each) => !OF_THE_AGENT.test(each));
+  const terminal = only(process.env, (each) => OF_THE_TERMINAL.test(each));
+  return { ...options, env: { ...inherited, ...terminal, PWD: options.cwd, ...options.env } };
+}
+
+function prepared(name: string, prepare: () => Launch): Launch['options'] {
+  try {
+    return prepare().options;
+  } catch (cause) {
+    throw new OperationError(`nothing was run beside ${name}`, messageOf(cause), 'failed', { cause });
+  }
+}

@@ -1,0 +1,115 @@
+// Replaces the running agent of a directory by one of this installation, and leaves its programs running.
+import { spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
+import {
+  agentConfigPath,
+  agentLogPath,
+  hasKeeper,
+  isStopping,
+  readAgentFile,
+  readVersion,
+  successionEnvironment,
+  versionOf,
+} from '@reknit/host/agent';
+import { createNodeProcesses } from '@reknit/runtime/node';
+import { isAgentRunning } from '../cluster/agent-launcher.js';
+import type { AgentProcess } from '../cluster/agent-process.js';
+import { MAIN } from '../cluster/installation.js';
+import { hasLivingAgent } from '../cluster/last-up.js';
+import { lastLineOf, orElse, textOf } from '../common/files.js';
+import { OperationError } from '../common/operation-error.js';
+import { sleep } from '../common/sleep.js';
+import { compareVersions, describeVersion } from './order.js';
+
+/** What starts the next agent when this one dies. A service is a `reknit up` that systemd runs. */
+export type Owner = 'keeper' | 'command' | 'service';
+
+const POLL_MS = 50;
+/** These count the replacements of the old agent. */
+const OF_ONE_AGENT: readonly string[] = ['REKNIT_KEEPER_EXITS', 'REKNIT_WATCHDOG_REPLACED', 'REKNIT_REPLACES'];
+
+const real = (path: string): string => orElse(() => realpathSync(path), path);
+
+/** The script from which it was started. */
+export const mainOf = ({ words }: AgentProcess): string => words[words.indexOf('agent') - 1] ?? '';
+
+export const isOfThisPath = (agent: AgentProcess): boolean => real(mainOf(agent)) === real(MAIN);
+
+export function ownerOf(dataDir: string, { process: { pid } }: AgentProcess): Owner {
+  if (hasKeeper(dataDir, createNodeProcesses())) return 'keeper';
+  const unit = unitIn(textOf(`/proc/${pid}/cgroup`));
+  // A terminal or a CI job may be a service too. This command then runs in it as well.
+  return unit?.endsWith('.service') === true && unit !== unitIn(textOf('/proc/self/cgroup')) ? 'service' : 'command';
+}
+
+/** Returns the innermost unit of systemd in the text of /proc/PID/cgroup. */
+export const unitIn = (cgroups: string): string | undefined =>
+  /^(?:0:|\d+:name=systemd):(.*\.(?:service|scope))(?:\/|$)/m.exec(cgroups)?.[1];
+
+/** Whether it runs the code and the Node.js of this command. @throws OperationError if it is newer */
+export function isCurrent(dataDir: string, agent: AgentProcess, release: string): boolean {
+  const [running, own] = [readVersion(dataDir, agent.process), versionOf(MAIN, release)];
+  if (running !== undefined && compareVersions(running, own) > 0)
+    throw new OperationError(
+      `the agent runs ${describeVersion(running)}, and this command is ${describeVersion(own)}`,
+      'use the command of the newer version',
+    );
+  if (running === undefined || compareVersions(running, own) !== 0 || running.digest !== own.digest) return false;
+  // A unit names its own Node.js.
+  const hasSameNode = ownerOf(dataDir, agent) === 'service' || real(`/proc/${agent.process.pid}/exe`) === real(process.execPath);
+  return hasSameNode && isOfThisPath(agent);
+}
+
+/** @throws OperationError if it could not be replaced without harm */
+export function requireReplaceable(dataDir: string, agent: AgentProcess): void {
+  if (agent.environment.REKNIT_WATCHDOG === undefined)
+    throw new OperationError(
+      'the agent was not started by  reknit up , so its end may stop its programs',
+      'start the new version of  reknit agent  in the way in which the old one was started',
+    );
+  if (ownerOf(dataDir, agent) === 'service' && !isOfThisPath(agent))
+    throw new OperationError(
+      `a service runs Reknit from ${mainOf(agent)}, and would start that version again`,
+      'install the new version in its place, and run that  reknit upgrade',
+    );
+}
+
+/** Resolves once the new agent answers. @throws OperationError */
+export async function replaceRunningAgent(dataDir: string, agent: AgentProcess, timeoutMs: number): Promise<void> {
+  // The agent of a service must stay in its cgroup, so the service starts it.
+  const next = ownerOf(dataDir, agent) === 'service' ? undefined : start(dataDir, agent, [process.execPath, MAIN]);
+  if (next === undefined) createNodeProcesses().signal(agent.process, 'SIGTERM');
+  const deadline = performance.now() + timeoutMs;
+  while (next?.hasExited() !== true && performance.now() < deadline) {
+    const isNew = readAgentFile(dataDir)?.process.pid !== agent.process.pid;
+    if (isNew && (await isAgentRunning(dataDir))) return;
+    await sleep(POLL_MS);
+  }
+  const log = agentLogPath(dataDir);
+  if (next?.hasExited() !== true) throw new OperationError('the new agent has not answered in time', `see ${log}`);
+  const cause = `the new agent has exited: ${lastLineOf(log).replace(/^reknit agent: /, '')}`;
+  if (hasLivingAgent(dataDir) || isStopping(dataDir)) throw new OperationError(cause, `see ${log}`);
+  if (isOfThisPath(agent))
+    throw new OperationError(
+      cause,
+      'the programs keep running; correct that or install the older version, and run  reknit up  again',
+    );
+  start(dataDir, agent, [agent.words[0]!, mainOf(agent)]);
+  throw new OperationError(cause, 'the older agent is being started again; see  reknit status');
+}
+
+/** It gets the environment and the directory of its predecessor, because programs inherit them. */
+function start(dataDir: string, old: AgentProcess, [node, main]: readonly [string, string]): { hasExited(): boolean } {
+  const kept = Object.entries(old.environment).filter(([name]) => !OF_ONE_AGENT.includes(name));
+  const env = { ...Object.fromEntries(kept), ...(main === MAIN && successionEnvironment(old.process)) };
+  const log = openSync(agentLogPath(dataDir), 'a', 0o600);
+  try {
+    const cwd = old.cwd !== undefined && existsSync(old.cwd) ? old.cwd : dataDir;
+    const args = [main, 'agent', '--config', agentConfigPath(dataDir)];
+    const child = spawn(node, args, { env, cwd, detached: true, stdio: ['ignore', log, log] }).on('error', () => undefined);
+    child.unref();
+    return { hasExited: () => child.pid === undefined || (child.exitCode ?? child.signalCode) !== null };
+  } finally {
+    closeSync(log);
+  }
+}
