@@ -1,5 +1,5 @@
 // A former primary returns with a tail of which nobody can tell whether it was acknowledged.
-import { readlinkSync, renameSync, symlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync, renameSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { call, eventually, type Instance, useServers } from '../support/postgres-servers.js';
@@ -60,4 +60,29 @@ test('a copy with a commit of a client is set aside with its WAL, paged, and can
     'archive_mode=off',
   ]);
   await eventually(() => reader.sql('table t')).toEqual([1, 2]);
+});
+
+test('without room for a second copy it is kept in place, and makes way once it is discarded', async () => {
+  await reader.stop();
+  await a.stop();
+  await b.promote();
+  const doubting = await failOver(b, a, () => b.sql('insert into t values (3)'));
+  // The size of a database counts this sparse file, and no copy takes it along.
+  const ballast = join(a.data, 'base/1/pgsql_tmp_ballast');
+  writeFileSync(ballast, '');
+  truncateSync(ballast, 2 ** 43);
+  const clone = async (each: typeof doubting) => b.driver.resync(a.self, await a.dataset(), 'clone', each);
+  expect(await clone(doubting)).toBe('keep');
+  expect([(await b.observe()).data, pages.length]).toEqual(['present', 1]);
+
+  const discarding = { ...call, clearance: { copy: doubting.clearance.copy, isDiscarded: true } };
+  await expect(clone(discarding)).rejects.toThrow('free some space');
+  expect((await b.observe()).data).toBe('absent');
+  rmSync(ballast);
+  expect(await clone(discarding)).toBe('done');
+  await b.catchUp(a);
+  await b.driver.discardOldData(call);
+  expect(await b.sql('table t')).toEqual([1]);
+  // Only the WAL of the copy that was set aside before is left on the volume.
+  expect(readdirSync(join(b.data, 'pg_wal')).filter((name) => name.startsWith('reknit-'))).toHaveLength(1);
 });

@@ -188,11 +188,9 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     return 'by-stopping';
   }
 
-  async resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'> {
+  async resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone' | 'keep'> {
     const resync = { site: this.#parts.site, from, dataset, call };
-    if (how === 'rewind') return rewind(resync);
-    await clone(resync);
-    return 'done';
+    return how === 'rewind' ? rewind(resync) : clone(resync);
   }
 
   async discardOldData(call: Call): Promise<void> {

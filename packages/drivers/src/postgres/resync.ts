@@ -20,7 +20,7 @@ import { describeSetAside, hasDoubtfulCommit } from './doubtful-tail.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
 import { connectionString, REPLICATION_USER, type User } from './names.js';
 import { askSource, fileReaderAt, type Source, withRemote } from './remote.js';
-import { replaceData } from './replace-data.js';
+import { hasRoomFor, removeData, replaceData } from './replace-data.js';
 import { checkpointStatement } from './roles.js';
 import { runSingleUser } from './single-user.js';
 import type { Site } from './site.js';
@@ -96,7 +96,7 @@ const reportingTo = ({ onProgress }: Call): ToolOptions => ({
   },
 });
 
-export async function clone(resync: Resync): Promise<void> {
+export async function clone(resync: Resync): Promise<'done' | 'keep'> {
   const { site, from, call } = resync;
   const { layout } = site;
   const source = await begin(resync);
@@ -116,6 +116,13 @@ export async function clone(resync: Resync): Promise<void> {
   if (replaced.length > 0 && hasOtherDisk(layout) && shortage(layout.data, need.bytes) !== undefined)
     await moveAsidesOut(layout, replaced, call);
   const kept = (await hasDoubtfulCommit(site, call)) ? layout.newAside('kept') : undefined;
+  if (!hasRoomFor(layout, need)) {
+    if (kept !== undefined) return 'keep';
+    if (call.clearance?.isDiscarded === true && fs.existsSync(layout.data)) {
+      requireCleared(layout, call);
+      await removeData(layout);
+    }
+  }
   const copy = async (staging: string): Promise<void> => {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
     await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));
@@ -125,6 +132,7 @@ export async function clone(resync: Resync): Promise<void> {
   };
   await replaceData(layout, need, copy, kept);
   await settleWalVolume(layout);
+  return 'done';
 }
 
 export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {

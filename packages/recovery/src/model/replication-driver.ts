@@ -218,9 +218,10 @@ export interface ReplicationDriver {
   /**
    * Makes the data of a stopped instance a copy of the primary's, with a new incarnation. It refuses a source that is no primary or
    * has another dataset. Data that it replaces are kept until `discardOldData`.
-   * @returns `needs-clone` if a rewind cannot succeed; an exception means that the same call may help later
+   * @returns `needs-clone` if a rewind cannot succeed, and `keep` if there is no room to set a copy in doubt aside; an exception
+   * means that the same call may help later
    */
-  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone'>;
+  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', call: Call): Promise<'done' | 'needs-clone' | 'keep'>;
   /** It is called once a replica streams. */
   discardOldData(call: Call): Promise<void>;
   /** Moves the data of a stopped instance away, so that it has none. `discardOldData` does not remove them. */

@@ -32,6 +32,7 @@ export class Database {
   isPrimary = false;
   isPaused = false;
   isDiskFull = false;
+  hasRoomForTwoCopies = true;
   isDiskHung = false;
   /** It was killed, and cannot exit while its disk hangs. */
   isKilled = false;

@@ -123,11 +123,17 @@ export class SimulatedDriver implements ReplicationDriver {
     });
   }
 
-  resync(from: Peer, dataset: string, how: 'rewind' | 'clone', { clearance, page }: Call): Promise<'done' | 'needs-clone'> {
+  resync(
+    from: Peer,
+    dataset: string,
+    how: 'rewind' | 'clone',
+    { clearance, page }: Call,
+  ): Promise<'done' | 'needs-clone' | 'keep'> {
     const [world, database, source] = [this.#world, this.#database, this.#databaseOf(from)];
     const { process } = source;
     const setsAside = clearance?.isInDoubt === true;
     if (how === 'rewind' && (database.data === 'broken' || setsAside)) return Promise.resolve('needs-clone');
+    if (setsAside && !database.hasRoomForTwoCopies) return Promise.resolve('keep');
     const isCleared = (): boolean => clearance !== undefined && isClearedBy(clearance, database.observe());
     if (how === 'rewind' && isCleared()) {
       this.#site.clients.judge?.overwriting(database);

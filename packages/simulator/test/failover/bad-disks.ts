@@ -175,6 +175,21 @@ export const BAD_DISK_SCENARIOS = {
       demand(site.approvals === 0 && pagesOf(site, old) === 1, 'it heals, and pages once');
     },
   ),
+  'a last primary without room to be set aside runs as a kept copy, until it is discarded': scenario(STRICT, async (site) => {
+    const owed = (site.clients.judge = new OwedWrites(site));
+    const [old, { database }] = [site.primary, synchronous(site)];
+    old.database.hasRoomForTwoCopies = false;
+    powerOffAll(site);
+    const last = old.database.log.at(-1)!;
+    database.exchangeFiles(withoutTail(database.files, database.log.length - site.clients.acknowledged.at(-1)!.place));
+    synchronous(site).startAgent();
+    await failsOver(site, 30_000);
+    site.heal();
+    await site.world.run(60_000);
+    demand(isKept(old) && old.report?.observation?.role === 'replica' && old.database.log.includes(last), 'it can be read');
+    owed.discard(old.database);
+    site.choose(old, 'discard');
+  }),
   'the tail of an ordinary failover is rewound without a page': scenario(STRICT, async (site) => {
     const old = site.primary;
     for (const { name } of replicas(site)) site.clients.lagging.add(name);

@@ -220,7 +220,7 @@ export interface Results {
   readonly scan: FileScan;
   readonly follow: 'ok' | 'diverged';
   readonly drain: Position | 'by-stopping';
-  readonly resync: 'done' | 'needs-clone';
+  readonly resync: 'done' | 'needs-clone' | 'keep';
   readonly inspect: Inspection | undefined;
   readonly 'confirm-kill': boolean;
   readonly read: Stored;

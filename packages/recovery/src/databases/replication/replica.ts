@@ -151,11 +151,12 @@ export function followed(
 
 export function resynced(
   step: Step,
-  { how, from }: Extract<DriverCommand, { kind: 'resync' }>,
+  { how, from, clearance }: Extract<DriverCommand, { kind: 'resync' }>,
   outcome: Outcome<Results['resync']>,
 ): void {
   const { self } = step;
   if ('error' in outcome) return;
+  if (outcome.result === 'keep') return keepForLackOfRoom(step, clearance);
   const isDone = outcome.result === 'done';
   if (isDone)
     step.tell(`its data are ${how === 'rewind' ? 'rewound to those' : 'a new copy of those'} of ${step.label(from.name)}`);
@@ -163,6 +164,13 @@ export function resynced(
   self.resync = isDone ? undefined : 'clone';
   self.wasRewound = isDone && how === 'rewind';
   self.mayHaveOldData = true;
+}
+
+/** It runs again on its own data, where an operator can read, promote or discard them. */
+function keepForLackOfRoom(step: Step, { epoch }: Clearance): void {
+  Object.assign(step.self, { resync: undefined, clearance: undefined });
+  step.remember({ keptIn: epoch });
+  step.tell('its copy has commits that the primary lacks, and its disk has no room for a second one, so it is kept');
 }
 
 /** Forgets all that it knew of the data that are gone. */
