@@ -15,8 +15,8 @@ const RECENT_COMMITS = 50;
 export const listFiles = () =>
   [...new Set(pathsOf('ls-files', '--cached', '--others', '--exclude-standard'))].filter(existsSync).sort();
 
-/** A commit's number is one more than that of its parent, unless it is a merge. */
-export const numberOf = (commit) => Number(git('rev-list', '--count', commit));
+/** A commit's number is one more than that of its first parent. */
+export const numberOf = (commit) => Number(git('rev-list', '--count', '--first-parent', commit));
 
 export const changedUpTo = (commit) => pathsOf('log', `-${RECENT_COMMITS}`, '--format=', '--name-only', '--no-renames', commit);
 
