@@ -336,8 +336,14 @@ describe('rounds', () => {
     const kinds = changing.map(([kind]) => kind);
     expect(kinds).toEqual(expect.arrayContaining(drawn));
     // A world of the checker has a fixed set of machines. tests/e2e/host-change.test.ts adds and removes real ones.
+    // Its members are fixed too. tests/e2e/private-store.test.ts adds a store to a running machine.
     // It damages no copy of a database either. The simulator's mishaps and tests/release/kept-copies.test.ts choose among copies.
-    expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual(['choose-copy', ...SENT_FOR_DATABASE_BACKUPS, 'change-roster']);
+    expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([
+      'choose-copy',
+      ...SENT_FOR_DATABASE_BACKUPS,
+      'use-nodes',
+      'change-roster',
+    ]);
   });
 
   test('a seed always gives the same rounds, and they mend what they break', () => {

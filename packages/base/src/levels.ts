@@ -91,6 +91,7 @@ export type Feature =
   | 'restore-room'
   | 'copy-links'
   | 'copy-positions'
+  | 'declared-databases'
   | 'deferred-voters'
   | 'fleet-rollouts'
   | 'hash-checks'
@@ -148,6 +149,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'restore-room': 7,
   /** An older agent would neither report nor record what tells the better copy of a database. */
   'copy-positions': 8,
+  /** The primary of an older agent would not create them. */
+  'declared-databases': 9,
 };
 
 /** The level that this version speaks. */

@@ -6,7 +6,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'Daily commands': 'up down status logs restart stop start switchover reload exec run dashboard',
   Deploying: 'apply scale history rollback config',
   'Incidents and repairs': 'incidents incident why ack approve reject pause resume mode repair recreate copies pages bundle',
-  'Managing the cluster': 'host rebalance member protocol keyspace check upgrade',
+  'Managing the cluster': 'host rebalance member protocol keyspace alarm check upgrade',
   'Backup and migration': 'backup restore import export',
   'Setup and security': 'init install unit ports certs auth secret',
   'Learning and testing': 'demo lab drill simulate ring',

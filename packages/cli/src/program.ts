@@ -8,6 +8,7 @@ import { invalidError, warnings } from '@reknit/operations/common';
 import { type Command, CommanderError, Option } from 'commander';
 import { rethrow } from './cli-error.js';
 import { ReknitCommand } from './command.js';
+import { addAlarm } from './commands/declare-alarm.js';
 import { addBackup } from './commands/declare-backup.js';
 import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
@@ -93,6 +94,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
   addMember(program);
   addProtocol(program);
   addKeyspace(program);
+  addAlarm(program);
   addUpgrade(program);
   addMachines(program);
   addCerts(program);

@@ -134,7 +134,7 @@ export class StoreMember {
     });
     const { reconfiguration } = this.#coordinator;
     this.reconfiguration = reconfiguration;
-    this.#diskSpacePolicy = new DiskSpacePolicy({ self: self.nodeId, log: runtime.log, groups, diskSpace, monitor });
+    this.#diskSpacePolicy = new DiskSpacePolicy({ self: self.nodeId, log: runtime.log, groups, diskSpace, monitor }, options);
     this.shards = new Shards({
       ...{ groups, membership, reconfiguration, links, monitor, diskSpace },
       shared: this.#sharedByGroups(),

@@ -121,7 +121,10 @@ export interface MemberOptions {
   readonly notServingWhileDefragmenting?: boolean;
   /** How often all that is stored is read and checked, slowly. Default: ten minutes after the start, then every twelve hours. */
   readonly scrubEvery?: Millis;
-  /** Something starts this member again when it ends. A single member then ends itself to rebuild a damaged state from its log. */
+  /**
+   * Something starts this member again when it ends. A single member then ends itself to rebuild a damaged state from its log.
+   * Nobody is expected to disarm the alarm NOSPACE either, so that ends once there is room.
+   */
   readonly supervised?: boolean;
   /** Makes the member speak the level of an older version, to test an upgrade; see configuration/upgrade.ts. */
   readonly level?: number;

@@ -177,7 +177,7 @@ describe.concurrent('a declaration', () => {
       return `${code} ${errors}`;
     };
     expect(await refusal({ web: site.web('v2', { instances: 'many' }) })).toMatch(/^2 .*instances.*nothing was changed/);
-    expect(await refusal({ web: site.web('v2') }, { cluster: { nodes: 3 } })).toMatch(/^2 .*adds a cluster.*reknit up/);
+    expect(await refusal({ web: site.web('v2') }, { cluster: { clientPort: site.port } })).toMatch(/^2 .*both have port/);
     expect(await refusal({ web: site.web('v2', { command: 'no-such-program' }) })).toMatch(/^1 .*no program "no-such-program"/);
     expect(await refusal({ web: site.web('v2', { ports: site.port + 1 }) })).toMatch(/^1 .*would pass from web-2 to web-1/);
     site.write('.reknit/agent/kill-switch');

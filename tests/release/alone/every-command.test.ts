@@ -83,6 +83,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
       'keyspace describe orders',
       'keyspace delete orders --confirm orders',
     ],
+    ...['alarm list', 'alarm disarm'],
     ...['upgrade', 'upgrade finish', 'auth reset --disable', 'secret rotate --step add'],
   ],
 };

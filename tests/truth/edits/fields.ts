@@ -107,6 +107,7 @@ export const OF_PROGRAM: Values = {
 export const OF_DATABASE: Values = {
   ...OF_ANY,
   settings: [{ maxmemory: '30mb', appendonly: 'no', save: '' }, { work_mem: '8MB' }],
+  databases: [['shop'], { shop: { owner: 'postgres' } }],
   hba: [['host all all 127.0.0.1/32 scram-sha-256']],
   'replication.mode': ['sync', 'strict', 'async'],
   'replication.maxLag': ['2MB'],

@@ -117,7 +117,9 @@ async function copyAlarms({ source, target, clock }: Clusters, warnings: string[
   for (const alarm of new Set([...wanted, ...present])) {
     const name = alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT';
     const origin = wanted.has(alarm) ? 'as the source has' : 'which the source has not';
-    warnings.push(`the target has the alarm ${name}, ${origin}, and refuses writes until  etcdctl alarm disarm`);
+    warnings.push(
+      `the target has the alarm ${name}, ${origin}, and refuses writes until  reknit alarm disarm${name === 'CORRUPT' ? ' --corrupt' : ''}`,
+    );
     if (present.has(alarm)) continue;
     await ask(clock, 'target', async () => {
       const memberID = (await target.maintenance.status()).header?.memberId ?? 0n;

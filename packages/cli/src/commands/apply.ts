@@ -101,6 +101,8 @@ function cancelCommandFor(dataDir: string, flags: ChangeFlags): string {
   return `reknit apply --cancel${dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(dataDir)}`}`;
 }
 
+const STORES = { private: 'a private store for the databases', cluster: 'the cluster' };
+
 /** Returns options that print the plan and the progress. */
 function printingOptions(flags: ChangeFlags): ChangeOptions {
   const terminal = terminalFor(flags);
@@ -110,10 +112,13 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
     ...flags,
     fleet: flags.forAllFrom !== undefined,
     by: flags.forAllFrom === undefined ? userName() : `${userName()}@${flags.forAllFrom}`,
+    onAddingStore: (kind) =>
+      terminal.line(`  Starting ${STORES[kind]}. The agent restarts for it, and the programs keep running.`),
     onPlanned(plan, warnings) {
+      if (plan.addedStore !== undefined) terminal.line(`  ${STORES[plan.addedStore]} ${was} added`);
       for (const name of plan.keyspaces ?? []) terminal.line(`  keyspace ${name} ${was} created`);
       if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
-      if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store) !== undefined) return;
+      if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store ?? plan.addedStore) !== undefined) return;
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
@@ -128,11 +133,12 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
 
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
   const { rollout, hosts: _hosts, behind: _behind, ...plan } = result;
-  const { changes, keyspaces, store } = plan;
+  const { changes, keyspaces, store, addedStore } = plan;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
   const phase = rollout?.phase as Output<'apply'>['outcome'] | undefined;
-  const outcome = phase ?? (changes.length === 0 && (keyspaces ?? store) === undefined ? 'unchanged' : withoutRollout);
+  const outcome =
+    phase ?? (changes.length === 0 && (keyspaces ?? store ?? addedStore) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
   if (flags.json === true) jsonDocument<'apply'>({ format: 1, ...plan, outcome, steps, cancelledBy, host });
 }

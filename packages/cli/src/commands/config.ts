@@ -1,7 +1,7 @@
 // `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
 import { formatDuration } from '@reknit/base';
 import type { ReknitFile } from '@reknit/host/components';
-import { lineOf, nearbyFile } from '@reknit/operations/cluster';
+import { isDatabase, lineOf, nearbyFile } from '@reknit/operations/cluster';
 import { plural } from '@reknit/operations/common';
 import { checkFile } from '@reknit/operations/preflight';
 import { EXIT } from '../exit-codes.js';
@@ -46,7 +46,8 @@ function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacle
 function describe(heading: string, { cluster, components, fleet, backup }: ReknitFile): void {
   const terminal = createTerminal();
   const hosts = Object.keys(fleet?.hosts ?? {});
-  const nodes = cluster === undefined ? 'no store nodes' : plural(cluster.perHost ? hosts.length : (cluster.nodes ?? 3), 'node');
+  const without = fleet === undefined && components.some(isDatabase) ? 'a private store' : 'no store nodes';
+  const nodes = cluster === undefined ? without : plural(cluster.perHost ? hosts.length : (cluster.nodes ?? 3), 'node');
   terminal.line(`${heading}: ${nodes}, ${plural(components.length, 'component')}`);
   if (hosts.length > 0) terminal.line(`  on ${plural(hosts.length, 'host')}: ${hosts.join(', ')}`);
   if (backup !== undefined) terminal.line(`  ${describeBackup(backup)}`);

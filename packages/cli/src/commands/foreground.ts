@@ -12,6 +12,7 @@ import {
   clusterIn,
   databaseWarnings,
   failedJobWarnings,
+  hasCluster,
   type Layout,
   livesOn,
   notesOnPages,
@@ -22,6 +23,7 @@ import {
   secretPath,
   warningsOfAgent,
   warningsOfEtcd,
+  withoutWrites,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
 import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
@@ -90,7 +92,13 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
   const stop = untilStopped(() => livesOn(dataDir), show.isDetached === true ? [] : findWrappers());
   const systemd = takeSystemd(process.env);
   systemd?.feedWatchdog();
-  const say = (event: EngineEvent): void => (json ? jsonLine<'up'>({ kind: 'event', event }) : printEvent(terminal, event));
+  // A private store is mentioned only when it has an incident.
+  const isRoutine = ({ subject, about }: EngineEvent): boolean =>
+    layout.privateStore !== undefined && about.kind === 'decision' && layout.nodes.some(({ name }) => name === subject);
+  const say = (event: EngineEvent): void => {
+    if (json) jsonLine<'up'>({ kind: 'event', event });
+    else if (!isRoutine(event)) printEvent(terminal, event);
+  };
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine<'up'>({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
@@ -180,7 +188,10 @@ async function concludeStart(cluster: SupervisedCluster, hasKeyspaces: Promise<b
     for (const line of ['', ...(rootCause ? causeLines(terminal.paint, about, rootCause) : [`  ${about}: ${reason}`])])
       terminal.line(line);
   }
-  return status === undefined || failed.length > 0 ? EXIT.failed : EXIT.ok;
+  const { components = [], gossip } = readAgentConfig(cluster.dataDir) ?? {};
+  const readOnly = status === undefined || gossip !== undefined || failed.length > 0 ? [] : withoutWrites(components, status);
+  for (const { name } of readOnly) terminal.line(`  ${name} takes no writes yet; see  reknit why ${name}`);
+  return status === undefined || failed.length + readOnly.length > 0 ? EXIT.failed : EXIT.ok;
 }
 
 /** Returns whether they are as declared. A failure is only told, because the members and components that run must not be stopped for it. */
@@ -234,7 +245,7 @@ async function showReady(
   }
   if (agent === 'started') terminal.line();
   const tables = [
-    nodes.length === 0 ? [] : nodeTable(terminal.paint, nodes),
+    !hasCluster(cluster.layout) ? [] : nodeTable(terminal.paint, nodes),
     instances.length === 0 ? [] : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components),
   ];
   for (const table of tables.filter((lines) => lines.length > 0)) {
@@ -257,7 +268,7 @@ async function showReady(
   if (command === 'reknit run') terminal.line(`  Its output is in ${componentsDirectory(cluster.dataDir)}`);
   const end = cluster.onlyWatches
     ? 'stops monitoring and leaves the process running'
-    : `stops ${nodes.length === 0 ? 'everything on this host' : 'the cluster'}`;
+    : `stops ${hasCluster(cluster.layout) ? 'the cluster' : 'everything on this host'}`;
   // If another cluster is the default one, the printed commands must name this directory.
   const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${shellWord(cluster.dataDir)} `;
   terminal.line(`  From another terminal:  ${terminal.paint.cyan(`${where}npx reknit status`)}    Ctrl-C ${end}.`);
@@ -267,7 +278,7 @@ async function showReady(
 async function finish(cluster: SupervisedCluster, end: CommandEnd, show: Foreground): Promise<number> {
   const { terminal, json, command, isDetached } = show;
   if (end.kind === 'failed') throw end.error;
-  const hasNodes = cluster.layout.nodes.length > 0;
+  const hasNodes = hasCluster(cluster.layout);
   if (end.kind === 'elsewhere') {
     cluster.close();
     if (removalIn(cluster.dataDir) !== undefined) return concludeRemoval(cluster.dataDir, show);

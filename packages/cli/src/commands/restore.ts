@@ -61,7 +61,9 @@ function describeRestore(report: RestoreReport): readonly string[] {
     revision === summary.revision
       ? 'The revisions continue from there.'
       : `The cluster begins at revision ${revision} or above, and earlier revisions count as compacted.`,
-    ...(summary.alarms === 0 ? [] : ['The snapshot holds an alarm, which refuses writes until  etcdctl alarm disarm .']),
+    ...(summary.alarms === 0
+      ? []
+      : ['The snapshot holds an alarm, which refuses writes. After the start, see  reknit alarm list .']),
     ...(keptAside === undefined ? [] : [`The old data are in ${keptAside}.`]),
     `Start it with:  ${next}`,
   ];

@@ -155,9 +155,20 @@ const processJson = ({
 
 const UPGRADED = 'every member and agent runs the new version; when you no longer need to roll back, run  reknit upgrade finish';
 
+const PRIVATE_STORE = 'is the private store in which Reknit records which instance of a database is the primary';
+
+/** Nobody has asked for that store, so it is shown only while it is ill. It is not ill while nothing runs. */
+function withoutPrivateStore(report: Report): Pick<Report, 'conditions' | 'members'> {
+  const isOfStore = ({ kind }: Report['conditions'][number]): boolean => kind === 'store' || kind === 'member';
+  const isIll = report.health !== 'unreachable' && report.conditions.some((each) => isOfStore(each) && each.state !== 'ok');
+  return isIll ? report : { conditions: report.conditions.filter((each) => !isOfStore(each)), members: [] };
+}
+
 function show(terminal: Terminal, report: Report): void {
   const { paint } = terminal;
-  const { health, conditions, members, agent, cluster, plan, upgrade, instances } = report;
+  const { health, agent, cluster, plan, upgrade, instances } = report;
+  const isPrivate = layoutIn(cluster)?.privateStore !== undefined;
+  const { conditions, members } = isPrivate ? withoutPrivateStore(report) : report;
   for (const line of conditionLines(paint, health, conditions)) terminal.line(line);
   terminal.line();
   const components = declaredAt(siteOf(cluster))?.components;
@@ -170,6 +181,7 @@ function show(terminal: Terminal, report: Report): void {
     for (const line of lines) terminal.line(line);
     terminal.line();
   }
+  if (isPrivate && members.length > 0) terminal.line(`  ${paint.yellow('note')}  ${members[0]?.name} ${PRIVATE_STORE}`);
   if (plan !== undefined) terminal.line(`  ${paint.yellow('under way')}  ${planSentence(plan)}`);
   if (upgrade?.waitsFor.length === 0) terminal.line(`  ${paint.yellow('upgrade')}  ${UPGRADED}`);
   const underWay = conditions.flatMap(({ loss }) => loss?.underWay ?? []);

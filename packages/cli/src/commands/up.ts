@@ -7,6 +7,7 @@ import {
   DATA_DEFAULT,
   deploymentIn,
   directoryToStart,
+  hasCluster,
   isAgentRunning,
   isAnythingRunning,
   keyspacePortsOf,
@@ -86,9 +87,9 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
-  const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && layout.nodes.length > 0;
+  const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && hasCluster(layout);
   const hint = file !== undefined && hasUndeclaredNodes ? undeclaredNodesHint(file, dataDir) : unreadFileHint(file);
-  const onlyAttaches = layout.nodes.length + components.length === 0 && host === undefined;
+  const onlyAttaches = !hasCluster(layout) && components.length === 0 && host === undefined;
   if (onlyAttaches) await requireAgent(dataDir, hint);
   const memberFlags = read.cluster && {
     storageFlags: storageFlagsOf(read.cluster),
@@ -162,11 +163,6 @@ async function requireAgent(dataDir: string, hint: string | undefined): Promise<
 
 function aboutBoth(layout: Layout, components: readonly ProcessComponent[], dataDir: string): string {
   const declared = components.map(({ name, instances }) => `${name} × ${instances}`);
-  if (declared.length + layout.nodes.length === 0) return `no components on this host · ${dataDir}`;
-  if (declared.length === 0) return describeLayout(layout, dataDir);
-  return [
-    ...(layout.nodes.length === 0 ? [] : [describeLayout(layout, dataDir)]),
-    ...declared,
-    ...(layout.nodes.length === 0 ? [dataDir] : []),
-  ].join(' · ');
+  if (hasCluster(layout)) return [describeLayout(layout, dataDir), ...declared].join(' · ');
+  return [...(declared.length === 0 ? ['no components on this host'] : declared), dataDir].join(' · ');
 }

@@ -7,6 +7,7 @@ import type { AgentStatus } from '@reknit/host/agent';
 import {
   DATA_DEFAULT,
   type FoundCluster,
+  hasCluster,
   hasRunningPrograms,
   type Layout,
   lastRefusal,
@@ -61,9 +62,9 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
       ? 'No agent is known here: only the members were asked.'
       : 'Start a cluster with  reknit up , or name the client URLs of one that runs with --endpoints.';
   if (layout === undefined) return `${dataDir} is empty or missing: start a cluster with  reknit up`;
-  if (layout.nodes.length === 0 && hasRunningPrograms(dataDir))
+  if (!hasCluster(layout) && hasRunningPrograms(dataDir))
     return `Programs of ${dataDir} still run, unsupervised: adopt them with the same  reknit run  or  reknit up -f  command, or stop them with  reknit down`;
-  if (layout.nodes.length === 0)
+  if (!hasCluster(layout))
     return `Reknit has been stopped in ${dataDir}: start it again with the same  reknit run  or  reknit up -f  command.`;
   const refusal = lastRefusal(dataDir);
   if (refusal !== undefined) return `No agent answers in ${dataDir}, and ${refusal}; then start Reknit again.`;

@@ -37,6 +37,7 @@ export const AGENT_OUTPUTS = {
     host: v.optional(text('The rollout of a fleet prints one document for each host that has answered.')),
     keyspaces: v.optional(texts('The sharded keyspaces that were created, or would be without --dry-run.')),
     store: v.optional(texts('The endpoints of the existing etcd, if fleet.store was changed, or would be without --dry-run.')),
+    addedStore: v.optional(oneOf(['private', 'cluster'], 'The store that was added, or would be without --dry-run.')),
     revision: integer('The revision of this change; after a dry run, or with nothing to do, the one in force.'),
     changes: list(CHANGE),
     releases: v.optional(

@@ -106,7 +106,17 @@ const SCRUB = {
   damaged: texts(),
 };
 
+const ALARM = {
+  alarm: oneOf(['NOSPACE', 'CORRUPT']),
+  memberId: text(),
+  member: v.optional(text('absent if that member has been removed')),
+};
+
 export const STORE_OUTPUTS = {
+  alarm: document('reknit alarm list --json, reknit alarm disarm --json', 'The alarms of the keyspace default.', {
+    alarms: rows(ALARM, 'those that are raised after the command'),
+    disarmed: v.optional(rows(ALARM)),
+  }),
   auth: document('reknit auth reset --json', 'What was reset.', { done: oneOf(['disabled', 'root-password']) }),
   check: document('reknit check --json', 'The hash of every replica at one revision, for each keyspace.', {
     verdict: oneOf(VERDICTS, 'different: of any keyspace; incomplete: not all could be compared, or one is damaged (see scrubs)'),

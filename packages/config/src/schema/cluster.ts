@@ -118,7 +118,7 @@ const atTop = group(BASIC_FIELDS);
 const below = group({
   cluster: field(
     { ...clusterSettings, shape: v.nullable(clusterSettings.shape) },
-    "The store's own nodes. If the file has `components`, the default is none.",
+    "The store's own nodes. If the file has `components`, the default is none, and a database on a single machine gets a private store.",
   ),
 });
 

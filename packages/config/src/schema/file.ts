@@ -106,7 +106,7 @@ function refuseStrayNodes({ fleet, cluster }: Sections, root: Field): void {
   if (cluster === undefined && !hasStore)
     root.failAt(
       'fleet',
-      'has no store: expected  store:  with an etcd that every host reaches, or  cluster:  for nodes of its own',
+      'has no store: expected  store:  with an etcd that every host reaches, or  cluster: { nodes: per-host }  for nodes of its own',
     );
   if (cluster === undefined) return;
   if (hasStore) root.failAt('cluster', 'cannot be combined with fleet.store: expected one of them');

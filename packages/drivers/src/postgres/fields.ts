@@ -4,12 +4,14 @@ import { ownValue } from '@reknit/base';
 import type { DatabaseBackupSettings } from '@reknit/config';
 import * as v from 'valibot';
 import type { ComponentKind } from '../kinds/kind.js';
+import { DATABASES, type DatabasesField } from './database-fields.js';
 
 export interface PostgresSettings {
   readonly data: string;
   readonly bin?: string | undefined;
   readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
   readonly hba?: readonly string[] | undefined;
+  readonly databases?: DatabasesField | undefined;
   readonly backup?: DatabaseBackupSettings | undefined;
 }
 
@@ -78,6 +80,7 @@ export const FIELDS: ComponentKind<Omit<PostgresSettings, 'backup'>>['fields'] =
   ),
   bin: v.optional(line('the directory that holds postgres and initdb')),
   settings: v.optional(settings),
+  databases: v.optional(DATABASES),
   hba: v.optional(
     v.array(
       v.pipe(line(HBA_LINE), v.regex(/^(local|host[a-z]*)(\s+\S+){2}\s+\S.*(?<!\\)$/, `expected ${HBA_LINE}`)),

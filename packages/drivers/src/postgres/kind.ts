@@ -7,6 +7,7 @@ import type { ReplicatedKind } from '../kinds/replicated-kind.js';
 import { notReplaced, usersArchiveSetting } from './backup/archive-command.js';
 import { requireUsable } from './backup/place.js';
 import { settingsInFiles, valuesOf } from './configuration.js';
+import { requireOwnerPasswords } from './database-fields.js';
 import { FIELDS, type PostgresSettings } from './fields.js';
 import { knock } from './knock.js';
 import { Layout, OWN_SUFFIX, START_SCRIPT } from './layout.js';
@@ -34,7 +35,10 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     hasContinuousBackup: true,
     scheme: 'postgresql',
     directories: ({ data }) => [`${data}/pg_wal`, data],
-    requireRunnable,
+    requireRunnable(settings, options) {
+      requireRunnable(settings, options);
+      requireOwnerPasswords(settings, options.env);
+    },
     requireBackup(settings, options) {
       if (settings.backup === undefined) return;
       requireUsable(settings.backup, options);

@@ -27,6 +27,7 @@ import { PostgresBackup } from './backup/postgres-backup.js';
 import { previewRestore } from './backup/restore.js';
 import { ClosedStandby } from './closed-standby.js';
 import { ConfigurationKeeper } from './configuration-keeper.js';
+import { DeclaredDatabases } from './declared-databases.js';
 import { dropSupersededSlots, holdConsumersBack } from './failover-slots.js';
 import type { PostgresSettings } from './fields.js';
 import { initialize } from './initialize.js';
@@ -59,6 +60,7 @@ interface Parts {
   readonly synchronous: SynchronousSet;
   readonly keeper: ConfigurationKeeper;
   readonly writeCheck: WriteCheck;
+  readonly databases: DeclaredDatabases;
   readonly observer: Observer;
   readonly shutdown: Shutdown;
   readonly standby: Standby;
@@ -84,6 +86,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     const observer = new Observer(site, server, synchronous, closed);
     const keeper = new ConfigurationKeeper(site);
     const writeCheck = new WriteCheck(site);
+    const databases = new DeclaredDatabases(site);
     const unlogged = new UnloggedTables();
     const archive = new Archive();
     const slots = new UserSlots();
@@ -91,6 +94,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       'the roles': accessCheck(),
       'the configuration': (inspected) => keeper.check(inspected),
       'the settings': checkSettings,
+      'the declared databases': (inspected) => databases.check(inspected),
       'the archive': (inspected) => archive.check(inspected, this.backup),
       'the slots': (inspected) => slots.check(inspected),
       'the tablespaces': checkTablespaces,
@@ -102,6 +106,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       synchronous,
       keeper,
       writeCheck,
+      databases,
       observer,
       inspector,
       shutdown: new Shutdown(site),
@@ -179,6 +184,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
 
   async promote(call: Call): Promise<void> {
     acceptOutsideWrites(this.#parts.site.layout);
+    this.#parts.databases.expect();
     await this.#parts.standby.promote(call);
   }
 
@@ -222,11 +228,13 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
   }
 
   async verifyWrite(through: Pick<Peer, 'address' | 'port'>, call: Call): Promise<void> {
+    await this.#parts.databases.beforeWrite(call);
     await this.#parts.writeCheck.verify(through, call);
   }
 
   async reload(previous: PostgresSettings, call: Call): Promise<'done' | 'needs-restart'> {
     if (!isDeepStrictEqual(previous.backup, this.backup?.settings)) await this.backup?.adoptPlace(call);
+    if (!isDeepStrictEqual(previous.databases, this.#instance.settings.databases)) await this.#parts.databases.create(call);
     return this.#parts.keeper.reload(previous, call);
   }
 

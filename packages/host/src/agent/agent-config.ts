@@ -171,6 +171,9 @@ export const parseDeclaration = (value: unknown): Declaration => parse(object(de
 export const parsePages = (value: unknown): Declaration['pages'] => parse(object({ pages }), { pages: value }, 'pages').pages;
 
 /** @throws AgentError 'bad-config' */
+export const parseNodes = (value: unknown): readonly NodeSpec[] => parse(list(node), value, 'the nodes');
+
+/** @throws AgentError 'bad-config' */
 export const parseStore = (value: unknown): ExistingEtcd => parse(store, value, 'the store');
 
 function checkListeners({ tls, metricsListen, gossip }: Partial<AgentConfig>): void {

@@ -50,6 +50,11 @@ export function openReplication(
     driverOf: (subject, isRunning) => drivers.driverOf(subject, isRunning),
     checkDisk: (subject) => drivers.checkDisk(subject),
     isKilled: (subject, process) => processes().isKilled(subject, process),
+    lacksDeclaredData: (subject) => {
+      const namesIn = (process: 'present' | 'next'): readonly string[] =>
+        Object.keys(Object(processes().declarationOf(subject, process).instance.target?.settings).databases ?? {});
+      return namesIn('next').some((name) => !namesIn('present').includes(name));
+    },
     watchdogOf: (subject) => {
       const markOf = (each: string): string => ownerMark(each, directory);
       const watchdog =

@@ -185,9 +185,10 @@ export function specOf(
     protocol: layout.protocol,
     'secret-file': host?.secretFile ?? secretPath(root),
     ...(host?.gossip.insecure === true ? { insecure: 'true' } : {}),
-    ...(tls === undefined ? {} : tlsFlags(tls)),
+    ...(tls === undefined || layout.privateStore !== undefined ? {} : tlsFlags(tls)),
     ...(layout.movedToTls ? { 'move-to-tls': 'true' } : {}),
     ...(isAway || host?.joins === true ? { 'initial-cluster-state': 'existing' } : {}),
+    ...(layout.hasGrown ? { join: 'true' } : {}),
     ...(faultSwitches ? { 'fault-switches': 'true' } : {}),
   };
   return {

@@ -8,6 +8,7 @@ import type { ClusterSettings } from '@reknit/host/components';
 import * as v from 'valibot';
 import { plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
+import { layoutToAdd, prepareStoreAddition } from './add-store.js';
 import { requestChange } from './agent-request.js';
 import { type ChangeOptions, type ChangePlan, type ChangeResult, change, follow } from './change.js';
 import { componentsIn, type Hosts, hostsFor, NoCommonRollout, type Share, withUnknownHosts } from './changed-hosts.js';
@@ -18,10 +19,11 @@ import { type Deployment, deploymentIn, directoryRunning, namedDirectory, neares
 import { prepareStoreChange } from './existing-etcd.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
 import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
+import { requireWrites } from './first-writes.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from './fleet-host.js';
 import { withRecordedNames } from './instance-names.js';
-import { withStore } from './layout.js';
+import { hasCluster, withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
 import { portsFor } from './more-ports.js';
 import { rollBack } from './rollback.js';
@@ -63,8 +65,11 @@ export async function readDeployedFile(
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
   const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
-  refuseOtherCluster(read, deployment.layout);
-  const host = requireSameFleet(read, deployment.layout, deployment.config);
+  const added = layoutToAdd(read, deployment);
+  // Nodes that are still to be added have no settings to compare.
+  const { cluster: _, ...withoutCluster } = read;
+  refuseOtherCluster(read, added ?? deployment.layout);
+  const host = requireSameFleet(added === undefined ? read : withoutCluster, deployment.layout, deployment.config);
   const named = host && (await withRecordedNames(read, { dataDir: deployment.dataDir, host: host.seat.host, asks: 'always' }));
   return { read: named ?? read, deployment, host };
 }
@@ -72,7 +77,7 @@ export async function readDeployedFile(
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
   const { read, deployment, host } = await readDeployedFile(file, options.data);
   if (host === undefined && options.fleet) throw invalidError(say('command.no-fleet'), 'leave --fleet out');
-  if (host === undefined && read.components.length + deployment.config.nodes.length === 0)
+  if (host === undefined && read.components.length === 0 && read.cluster === undefined && !hasCluster(deployment.layout))
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');
   if (host !== undefined && !options.fleet) await requireStayingPrimaries(deployment, read.components);
   return await applyReadFile(read, deployment, options);
@@ -92,13 +97,29 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
     shares.find(({ host }) => host === hosts.own) ?? { components: [], pages, backup },
     options,
   );
-  const declared = (options.fleet || hosts.config.nodes.length > 0 ? cluster?.keyspaces : undefined) ?? [];
-  const prepare = async (): Promise<Pick<ChangePlan, 'keyspaces' | 'store'>> => {
-    if (options.dryRun !== true) await changeStore?.();
-    const keyspaces = declared.length === 0 ? [] : await applyKeyspaces(hosts.dataDir, declared, options.dryRun === true);
-    return { ...(changeStore && { store: fleet!.store!.endpoints }), ...(keyspaces.length > 0 && { keyspaces }) };
+  const addition = await prepareStoreAddition(read, deployment, shares[0]?.components ?? []);
+  const declared = (options.fleet || addition || hosts.config.nodes.length > 0 ? cluster?.keyspaces : undefined) ?? [];
+  const dryRun = options.dryRun === true;
+  const prepare = async (): Promise<Pick<ChangePlan, 'keyspaces' | 'store' | 'addedStore'>> => {
+    if (!dryRun) await changeStore?.();
+    if (!dryRun && addition !== undefined) {
+      options.onAddingStore?.(addition.kind);
+      await addition.carryOut(options.by);
+    }
+    const isAnswered = declared.length > 0 && !(dryRun && addition);
+    const keyspaces = isAnswered ? await applyKeyspaces(hosts.dataDir, declared, dryRun) : declared.map(({ name }) => name);
+    return {
+      ...(changeStore && { store: fleet!.store!.endpoints }),
+      ...(addition && { addedStore: addition.kind }),
+      ...(keyspaces.length > 0 && { keyspaces }),
+    };
   };
-  return await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
+  const result = await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
+  const isAdded = ({ name }: ProcessComponent): boolean =>
+    addition !== undefined || result.changes.some(({ kind, component }) => kind === 'added' && component === name);
+  if (fleet === undefined && !dryRun && (result.rollout?.phase ?? 'applied') === 'applied')
+    await requireWrites(hosts.dataDir, read.components.filter(isAdded));
+  return result;
 }
 
 export async function checkBackupAndPages(

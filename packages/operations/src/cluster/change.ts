@@ -23,6 +23,8 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly fleet?: boolean;
   /** With `false` it returns as soon as the rollout has begun. */
   readonly wait?: boolean;
+  /** Is called before a store is added, which takes a few seconds. */
+  readonly onAddingStore?: (kind: NonNullable<ChangePlan['addedStore']>) => void;
   /** Gets the difference, before the rollout is followed. */
   readonly onPlanned?: (plan: ChangePlan, warnings: readonly string[]) => void;
 }
@@ -35,6 +37,8 @@ export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
   readonly keyspaces?: readonly string[];
   /** The endpoints of the existing etcd. It is absent unless `fleet.store` has changed. */
   readonly store?: readonly string[];
+  /** The store that a single machine has got, or would get without the dry run. */
+  readonly addedStore?: 'private' | 'cluster';
 };
 
 /** The rollout is absent if there was nothing to do, and after a dry run. */
@@ -43,7 +47,7 @@ export type ChangeResult = ChangePlan & Pick<Answer, 'hosts' | 'behind'> & { rea
 interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>, 'kind' | 'by' | 'dryRun'> {
   readonly warnings?: readonly string[];
   /** Makes the changes that no rollout undoes. It runs once every host has accepted its share. */
-  readonly prepare?: () => Promise<Pick<ChangePlan, 'keyspaces' | 'store'>>;
+  readonly prepare?: () => Promise<Pick<ChangePlan, 'keyspaces' | 'store' | 'addedStore'>>;
 }
 
 export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOptions): Promise<ChangeResult> {

@@ -7,7 +7,7 @@ import { invalidError, type OperationError } from '../common/operation-error.js'
 import { agentConfigOf, etcdIn } from './agent-config.js';
 import { type FleetHost, hostIn, withRecordedHomes } from './fleet-host.js';
 import { changesKeyspacePorts, keyspacePortsOf } from './keyspace-ports.js';
-import { isPerHost, type Layout, withStore } from './layout.js';
+import { hasCluster, isPerHost, type Layout, withStore } from './layout.js';
 import { changesPlacementFlags, placementFlagsOf } from './placement-flags.js';
 import { changesStorageFlags } from './storage-flags.js';
 
@@ -19,7 +19,7 @@ const DOWN_AND_UP = 'stop this host with  reknit down , and start it with  rekni
 /** A file without `cluster` leaves the nodes as they are, as it does with `up`. @throws OperationError */
 export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): void {
   if (cluster === undefined) return;
-  if (layout.nodes.length === 0) throw refusal('the file adds a cluster', NEW_DIRECTORY);
+  if (!hasCluster(layout)) throw refusal('the file adds a cluster to a fleet', NEW_DIRECTORY);
   if (isPerHost(layout) !== (cluster.perHost ?? false)) throw refusal('the file changes cluster.nodes', NEW_DIRECTORY);
   const present = { ...layout, nodes: layout.nodes.length };
   const cures = {

@@ -18,6 +18,7 @@ export { warningsOfEtcd } from './existing-etcd.js';
 export { type Explanation, explain } from './explain.js';
 export { failedJobWarnings } from './failed-jobs.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
+export { withoutWrites } from './first-writes.js';
 export { hostAddressesOf } from './fleet-host.js';
 export { findIncident, readIncidents, type Source, sourceNote } from './incident-source.js';
 export { MAIN } from './installation.js';
@@ -29,6 +30,7 @@ export {
   cannotWrite,
   clientUrl,
   clientUrls,
+  hasCluster,
   LAYOUT_DEFAULTS,
   type Layout,
   nodeDirectory,
@@ -44,6 +46,7 @@ export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
 export { databasesMeant } from './only-database.js';
 export type { OrderKind } from './order-outcome.js';
+export { isDatabase } from './own-store.js';
 export { placementFlagsOf } from './placement-flags.js';
 export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';
 export { freeBlock, isFree } from './ports.js';

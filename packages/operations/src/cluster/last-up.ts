@@ -43,6 +43,11 @@ export function rememberUp(up: LastUp, file?: string): void {
   }
 }
 
+/** Records new endpoints if this directory is the one of the last `up`. A failure is ignored, as above. */
+export function updateLastUp(up: LastUp): void {
+  if (readLastUp()?.dataDir === up.dataDir) orElse(() => writeFileSync(statePath(), `${JSON.stringify(up)}\n`), undefined);
+}
+
 export function readLastUp(): LastUp | undefined {
   const value: Partial<LastUp> | null = orElse(() => JSON.parse(readFileSync(statePath(), 'utf8')), null);
   if (typeof value?.dataDir !== 'string' || !Array.isArray(value.endpoints)) return undefined;

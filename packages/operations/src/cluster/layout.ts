@@ -57,6 +57,12 @@ export interface Layout {
   readonly mayFoundStore?: true;
   /** The cluster began without TLS and was moved to it. */
   readonly movedToTls?: true;
+  /** The only node was not asked for, and serves the databases. `peerPort` is the one that its member has recorded. */
+  readonly privateStore?: { readonly peerPort: number };
+  /** The cluster began as a private store, so a node without data joins it instead of founding one. */
+  readonly hasGrown?: true;
+  /** `apply` has added these nodes, and has not seen them serve yet. */
+  readonly isBeingAdded?: true;
 }
 
 export interface LayoutSettings {
@@ -88,6 +94,8 @@ export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.som
 /** Whether the nodes run on several hosts. */
 export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);
 export const isPerHost = ({ portStep }: Pick<Layout, 'portStep'>): boolean => portStep === 0;
+/** Whether it has nodes that somebody has asked for. */
+export const hasCluster = ({ nodes, privateStore }: Layout): boolean => nodes.length > 0 && privateStore === undefined;
 export const clientUrls = (layout: Layout): readonly string[] => layout.nodes.map(clientUrl);
 
 export function planLayout(settings: LayoutSettings, purpose: Layout['purpose']): Layout {
@@ -154,8 +162,16 @@ export function hideDataFromGit(dataDir: string, { nodes }: Layout): void {
 
 /** Replaces the stored layout atomically if its nodes or its store differ. */
 export function updateLayout(dataDir: string, layout: Layout): void {
-  const changeable = (each: Layout | undefined): unknown => [each?.nodes, each?.store, each?.storeAccess];
-  if (isDeepStrictEqual(changeable(readLayout(dataDir)), changeable(layout))) return;
+  const changeable = (each: Layout | undefined): unknown => [
+    each?.nodes,
+    each?.store,
+    each?.storeAccess,
+    each?.privateStore,
+    each?.isBeingAdded,
+  ];
+  const stored = readLayout(dataDir);
+  if (isDeepStrictEqual(changeable(stored), changeable(layout))) return;
+  if (stored !== undefined && !hasCluster(stored)) refuseFull(dataDir, layout.nodes.length - stored.nodes.length);
   try {
     storeLayout(dataDir, layout);
   } catch (error) {
@@ -209,7 +225,7 @@ function refuseFull(dataDir: string, nodes: number): void {
   const needed = nodes * NODE_BYTES_MIN;
   if (free === undefined || free >= needed) return;
   throw new OperationError(
-    `${dataDir} is on a disk with ${formatBytes(free)} free, and ${nodes} nodes need ${formatBytes(needed)} to begin`,
+    `${dataDir} is on a disk with ${formatBytes(free)} free, and ${nodes === 1 ? 'the store needs' : `${nodes} nodes need`} ${formatBytes(needed)} to begin`,
     'free some space there, or choose another directory with --data',
   );
 }

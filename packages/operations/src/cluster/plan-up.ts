@@ -8,6 +8,7 @@ import { componentsOn, type FleetHost, hostAddressesOf, hostIn, withRecordedHome
 import { keyspacePortsOf, refuseUnfitKeyspacePorts } from './keyspace-ports.js';
 import {
   type HostAddress,
+  hasCluster,
   isPerHost,
   isSecure,
   type Layout,
@@ -18,6 +19,7 @@ import {
   withNodePerHost,
   withStore,
 } from './layout.js';
+import { type StoreNeeds, withNeededStore } from './own-store.js';
 import { completeSettings } from './settings.js';
 
 export interface PlanOptions extends Partial<LayoutSettings> {
@@ -46,7 +48,14 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Pla
   const given = cluster === undefined && flags.nodes === undefined ? undefined : { ...cluster, ...flags };
   const records = recordsFor(fleet, flags.store);
   if (cluster !== undefined) refuseOtherPlacement(dataDir, cluster, flags);
-  const found = layoutFor(dataDir, given, records);
+  // A plain `reknit up` adds nothing to a directory that exists.
+  const needs = fleet === undefined && read !== NO_FILE ? { cluster: given, components } : undefined;
+  const found = layoutFor(dataDir, given, records, needs);
+  if (fleet !== undefined && found.privateStore !== undefined)
+    throw invalidError(
+      `${dataDir} has the private store of a single machine`,
+      'start the fleet in another directory with --data DIR',
+    );
   const access = fleet?.store ?? found.storeAccess;
   const planned = records.store === undefined ? found : withStore(found, { ...access, endpoints: records.store.split(',') });
   const layout = cluster?.perHost ? withNodePerHost(planned, records.seats ?? []) : planned;
@@ -69,10 +78,14 @@ function refuseOtherPlacement(dataDir: string, { perHost }: ClusterSettings, fla
 
 /** The members of an existing cluster have stored each other's peer URLs, and must be told to change them. */
 function secured(dataDir: string, layout: Layout): Layout {
-  if (layout.nodes.length === 0 || isSecure(layout)) return layout;
+  if (!hasCluster(layout) || isSecure(layout)) return layout;
   const nodes = layout.nodes.map((node) => ({ ...node, secure: true as const }));
   const stored = readLayout(dataDir);
-  return { ...layout, nodes, ...(stored === undefined || isSecure(stored) ? {} : { movedToTls: true }) };
+  return {
+    ...layout,
+    nodes,
+    ...(stored === undefined || stored.nodes.length === 0 || isSecure(stored) ? {} : { movedToTls: true }),
+  };
 }
 
 function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): FleetHost | undefined {
@@ -92,8 +105,15 @@ function recordsFor(fleet: Fleet | undefined, store: string | undefined): Record
 }
 
 /** @param given undefined if there are no nodes */
-function layoutFor(dataDir: string, given: Partial<LayoutSettings> | undefined, records: Records): Layout {
-  const existing = readLayout(dataDir);
+function layoutFor(
+  dataDir: string,
+  given: Partial<LayoutSettings> | undefined,
+  records: Records,
+  needs: StoreNeeds | undefined,
+): Layout {
+  const completed = (layout: Layout): Layout => (needs === undefined ? layout : withNeededStore(dataDir, layout, needs));
+  const stored = readLayout(dataDir);
+  const existing = stored && completed(stored);
   const { token, seats = [], store } = records;
   const kept = store === undefined ? {} : { store };
   if (existing !== undefined) {
@@ -104,5 +124,10 @@ function layoutFor(dataDir: string, given: Partial<LayoutSettings> | undefined, 
   const layout = planLayout(settings, 'cluster');
   // Every host of a fleet plans the same.
   const nodes = layout.nodes.map((node, at) => (seats[at] === undefined ? node : { ...node, home: seats[at] }));
-  return { ...layout, nodes, ...(token === undefined ? {} : { token }), ...(store === undefined ? {} : { mayFoundStore: true }) };
+  return completed({
+    ...layout,
+    nodes,
+    ...(token === undefined ? {} : { token }),
+    ...(store === undefined ? {} : { mayFoundStore: true }),
+  });
 }

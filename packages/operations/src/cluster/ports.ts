@@ -18,11 +18,13 @@ export function isFree(port: number, host: string = HOST): Promise<boolean> {
 }
 
 /** @param ours the names of nodes that already run and hold their own ports */
-export async function requireFreePorts(layout: Pick<Layout, 'nodes'>, ours: ReadonlySet<string>): Promise<void> {
+export async function requireFreePorts(
+  layout: Pick<Layout, 'nodes'>,
+  ours: ReadonlySet<string>,
+  cure: string = 'stop that process, or use other ports with --client-port (and --data for another cluster)',
+): Promise<void> {
   for (const { clientPort, peerPort, home } of layout.nodes.filter((node) => !ours.has(node.name)))
-    for (const port of [clientPort, peerPort])
-      if (!(await isFree(port, home?.address)))
-        throw inUse(port, 'stop that process, or use other ports with --client-port (and --data for another cluster)');
+    for (const port of [clientPort, peerPort]) if (!(await isFree(port, home?.address))) throw inUse(port, cure);
 }
 
 export async function requireFreeForKeyspaces(

@@ -165,7 +165,8 @@ function portChecks({ dataDir, layout, host, components }: UpPlan, config: Agent
   const journalled = exists ? [...journalledInstances(dataDir).values()].map(({ pid }) => pid) : [];
   const isOurs = (pid: number): boolean =>
     journalled.includes(pid) || ownerOfProcess(pid)?.endsWith(`@${componentsDirectory(dataDir)}`) === true;
-  const here = layout.nodes.filter(({ home }) => home?.host === host?.seat.host);
+  // A private store moves to free ports by itself.
+  const here = layout.nodes.filter(({ home }) => layout.privateStore === undefined && home?.host === host?.seat.host);
   const nodeChecks = here
     .flatMap((node) =>
       [node.clientPort, node.peerPort].filter(isForeign).map((port) => ({ ...node, clientPort: port, peerPort: port })),

@@ -1,15 +1,13 @@
 // Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
 
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { nextBackOffMs, shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval, subjectsOf } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import {
   type AgentConnection,
   AgentError,
   type AgentStatus,
-  followSecretFile,
   markStopping,
   originIn,
   readLastKnown,
@@ -20,43 +18,36 @@ import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
-import {
-  type AgentSettings,
-  configuredComponents,
-  configuredSecret,
-  readAgentConfig,
-  specOf,
-  writeAgentConfig,
-} from './agent-config.js';
+import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
-import { type ClusterAccess, connectTo, openTls } from './connections.js';
+import { type ClusterAccess, connectTo } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { refuseSplit, requireEtcdFiles } from './existing-etcd.js';
 import { passwordFileWarnings } from './file-warnings.js';
-import { asBoundOn, everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
-import { configuredKeyspacePorts, keyspaceListeners } from './keyspace-ports.js';
+import { awaitsWrites } from './first-writes.js';
+import { everyClientUrl, type FleetHost } from './fleet-host.js';
 import { rememberUp } from './last-up.js';
 import {
+  hasCluster,
   hideDataFromGit,
-  isPerHost,
   isSecure,
   isSpread,
   type Layout,
-  nodeDirectory,
   readLayout,
   secretPath,
   updateLayout,
   writeLayout,
 } from './layout.js';
+import { layoutToStart } from './layout-to-start.js';
 import { isLed, type MemberView, readMembers } from './members.js';
-import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
+import { livingNodes, requireFreeForNodes, startsOn, unremovedNodes } from './own-nodes.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 import { requireLinux } from './require-linux.js';
 import { notesOfKeptReleases } from './restored-releases.js';
-import { failureOf, waitingFor } from './start-failures.js';
+import { describeLoss, failureOf, waitingFor } from './start-failures.js';
 
 export interface ClusterCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
@@ -89,13 +80,8 @@ const HELD_WITHIN_MS = 5000;
 const HELD_BACK: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['held', 'parked', 'waiting']);
 /** An agent that is lost during a stop is replaced by one that finishes it. */
 const STOP_TRIES = 3;
-const IDENTIFY_MS = 500;
-/** Nodes that are just starting answer a little later. */
-const IDENTIFY_TRIES = 10;
 const GONE_POLL_MS = 20;
 const GONE_WITHIN_MS = 30_000;
-
-const LOSSES = { died: 'has died: starting it again', hung: 'hung: its watchdog replaces it', upgraded: 'is being upgraded' };
 
 interface StopOptions {
   /** Whether the other hosts of a fleet take this one's instances. The default is true. */
@@ -121,6 +107,8 @@ export class SupervisedCluster {
   /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
   readonly #everReady: ReadonlySet<string>;
   readonly #ownComponents: number;
+  /** In a fleet their writes depend on other hosts. */
+  readonly #ownDatabases: readonly ProcessComponent[];
   readonly #host: FleetHost | undefined;
   readonly #tls: OpenSettings['tls'];
   #client: Client | undefined;
@@ -142,27 +130,29 @@ export class SupervisedCluster {
       [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),
     );
     this.#ownComponents = components.length - observed.length;
+    this.#ownDatabases = host === undefined ? components : [];
     this.#launcher = new AgentLauncher(dataDir, runtime.processes, {
       ...watcher,
       // A requested stop is not reported.
       onEvent: (event) => {
         if (!this.#stopping) watcher.onEvent(event);
       },
-      onAgentLost: (how) => watcher.onNote(`the agent ${LOSSES[how]}; its programs keep running`),
+      onAgentLost: (how) => watcher.onNote(`the agent ${describeLoss(dataDir, how)}; its programs keep running`),
       onAgentBack: (pid) => watcher.onNote(`the agent is back (pid ${pid}) and supervises its programs again`),
     });
   }
 
   /** Writes the layout if the cluster is new; resolves once an agent owns the nodes. */
-  static async open(directory: string, layout: Layout, given: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
+  static async open(directory: string, planned: Layout, given: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
     requireLinux();
     const dataDir = resolve(directory);
-    const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
     const stored = readLayout(dataDir);
     const isNew = stored === undefined;
-    const movesToTls = !isNew && isSecure(layout) && !isSecure(stored);
     const hasAgent = !isNew && (await isAgentRunning(dataDir));
+    const layout = layoutToStart(dataDir, { stored, planned, hasAgent, ...given }, runtime.processes, watcher.onNote);
+    const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
+    const movesToTls = !isNew && stored.nodes.length > 0 && isSecure(layout) && !isSecure(stored);
     if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
     if (!hasAgent && given.asStored !== true) {
       checkCertificate(settings.tls, settings.host);
@@ -175,10 +165,10 @@ export class SupervisedCluster {
         settings,
         ours,
       );
-      const hasNodes = layout.nodes.length > 0;
+      const hasNodes = hasCluster(layout);
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
-      else if (isPerHost(layout) || movesToTls || layout.store !== undefined) updateLayout(dataDir, layout);
+      else updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else checkRunningAgent(dataDir, { ...settings, layout }, watcher.onNote);
     for (const note of notesOfKeptReleases(dataDir, configuredComponents(dataDir))) watcher.onNote(note);
@@ -291,15 +281,18 @@ export class SupervisedCluster {
     const remind = reminder(tell);
     const patienceMs = this.#host === undefined ? HELD_WITHIN_MS : OTHERS_WITHIN_MS;
     let busyAt = performance.now();
+    const writesBy = busyAt + READY_WITHIN_MS;
     for (; !this.#stopping; await sleep(READY_POLL_MS)) {
-      const subjects = await this.#subjects();
-      if (subjects === undefined) continue;
+      const status = await this.#status();
+      if (status === undefined) continue;
+      const { subjects } = status;
+      const isPromoting = performance.now() < writesBy && awaitsWrites(this.#ownDatabases, status);
       this.#tellFailures(subjects, told, tell);
       const waiting = subjects.filter((each) => !this.#isInPlace(each) && !told.has(each.subject));
-      if (waiting.length === 0 && (await this.members()).every(isLed)) return;
-      if (this.#isUnderWay(waiting, told)) busyAt = performance.now();
+      if (waiting.length === 0 && !isPromoting && (await this.members()).every(isLed)) return;
+      if (isPromoting || this.#isUnderWay(waiting, told)) busyAt = performance.now();
       if (performance.now() - busyAt > patienceMs) return tell(`${waitingFor(waiting)}. ${await this.#describeRest()}`);
-      remind(waitingFor(waiting));
+      remind(isPromoting && waiting.length === 0 ? 'still waiting for every database to take writes' : waitingFor(waiting));
     }
   }
 
@@ -318,13 +311,18 @@ export class SupervisedCluster {
   }
 
   /** Returns undefined while the agent is being replaced. */
-  async #subjects(): Promise<AgentStatus['subjects'] | undefined> {
+  async #status(): Promise<AgentStatus | undefined> {
     const status = await this.agentStatus().catch(() => undefined);
     // A program without a probe lives for a moment at each retry. It has started only once that start is verified.
     const isOnTrial = (name: string): boolean =>
       this.layout.nodes.every((node) => node.name !== name) &&
       status?.open.some(({ subject, phase }) => subject === name && phase.kind === 'verifying') === true;
-    return status?.subjects.map((each) => (isOnTrial(each.subject) ? { ...each, state: 'starting' } : each));
+    return (
+      status && {
+        ...status,
+        subjects: status.subjects.map((each) => (isOnTrial(each.subject) ? { ...each, state: 'starting' } : each)),
+      }
+    );
   }
 
   #tellFailures(subjects: AgentStatus['subjects'], told: Set<string>, tell: (text: string) => void): void {
@@ -431,59 +429,6 @@ function reminder(tell: (text: string) => void): (text: string) => void {
 
 const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
   state !== 'new' && state !== 'looking' && state !== 'launching';
-
-/** Leaves out the nodes whose member was removed from the cluster, because they are never started. */
-const unremovedNodes = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { nodes }: Layout): Pick<Layout, 'nodes'> => ({
-  nodes: nodes.filter(({ name }) => readRemoval(disk, nodeDirectory(dataDir, name)) === undefined),
-});
-
-/** Returns the nodes that start on this host and need their ports. */
-const startsOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): Pick<Layout, 'nodes'> => ({
-  nodes: nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host).map((node) => asBoundOn(host, node)),
-});
-
-/** @param ours the names of nodes that already run and hold their own ports */
-async function requireFreeForNodes(
-  dataDir: string,
-  layout: Layout,
-  settings: OpenSettings,
-  ours: ReadonlySet<string>,
-): Promise<void> {
-  await requireFreePorts(layout, ours);
-  const ports = settings.keyspacePorts ?? configuredKeyspacePorts(readAgentConfig(dataDir), layout);
-  for (const node of layout.nodes.filter(({ name }) => !ours.has(name)))
-    await requireFreeForKeyspaces(keyspaceListeners(layout, node, ports), node.home?.address);
-}
-
-/** Finds the nodes of this cluster that run without an agent. They authenticate with the cluster's secret. */
-async function livingNodes(
-  dataDir: string,
-  layout: Layout,
-  settings: OpenSettings,
-  runtime: Runtime,
-): Promise<ReadonlySet<string>> {
-  const nodes = nodesOn(settings.host, unremovedNodes(runtime, dataDir, layout));
-  const secretFile = settings.host?.secretFile ?? secretPath(dataDir);
-  const secret = followSecretFile(secretFile, readFileSync(secretFile));
-  const driver = createNodeDriver({
-    runtime,
-    nodes: nodes.map((node) => specOf(dataDir, layout, node, settings)),
-    platform: provingPlatform(createNodePlatform(openTls(settings)), secret),
-    secret,
-  });
-  const found = await Promise.all(nodes.map(async ({ name }) => ({ name, lives: await proves(driver, name) })));
-  return new Set(found.filter(({ lives }) => lives).map(({ name }) => name));
-}
-
-async function proves(driver: ReturnType<typeof createNodeDriver>, name: string): Promise<boolean> {
-  for (let tries = 0; tries < IDENTIFY_TRIES; tries++) {
-    if ((await driver.identify(name, IDENTIFY_MS)) !== undefined) return true;
-    const { connect } = await driver.probe(name, IDENTIFY_MS);
-    if (connect === 'refused') return false;
-    await sleep(IDENTIFY_MS / 5);
-  }
-  return false;
-}
 
 /** Whether a process of an earlier agent still runs. */
 const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>

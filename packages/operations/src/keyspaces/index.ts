@@ -1,3 +1,4 @@
+export { type AlarmOptions, disarmAlarms, listAlarms, type RaisedAlarm } from './alarms.js';
 export { createDeclaredKeyspaces, missingKeyspaces } from './declared.js';
 export { type DisarmOptions, disarmKeyspace } from './disarm.js';
 export { type DrainOptions, describeMoves, describeProgress, drainMember } from './drain.js';

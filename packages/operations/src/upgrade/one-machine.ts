@@ -2,7 +2,7 @@
 // Each run looks at what runs, so it can be interrupted and repeated.
 import { hostname } from 'node:os';
 import { subjectsOf } from '@reknit/drivers';
-import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
+import type { AgentStatus } from '@reknit/host/agent';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../cluster/agent-process.js';
 import { askAgent } from '../cluster/agent-request.js';
@@ -14,7 +14,15 @@ import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import { operatorName } from '../common/operator-name.js';
 import { compareVersions, type Host, type ProgramVersion } from './order.js';
-import { isCurrent, isOfThisPath, mainOf, ownerOf, replaceRunningAgent, requireReplaceable } from './replace-agent.js';
+import {
+  isCurrent,
+  isOfThisPath,
+  mainOf,
+  ownerOf,
+  replaceRunningAgent,
+  requireQuiet,
+  requireReplaceable,
+} from './replace-agent.js';
 import { type Rolled, rollUpgrade, TIMEOUT_MS, type UpgradeOptions } from './roll.js';
 
 /** Returns the data directory if the default deployment runs here, and is no host of a fleet. */
@@ -57,16 +65,6 @@ function inspect(dataDir: string): AgentProcess {
   const agent = readAgentProcess(dataDir);
   if (agent !== undefined) return agent;
   throw new OperationError('the process of the agent cannot be inspected', 'run the command as its user, and in its container');
-}
-
-/** The next agent would not learn the exit code of a job, and would run it again. */
-function requireQuiet(dataDir: string, { declaration, subjects }: AgentStatus): void {
-  if (isUnderWay(declaration?.rollout))
-    throw new OperationError('nothing was changed, because a rollout is under way', 'wait for it; see  reknit status');
-  const jobs = readAgentConfig(dataDir)?.components?.filter(({ policy }) => policy.oneShot === true) ?? [];
-  const running = subjects.find(({ subject, process }) => process !== undefined && jobs.flatMap(subjectsOf).includes(subject));
-  if (running !== undefined)
-    throw new OperationError(`nothing was changed, because the job ${running.subject} is running`, 'wait until it has finished');
 }
 
 async function renewAgent(dataDir: string, { release, onStep, timeout = TIMEOUT_MS }: UpgradeOptions): Promise<void> {

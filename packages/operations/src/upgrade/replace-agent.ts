@@ -1,17 +1,21 @@
 // Replaces the running agent of a directory by one of this installation, and leaves its programs running.
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
+import { subjectsOf } from '@reknit/drivers';
 import {
+  type AgentStatus,
   agentConfigPath,
   agentLogPath,
   hasKeeper,
   isStopping,
+  isUnderWay,
   readAgentFile,
   readVersion,
   successionEnvironment,
   versionOf,
 } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
+import { readAgentConfig } from '../cluster/agent-config.js';
 import { isAgentRunning } from '../cluster/agent-launcher.js';
 import type { AgentProcess } from '../cluster/agent-process.js';
 import { MAIN } from '../cluster/installation.js';
@@ -72,6 +76,16 @@ export function requireReplaceable(dataDir: string, agent: AgentProcess): void {
       `a service runs Reknit from ${mainOf(agent)}, and would start that version again`,
       'install the new version in its place, and run that  reknit upgrade',
     );
+}
+
+/** The next agent would not learn the exit code of a job, and would run it again. */
+export function requireQuiet(dataDir: string, { declaration, subjects }: AgentStatus): void {
+  if (isUnderWay(declaration?.rollout))
+    throw new OperationError('nothing was changed, because a rollout is under way', 'wait for it; see  reknit status');
+  const jobs = readAgentConfig(dataDir)?.components?.filter(({ policy }) => policy.oneShot === true) ?? [];
+  const running = subjects.find(({ subject, process }) => process !== undefined && jobs.flatMap(subjectsOf).includes(subject));
+  if (running !== undefined)
+    throw new OperationError(`nothing was changed, because the job ${running.subject} is running`, 'wait until it has finished');
 }
 
 /** Resolves once the new agent answers. @throws OperationError */

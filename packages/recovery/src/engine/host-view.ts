@@ -18,6 +18,7 @@ import type { Asker, HostView } from '../recover/why-not.js';
 import { closedAt } from '../state/journal/clock-shift.js';
 import type { SubjectMemory } from '../state/journal/entries.js';
 import { NO_STORE } from '../state/no-store.js';
+import { awaitedDatabases } from './awaited-databases.js';
 import { illDependencies, missingDependencies, runningDependants } from './dependencies.js';
 import type { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
@@ -102,6 +103,7 @@ export class LiveView implements SubjectView {
       isLastCopy: host.roles.isLastCopy(subject),
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
+      awaitedDatabases: awaitedDatabases(host, subject),
       illDependencies: illDependencies(host, subject),
       outsideCause,
       isMovable: this.isMovable(),

@@ -96,6 +96,10 @@ export class Supervisor {
     return processOf(this.state);
   }
 
+  get hasBeenReady(): boolean {
+    return this.#self.hasBeenReady;
+  }
+
   get restarts(): number {
     return this.#self.restarts;
   }

@@ -53,6 +53,8 @@ export interface HostView extends CauseView {
   readonly unforeseen?: string | undefined;
   /** Its dependencies of which no instance is up. */
   readonly missingDependencies?: readonly string[];
+  /** Its dependencies that are databases and take no writes yet. */
+  readonly awaitedDatabases?: readonly string[];
   /** Its dependencies whose illness may be the cause of its own. */
   readonly illDependencies?: readonly string[];
   /** It may run on another host. */
@@ -301,7 +303,8 @@ function unapprovedMove(action: Intent, { subject, view }: WhyNotQuestion): read
 export const approveCommand = (incident: Incident): string => `reknit approve ${incident.id} --plan ${fingerprintOf(incident)}`;
 
 function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason[] {
-  const { missingDependencies = [], illDependencies = [], findings } = question.view;
+  const { missingDependencies = [], illDependencies = [], awaitedDatabases = [], findings } = question.view;
+  const awaited = action === 'start' ? awaitedDatabases.filter((name) => !missingDependencies.includes(name)) : [];
   const isWorthTrial = mayCureItself(question.view);
   // Its new settings may no longer lead to the dependency that it fails on.
   const needed = missingDependencies.filter((name) => !isWorthTrial || name !== findings?.rootCause?.blamed?.name);
@@ -310,6 +313,7 @@ function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason
     !isWorthTrial && mayEndHealthyProcess(action, question) ? illDependencies.filter((name) => !missing.includes(name)) : [];
   return [
     ...missing.flatMap((name) => reasonIf('dependency', say('restraint.dependency-down', { name }), 'reknit why')),
+    ...awaited.flatMap((name) => reasonIf('dependency', say('restraint.dependency-read-only', { name }), `reknit why ${name}`)),
     ...ill.flatMap((name) => reasonIf('dependency', say('restraint.dependency-unhealthy', { name }), 'reknit why')),
   ];
 }

@@ -277,6 +277,10 @@ export class Group implements Timed {
     return this.leases.isIdleFor(span) && this.#machine.maintenance.isIdle && this.snapshots.isIdle;
   }
 
+  get isWithinQuota(): boolean {
+    return this.#quota?.hasRoom ?? true;
+  }
+
   readonly advance = (own: Millis): void => this.#replica.advance(own);
 
   hasWork(): boolean {

@@ -10,6 +10,8 @@ import { adds } from './write-admission.js';
 
 /** A write is assumed to cost this much beside its request, as in etcd. */
 const WRITE_OVERHEAD_BYTES = 256;
+/** A keyspace with less than this share of its quota left would be full again at once. */
+const ROOM_SHARE_MIN = 0.05;
 
 export interface QuotaHost {
   size(): StateSize;
@@ -25,10 +27,17 @@ export class Quota {
   /** The proposals that are not applied yet, oldest first. */
   #proposals: { readonly last: number; readonly bytes: number }[] = [];
   #proposedBytes = 0;
+  /** The cost of the last write that was refused. It is capped, because a huge one may never fit. */
+  #refusedBytes = 0;
 
   constructor(bytesMax: number, host: QuotaHost) {
     this.#bytesMax = bytesMax;
     this.#host = host;
+  }
+
+  /** Whether the write that was refused would fit now, and some others too. */
+  get hasRoom(): boolean {
+    return this.#bytesMax - this.#host.size().inUseBytes >= Math.max(this.#refusedBytes, this.#bytesMax * ROOM_SHARE_MIN);
   }
 
   /** Returns the test for the writes of one turn. Each write that passes leaves less for the following ones. */
@@ -44,6 +53,7 @@ export class Quota {
     return (payload) => {
       if (used + costOf(payload) <= this.#bytesMax) used += costOf(payload);
       else if (adds(payload)) {
+        this.#refusedBytes = Math.min(costOf(payload), this.#bytesMax / 2);
         host.exceeded(used);
         return false;
       }
@@ -93,5 +103,5 @@ export function quotaOf({ self, runtime, options }: GroupHost, group: LimitedGro
 
 const quotaCure = (group: string): string =>
   group === 'default'
-    ? 'delete keys or compact, defragment, then run  etcdctl alarm disarm'
+    ? 'delete keys, then run  reknit alarm disarm --compact'
     : `delete keys, then run  reknit keyspace disarm ${group.split('/')[0]} --compact`;

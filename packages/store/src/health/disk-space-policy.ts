@@ -1,14 +1,15 @@
 // The leader of each group decides what to do about full disks. While a majority of voters has space, it only makes sure that one
 // of them leads, so one full disk of three stops nobody. Otherwise it raises the alarm NOSPACE for the full ones, as etcd does,
-// and writes are refused until an operator has made space and disarmed it. `_system` gets no alarm, because the repair
-// and the page need its few writes.
+// and writes are refused until it is disarmed. `_system` gets no alarm, because the repair and the page need its few writes.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Logger } from '@reknit/runtime';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
+import type { MemberOptions } from '../options.js';
 import type { DiskSpace } from './disk-space.js';
 import type { PeerMonitor } from './peer-monitor.js';
+import { SpaceAlarmExpiry } from './space-alarm-expiry.js';
 
 /** Peers report their disks with each pulse, and clients go on writing until the alarm is raised. */
 const JUDGE_EVERY: Millis = 100;
@@ -30,19 +31,22 @@ export interface DiskSpacePolicyHost {
 
 export class DiskSpacePolicy {
   readonly #host: DiskSpacePolicyHost;
+  readonly #expiry: SpaceAlarmExpiry | undefined;
   #judgeAt: Millis = 0;
   #handOverAt: Millis = 0;
   /** The number of verdicts in a row that depended on silent peers. Unlike time, it does not grow during a stall. */
   #doubts = new Map<Group, number>();
 
-  constructor(host: DiskSpacePolicyHost) {
+  constructor(host: DiskSpacePolicyHost, { supervised }: Pick<MemberOptions, 'supervised'> = {}) {
     this.#host = host;
+    this.#expiry = supervised === true ? new SpaceAlarmExpiry(host) : undefined;
   }
 
   tick(now: Millis): void {
     const { self, diskSpace, monitor } = this.#host;
     const hadRoom = diskSpace.scarcity === undefined;
     diskSpace.tick(now);
+    this.#expiry?.tick(now);
     const hasRoom = diskSpace.scarcity === undefined;
     if (now < this.#judgeAt && hasRoom === hadRoom) return;
     this.#judgeAt = now + JUDGE_EVERY;

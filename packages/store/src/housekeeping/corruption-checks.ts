@@ -177,7 +177,7 @@ export class CorruptionChecks {
       if (digest === majority) continue;
       const cure =
         group.name === 'default'
-          ? 'replace that member, then run  etcdctl alarm disarm'
+          ? 'replace that member, then run  reknit alarm disarm --corrupt'
           : 'the shard replaces that replica and disarms the alarm, unless rebalancing is held back';
       group.alarmRaiser.raise(member, 'corrupt', () =>
         log.log('error', 'the data of a member differs from the majority: writes are refused', { member, ...fields, cure }),

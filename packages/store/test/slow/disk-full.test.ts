@@ -74,6 +74,32 @@ describeOverKeyspaces((keyspace) => {
       for (const { failures } of cluster.members) expect(failures).toEqual([]);
     });
 
+    it('end their alarm under supervision once a majority has room, however late', () => {
+      const cluster = start(3, { ...SMALL, supervised: true });
+      const calls = callsOf(cluster, keyspace.follower(cluster));
+      for (const member of cluster.members) fill(member);
+      cluster.until(() => raised(cluster), 'the alarm is raised', 3000);
+      empty(cluster.members[0]!);
+      const { applied } = groupOf(keyspace.leader(cluster))!.space;
+      cluster.run(30_000);
+      // An alarm that ended and came back would have left entries in the log.
+      expect(groupOf(keyspace.leader(cluster))!.space.applied.index - applied.index).toBeLessThan(3);
+      expect(calls.put({ key: bytes('d') }).failure).toEqual(NO_SPACE);
+      empty(cluster.members[1]!);
+      cluster.until(() => !raised(cluster), 'the alarm ends', 15_000);
+      cluster.run(5000);
+      expect(calls.put({ key: bytes('d') }).failure).toBeUndefined();
+    });
+
+    it('keep their alarm without supervision, as etcd does', () => {
+      const cluster = start(1, SMALL);
+      fill(cluster.members[0]!);
+      cluster.until(() => raised(cluster), 'the alarm is raised', 3000);
+      empty(cluster.members[0]!);
+      cluster.run(30_000);
+      expect(raised(cluster)).toBe(true);
+    });
+
     it('leave room in the log for an election and the end of a configuration, however fast they were filled', () => {
       const cluster = start(3, SMALL);
       const request = requestOf('KV/Put', { key: bytes('k'), value: new Uint8Array(4096).fill(7) });

@@ -71,6 +71,17 @@ describeOverProtocols('the quota', () => {
     expect(disarm()).toEqual([alarm]);
     expect(fillUp(cluster)).toBeGreaterThan(0.9 * quotaBytes);
   });
+
+  it('keeps its alarm under supervision while it is used up, and ends it after a compaction', () => {
+    const cluster = new TestCluster(3, { quotaBytes: 1_000_000, supervised: true }).started();
+    const calls = callsOf(cluster, cluster.follower());
+    fillUp(cluster);
+    cluster.run(25_000);
+    expect(calls.alarm({}).value!.alarms).toHaveLength(1);
+    expect(calls.compact({ revision: calls.status().value!.header!.revision }).failure).toBeUndefined();
+    cluster.run(25_000);
+    expect(calls.alarm({}).value!.alarms).toEqual([]);
+  });
 });
 
 describe('Defragment', () => {

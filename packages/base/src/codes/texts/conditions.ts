@@ -60,13 +60,13 @@ export const CONDITIONS = {
   'member.diverged': 'its data differ from those of the others, so the store refuses writes',
   'member.follows': 'it follows the leader',
   'member.full':
-    'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space, and then disarm the alarm',
+    'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space; the alarm ends once there is room',
   'member.no-leader': 'it has no leader',
   'member.no-reads': 'it serves no reads ({error})',
   'member.not-listed': 'the cluster does not list it as a member',
   'member.ok': 'it serves linearizable reads',
   'member.shards-full':
-    'its quota or its disk is full, so writes are refused in {shards}; delete keys, raise cluster.quota or free space, and then disarm the alarm',
+    'its quota or its disk is full, so writes are refused in {shards}; delete keys, raise cluster.quota or free space; the alarm ends once there is room',
   'member.silent': 'it does not answer',
   'member.starting': 'it has not served a read yet',
   'member.unhealthy': '{reason}',

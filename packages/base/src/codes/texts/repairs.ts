@@ -12,6 +12,7 @@ export const REPAIRS = {
     'setting its data aside {loss}; first run  {command} , or accept the loss with  reknit repair {subject} --force',
   'restraint.dependant': '{name} depends on it and still runs',
   'restraint.dependency-down': 'it depends on {name}, which is not up',
+  'restraint.dependency-read-only': 'it depends on {name}, which takes no writes yet',
   'restraint.dependency-unhealthy': 'it depends on {name}, which is unhealthy or has only just recovered',
   'restraint.elsewhere': 'it {where}: ask there',
   'restraint.given-up': 'it stays down until an operator starts it',

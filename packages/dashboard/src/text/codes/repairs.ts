@@ -12,6 +12,7 @@ export const REPAIRS = {
     '移走它的数据会造成丢失（{loss}）；请先运行  {command} ，或用  reknit repair {subject} --force  接受丢失',
   'restraint.dependant': '{name} 依赖它且仍在运行',
   'restraint.dependency-down': '依赖的 {name} 尚未运行',
+  'restraint.dependency-read-only': '依赖的 {name} 尚不能写入',
   'restraint.dependency-unhealthy': '依赖的 {name} 异常或刚刚恢复',
   'restraint.elsewhere': '它不在本机（{where}）：请到那里操作',
   'restraint.given-up': '保持停止，直到运维人员启动它',

@@ -3,11 +3,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
-import type { ExistingEtcd } from '@reknit/drivers';
+import type { ExistingEtcd, NodeSpec } from '@reknit/drivers';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type MemberAnswers, type Mode } from '@reknit/recovery';
 import { isUnderWay } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
-import { parseDeclaration, parsePages, parseStore } from '../agent-config.js';
+import { parseDeclaration, parseNodes, parsePages, parseStore } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
@@ -277,6 +277,18 @@ export const COMMANDS = {
     handle({ store }, { useStore }) {
       useStore(parseStore(store));
       return { isInUse: true };
+    },
+  }),
+  /** Records the nodes that the next agent of a single machine supervises. */
+  'use-nodes': command({
+    input: v.object({ nodes: parsedByHandler<readonly NodeSpec[]>(), clientEndpoints: texts(), dryRun: flag() }),
+    result: v.object({ isRecorded: flag() }),
+    handle({ nodes, clientEndpoints, dryRun }, { specification, config }) {
+      const parsed = parseNodes(nodes);
+      specification.requireWritable();
+      if (config.gossip !== undefined) throw new AgentError('refused', say('command.other-store'));
+      if (!dryRun) specification.writeNodes({ nodes: parsed, clientEndpoints });
+      return { isRecorded: !dryRun };
     },
   }),
   /** Returns a sentence for each variable or file of these entries that the agent cannot use. It sends nothing. */

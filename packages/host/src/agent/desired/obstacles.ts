@@ -53,6 +53,9 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
   // Without the store the change is taken, and the lease stays long until the level is known.
   if (shortened !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'short-leases'))
     return `the lease of ${shortened} is below 10s, which an older agent cannot fence; upgrade every host, and run  reknit upgrade finish`;
+  const [declaring] = withDatabases(next).filter((name) => !withDatabases(present).includes(name));
+  if (declaring !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'declared-databases'))
+    return `${declaring} declares databases, which an older agent would not create; upgrade every host, and run  reknit upgrade finish`;
   const isNew = (backup: object): boolean => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup));
   const missing = backupsOf(next)
     .filter(isNew)
@@ -70,6 +73,12 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
 
 const withShortLease = ({ components }: Declaration): readonly string[] =>
   components.flatMap(({ name, replication }) => (replication !== undefined && isShortLease(replication.leaseMs) ? name : []));
+
+/** Only in a fleet may the primary have another agent than this one. */
+const withDatabases = ({ components }: Declaration): readonly string[] =>
+  components.flatMap(({ name, driver, kind, policy }) =>
+    driver === 'postgres' && policy.hosts !== undefined && Object(kind?.settings).databases !== undefined ? name : [],
+  );
 
 const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['backup']>[] =>
   [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);

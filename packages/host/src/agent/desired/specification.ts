@@ -148,6 +148,12 @@ export class Specification implements RolloutJournal {
     updateConfigFile(this.path!, { store });
   }
 
+  /** Records other nodes for the next agent. @throws AgentError 'refused' */
+  writeNodes(nodes: Pick<AgentConfig, 'nodes' | 'clientEndpoints'>): void {
+    this.requireWritable();
+    updateConfigFile(this.path!, nodes);
+  }
+
   publish(record: RolloutRecord<Declaration>, progress: Progress): void {
     this.record = record;
     this.#progress = progress;

@@ -12,7 +12,7 @@ import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
 import { restraintOn } from './restraint.js';
 import { Traffic, type TrafficContext } from './traffic.js';
-import { WriteProof, writeWithinMs } from './write-proof.js';
+import { databaseView, WriteProof, writeWithinMs } from './write-proof.js';
 
 const LOOK_EVERY_MS = { instance: 50, restraint: 500 };
 const PROBE_PAUSE_MS = { first: 250, max: 1000 };
@@ -436,7 +436,7 @@ export class Attempt {
       reason,
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,
-      joining: own.joining,
+      ...databaseView(own, policy, this.#context.rollout),
       precedesRemoval: this.#context.rollout.steps?.some((each) => each.outcome === undefined && isRemoval(each)),
       unlisted: own.unlisted && { ...own.unlisted, forMs: now - Math.max(servesSince, this.#since) },
       ...this.#jobView(view, own),

@@ -17,6 +17,10 @@ export interface StepView {
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
   readonly joining?: SubjectStatus['joining'];
+  /** It is the last instance of its database in this rollout, and the database takes no writes. */
+  readonly awaitsFirstWrite?: boolean | undefined;
+  /** It is held back until a database that it depends on takes writes. */
+  readonly awaitsDatabase?: boolean | undefined;
   readonly unlisted?: (NonNullable<SubjectStatus['unlisted']> & { readonly forMs: Millis }) | undefined;
   /** A later step removes an instance, whose requests this one may have to take over. */
   readonly precedesRemoval?: boolean | undefined;
@@ -69,6 +73,9 @@ const BAD_ANSWERS_MAX = 4;
 /** A replica may need a whole copy of a large database. */
 const JOIN_WITHIN_MS: Millis = 6 * 3_600_000;
 
+/** This covers the creation of a database and its first election. After it the rollout goes on, as it does past anything that is held. */
+const FIRST_WRITE_WITHIN_MS: Millis = 60_000;
+
 /** This allows for a slow reload and its first retries, however short `failAfter` is. */
 const LISTED_WITHIN_MS: Millis = 20_000;
 
@@ -84,7 +91,17 @@ export function reconcile(step: Step, view: StepView): Decision {
     return view.ageMs <= view.limitMs ? WAIT : failed(`its earlier run has not finished within ${seconds(view.limitMs)}`);
   if (isRemoval(step)) return remove(step, view);
   if (isWriteCheck(step) && view.failure === undefined) return { kind: 'finish', outcome: 'done' };
+  if (awaitsDatabase(step, view)) return WAIT;
   return (view.isJob ? withoutRun(step, view) : undefined) ?? bringUpToDate(step, view);
+}
+
+/** The later steps may start programs that use a new database, and an order does not wait for their dependencies. */
+function awaitsDatabase({ action, isRestoring, replaces }: Step, view: StepView): boolean {
+  const { state, ageMs, failure, isCancelled, hasSoaked } = view;
+  if (failure !== undefined || isRestoring || isCancelled || replaces !== undefined || ageMs >= FIRST_WRITE_WITHIN_MS)
+    return false;
+  if (state === 'held' && view.awaitsDatabase === true) return true;
+  return action === 'start' && view.awaitsFirstWrite === true && (state === 'held' || (state === 'living' && hasSoaked));
 }
 
 /** Returns undefined unless the step of a job ends without running it. */
@@ -203,6 +220,7 @@ function describeOwnWait(step: Step, view: StepView): string | undefined {
   if (view.isJob) return 'the job to finish';
   if (view.failingMs !== undefined) return `its probes to pass, for up to ${seconds(view.failAfterMs)}: ${whyFailing(view)}`;
   if (state !== 'living') return `it to be ready${reason === undefined ? '' : `: ${reason}`}`;
+  if (awaitsDatabase(step, view)) return 'its database to take a write';
   if (view.hasSoaked && view.unlisted !== undefined) return `the proxies to use it: ${view.unlisted.text}`;
   return view.hasSoaked ? 'its verification' : `it to stay healthy for ${seconds(view.soakMs)}`;
 }

@@ -1,11 +1,13 @@
 // A database that took writes before a change must take one afterwards, on the same dataset. Its instances may all pass their probes
 // while none is the primary. A database that took none is not judged, because the change may be only a part of its cure.
 import type { Millis } from '@reknit/base';
+import type { Policy } from '../../model/actions.js';
 import { componentOf } from '../../model/subject.js';
 import type { SubjectStatus } from '../../report/status.js';
 import type { Declaration } from './components.js';
 import type { RolloutView } from './contract.js';
-import { type Change, isRemoval, type Step } from './record.js';
+import type { StepView } from './reconcile.js';
+import { type Change, isRemoval, type Rollout, type Step } from './record.js';
 
 /** The datasets that must take a write, by component. */
 type Datasets = ReadonlyMap<string, string>;
@@ -61,6 +63,22 @@ function witnessAmong(view: RolloutView, subjects: readonly string[]): string | 
 
 export const writeWithinMs = (leaseMs: Millis = 0, failAfterMs: Millis = 0): Millis =>
   Math.max(WRITE_WITHIN.msMin, WRITE_WITHIN.leases * leaseMs, failAfterMs);
+
+/** Returns what the step of this instance must know of databases: of its own role, and of those that it depends on. */
+export function databaseView(
+  { subject, joining, writes, coded }: SubjectStatus,
+  { replication, hosts }: Policy,
+  { steps = [], isOfFleet }: Rollout,
+): Pick<StepView, 'joining' | 'awaitsFirstWrite' | 'awaitsDatabase'> {
+  const remaining = steps.filter((step) => step.outcome === undefined && componentOf(step.subject) === componentOf(subject));
+  // A host that is changed alone may lack the other instances for a long time.
+  const isComplete = replication !== undefined && (hosts === undefined || isOfFleet === true) && remaining.length <= 1;
+  return {
+    joining,
+    awaitsFirstWrite: isComplete && writes?.isVerified !== true,
+    awaitsDatabase: coded?.heldBy?.some(({ code }) => code === 'restraint.dependency-read-only'),
+  };
+}
 
 /** Waits for a write that has passed after `since`. */
 export class WriteProof {

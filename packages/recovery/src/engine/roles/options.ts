@@ -14,6 +14,8 @@ export interface ReplicationOptions {
   checkDisk(subject: string): Promise<void>;
   /** Whether this process and all that it has started can run no more code, although some have not exited. */
   isKilled(subject: string, process: ProcessIdentity): boolean;
+  /** Whether its next declaration has databases for clients that its running process was not told of. */
+  lacksDeclaredData?(subject: string): boolean;
   /** Each instance has a watchdog of its own, because each has its own deadline. */
   watchdogOf(subject: string): FencingWatchdog;
   /** @param key names the component and the peer */

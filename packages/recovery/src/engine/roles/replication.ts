@@ -149,6 +149,16 @@ export class Replication implements RoleControl {
     return [...this.#instances].flatMap(([subject, instance]) => defects.guard(subject, () => instance.report()) ?? []);
   }
 
+  reportsOf(component: string): readonly RoleReport[] {
+    const remote = (this.#context.fleet?.hosts() ?? []).filter(isReporting).flatMap(({ report }) => report.replicas ?? []);
+    const local = this.#of(component).flatMap(({ heard }) => heard?.report ?? []);
+    return [...local, ...remote.filter((each) => each.component === component)];
+  }
+
+  lacksDeclaredData(subject: string): boolean {
+    return this.#instances.get(subject)?.role.servingEpoch() !== undefined && this.#context.lacksDeclaredData?.(subject) === true;
+  }
+
   /** Returns what a rollout must know of an instance's role. */
   statusOf(
     subject: string,

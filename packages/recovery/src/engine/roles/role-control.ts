@@ -15,6 +15,10 @@ export interface RoleControl {
   /** Rejects unless its next process will take no write before its promotion. */
   prepareStart(subject: string): Promise<void>;
   reports(): readonly RoleReport[];
+  /** Returns the fresh reports of a database's instances on all hosts. */
+  reportsOf(component: string): readonly RoleReport[];
+  /** Its process has yet to create what a new declaration adds for its clients. */
+  lacksDeclaredData(subject: string): boolean;
 }
 
 export const NO_ROLES: RoleControl = {
@@ -24,4 +28,6 @@ export const NO_ROLES: RoleControl = {
   isLastCopy: () => false,
   prepareStart: () => Promise.reject(new Error('this agent cannot run a database with replicas')),
   reports: () => [],
+  reportsOf: () => [],
+  lacksDeclaredData: () => false,
 };

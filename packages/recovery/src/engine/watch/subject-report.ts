@@ -140,7 +140,7 @@ function whileLiving(sources: SubjectSources, state: Living): Finding {
         problem: advised(sources, say('member.no-reads', { error: read.failure })),
         needs: ['store'],
       };
-    const refusal = whileRefusingWrites(signals, sources);
+    const refusal = whileRefusingWrites(signals);
     if (refusal !== undefined) return refusal;
   }
   const record = incident ?? handedOver;
@@ -180,10 +180,10 @@ const whyInDoubt = ({ driver, upstreams }: HostContext, subject: string): string
   driver.whyUnchecked(subject) ?? upstreams?.whyNotAdmitted(subject) ?? driver.whyImpaired(subject);
 
 /** Full shards do not make the store as a whole refuse writes. The condition of their keyspace says what does. */
-function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources): Finding | undefined {
+function whileRefusingWrites(signals: readonly Signal[]): Finding | undefined {
   const alarms = signals.filter((signal) => signal.kind === 'store');
   const refusal = alarms.find(({ refusesWrites }) => refusesWrites === true);
-  if (refusal !== undefined) return { activity: 'impaired', problem: whyWritesAreRefused(refusal, sources), refusesWrites: true };
+  if (refusal !== undefined) return { activity: 'impaired', problem: whyWritesAreRefused(refusal), refusesWrites: true };
   const shards = alarms.flatMap((alarm) => alarm.shards ?? []);
   if (shards.length === 0) return undefined;
   const fullKeyspaces = [...new Set(shards.map((shard) => shard.split('/')[0]!))];
@@ -195,12 +195,9 @@ function whileRefusingWrites(signals: readonly Signal[], sources: SubjectSources
   };
 }
 
-function whyWritesAreRefused({ alarm }: StoreSignal, { host, supervisor: { subject } }: SubjectSources): Problem {
+function whyWritesAreRefused({ alarm }: StoreSignal): Problem {
   if (alarm !== 'nospace') return { ...say('member.diverged'), next: 'reknit check' };
-  return {
-    ...say('member.full'),
-    next: `etcdctl --endpoints ${host.driver.endpoint(subject)} alarm disarm`,
-  };
+  return { ...say('member.full'), next: 'reknit alarm disarm' };
 }
 
 function whileNotLiving(sources: SubjectSources): Finding {

@@ -89,7 +89,7 @@ function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | un
 function judgeFollower({ alarm }: MemberEvidence, now: number): Judgement {
   if (alarm === undefined) return { state: 'ok', reason: say('member.follows'), evidenceAt: now };
   const reason = say('member.alarm', { alarm });
-  return { state: 'degraded', reason, next: 'etcdctl alarm list', evidenceAt: now };
+  return { state: 'degraded', reason, next: 'reknit alarm list', evidenceAt: now };
 }
 
 interface StoreFacts {

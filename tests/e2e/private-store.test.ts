@@ -1,0 +1,88 @@
+// A real Redis on one machine, in a file without `cluster:`. Its store is made for it, also while programs run.
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { createClient } from '@reknit/client';
+import { expect, test } from 'vitest';
+import { requireShape } from '../support/json-shapes.js';
+import { freePortBlock } from '../support/ports.js';
+import { COMMAND_PACE, useBench, type Workbench } from '../support/reknit-command.js';
+
+const QUICK = { verify: [{ soak: '100ms' }] };
+const redis = (port: number, ...words: readonly string[]): string =>
+  execFileSync('redis-cli', ['-h', '127.0.0.1', '-p', `${port}`, ...words], { encoding: 'utf8' }).trim();
+
+/** Its first act is a write, whose answer it records. */
+const writer = (port: number): object => ({
+  command: ['sh', '-c', `redis-cli -h 127.0.0.1 -p ${port} set started yes 2>&1 | head -n 1 >> answers; exec sleep 1000`],
+  recover: { dependsOn: ['cache'] },
+  ...QUICK,
+});
+
+async function succeeds(bench: Workbench, ...words: readonly string[]): Promise<string> {
+  const ended = await bench.command(...words);
+  expect(ended, ended.output + ended.errors).toMatchObject({ code: 0 });
+  return ended.output;
+}
+
+test('a database takes writes before its app starts, and its store shows only when it is ill', async () => {
+  const bench = useBench();
+  const port = await freePortBlock();
+  const cache = { driver: 'redis', data: 'var/cache', ports: port, replication: { proxy: port + 1 }, ...QUICK };
+  bench.write('reknit.yaml', { components: { cache, app: writer(port + 1) } });
+  expect(await succeeds(bench, 'config', 'check', '--strict')).toContain('a private store');
+  expect(await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml')).not.toMatch(/\bn1\b/);
+  await expect.poll(() => bench.lines('answers')).toEqual(['OK']);
+  await expect
+    .poll(() => bench.run('status'), COMMAND_PACE)
+    .toMatchObject({ code: 0, output: expect.not.stringMatching(/\bn1\b|member/) });
+
+  const { endpoint } = bench.status().members[0]!;
+  await succeeds(bench, 'down');
+  await using stranger = createServer((socket) => socket.destroy()).listen(Number(new URL(endpoint).port), '127.0.0.1');
+  await once(stranger, 'listening');
+  await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml');
+  await expect.poll(() => bench.lines('answers')).toEqual(['OK', 'OK']);
+
+  const [moved] = bench.status().members;
+  expect(moved!.endpoint).not.toBe(endpoint);
+  await succeeds(bench, 'pause', 'n1', '--for', '10m');
+  process.kill(moved!.process.pid, 'SIGKILL');
+  await expect.poll(() => bench.run('status').output, COMMAND_PACE).toContain('n1 is the private store');
+  // The bench would not find the proxy.
+  await succeeds(bench, 'down');
+});
+
+test('apply adds a database and then a cluster, and the programs, the data and the history stay', async () => {
+  const bench = useBench();
+  const port = await freePortBlock();
+  const web = { command: ['sleep', '1000'], ...QUICK };
+  const pidOf = (name: string): number | undefined => bench.status().instances.find((each) => each.name === name)?.pid;
+  const apply = async (...flags: readonly string[]): Promise<object> => {
+    const document = JSON.parse(await succeeds(bench, 'apply', '-f', 'reknit.yaml', '--json', ...flags));
+    requireShape('apply', document);
+    return document;
+  };
+  bench.write('reknit.yaml', { components: { web } });
+  const up = await bench.begin();
+  const [pid, agent] = [pidOf('web-1'), bench.agent()];
+
+  const components = { web, cache: { driver: 'redis', data: 'var/cache', ports: port, ...QUICK }, app: writer(port) };
+  bench.write('reknit.yaml', { components });
+  expect(await apply('--dry-run')).toMatchObject({ outcome: 'dry-run', addedStore: 'private' });
+  expect([bench.agent(), bench.status().members]).toEqual([agent, []]);
+  expect(await apply()).toMatchObject({ outcome: 'applied', addedStore: 'private', revision: 2 });
+  expect(bench.lines('answers')).toEqual(['OK']);
+  expect(up.output).toContain('the agent restarts to take up its store');
+  expect(redis(port, 'set', 'kept', 'yes')).toBe('OK');
+
+  bench.write('reknit.yaml', { cluster: { nodes: 2, clientPort: port + 10 }, components });
+  expect(await apply()).toMatchObject({ outcome: 'applied', addedStore: 'cluster' });
+  expect(await apply()).toMatchObject({ outcome: 'unchanged' });
+  await using client = createClient({ endpoints: `127.0.0.1:${port + 20}` });
+  await client.put('greeting', 'hello');
+  await expect.poll(() => bench.status().health, COMMAND_PACE).toBe('healthy');
+  expect(bench.status().members.map(({ endpoint }) => endpoint)).toEqual([10, 20].map((at) => `http://127.0.0.1:${port + at}`));
+  expect([pidOf('web-1'), redis(port, 'getset', 'kept', 'still')]).toEqual([pid, 'yes']);
+  expect(bench.json<{ revisions: object[] }>('history').revisions).toHaveLength(2);
+});
