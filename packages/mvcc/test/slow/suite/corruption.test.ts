@@ -3,6 +3,7 @@ import { CorruptRecordError, DamagedStateError, FormatError, openKeySpace, type 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { carriedBytes, flipIn, flips } from '../../../../../tests/support/large-bytes.js';
+import { backEnds, closing } from '../../suite/back-ends.js';
 import {
   ALL,
   deleteOf,
@@ -17,7 +18,6 @@ import {
   rangeOf,
   text,
 } from '../../support/requests.js';
-import { backEnds, closing } from '../../suite/back-ends.js';
 
 const LONG = 'l'.repeat(1500);
 

@@ -2,8 +2,8 @@
 // not wait, and 500 values of a megabyte are half a second.
 import type { Job, KeySpace } from '@reknit/mvcc';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ALL, deleteOf, flushAt, granted, openSpace, opRange, put, rangeOf } from '../../support/requests.js';
 import { backEnds } from '../../suite/back-ends.js';
+import { ALL, deleteOf, flushAt, granted, openSpace, opRange, put, rangeOf } from '../../support/requests.js';
 
 const VALUES = 12;
 const VALUE_BYTES = 500_000;

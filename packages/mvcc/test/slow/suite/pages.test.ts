@@ -1,8 +1,8 @@
 import { toBinaryString } from '@reknit/base';
 import type { Pages, PageWrite } from '@reknit/mvcc';
 import { describe, expect, test } from 'vitest';
-import { bytes, completed } from '../../support/requests.js';
 import { backEnds, closing } from '../../suite/back-ends.js';
+import { bytes, completed } from '../../support/requests.js';
 
 const write = (pages: Pages, writes: Iterable<PageWrite>): Promise<void> => completed((done) => pages.write(writes, done));
 

@@ -1,6 +1,7 @@
 // No step of a job may take time in proportion to the data, whether it finds keys or only skips them.
 import { type Job, type KeySpace, memoryPagesHome, type RequestOp, WatchHub } from '@reknit/mvcc';
 import { describe, expect, test } from 'vitest';
+import { backEnds, closing } from '../../suite/back-ends.js';
 import {
   ALL,
   compareOf,
@@ -21,7 +22,6 @@ import {
   put,
   rangeOf,
 } from '../../support/requests.js';
-import { backEnds, closing } from '../../suite/back-ends.js';
 
 const KEYS = 10_000;
 /** No step may handle more than a thousand keys. */

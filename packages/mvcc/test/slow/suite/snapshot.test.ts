@@ -1,6 +1,7 @@
 import { type KeySpace, type PagesHome, SnapshotError, type SnapshotSource } from '@reknit/mvcc';
 import { describe, expect, test, vi } from 'vitest';
 import { LeaseLedger } from '../../../src/leases/lease-ledger.js';
+import { backEnds, backEndWithThread, closing } from '../../suite/back-ends.js';
 import {
   ALL,
   compactPhysically,
@@ -19,7 +20,6 @@ import {
   putOf,
   rangeOf,
 } from '../../support/requests.js';
-import { backEnds, backEndWithThread, closing } from '../../suite/back-ends.js';
 
 const LONG = 'l'.repeat(2000);
 

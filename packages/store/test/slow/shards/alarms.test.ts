@@ -2,10 +2,10 @@
 import { AlarmAction, createPutRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
 import { type MemberOptions, storeSignals } from '../../../src/index.js';
+import { keyIn, ShardedCluster } from '../../shards/sharded-cluster.js';
 import { bytes, callsOf, type EtcdCalls } from '../../support/etcd-calls.js';
 import { SHARD } from '../../support/over-keyspaces.js';
 import type { TestMember } from '../../support/test-cluster.js';
-import { keyIn, ShardedCluster } from '../../shards/sharded-cluster.js';
 
 function disarm(calls: EtcdCalls): void {
   for (const alarm of calls.alarm({}).value!.alarms) calls.alarm({ action: AlarmAction.DEACTIVATE, ...alarm });

@@ -12,12 +12,12 @@ import { Status } from '@reknit/grpc';
 import { shardOf } from '@reknit/hashring';
 import { describe, expect, it } from 'vitest';
 import { type KeyspaceList, type KeyspaceSummary, keyspaceServices, servicesOf } from '../../../src/index.js';
+import { keyIn, ShardedCluster } from '../../shards/sharded-cluster.js';
 import { AuthClient, keys } from '../../support/auth-calls.js';
 import { ALL, bytes, callsOf } from '../../support/etcd-calls.js';
 import { describeOverProtocols } from '../../support/over-protocols.js';
 import { TestCluster } from '../../support/test-cluster.js';
 import { WatchClient } from '../../support/watch-client.js';
-import { keyIn, ShardedCluster } from '../../shards/sharded-cluster.js';
 
 const putOf = (key: string) => createRequestOp({ requestPut: createPutRequest({ key: bytes(key) }) });
 

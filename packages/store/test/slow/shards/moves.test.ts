@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { nodeIdOf } from '../../../src/cluster/identity.js';
 import type { PlannedMove } from '../../../src/index.js';
 import { forceNewCluster, MEMBER_DEFAULTS } from '../../../src/index.js';
+import { REBUILD_AFTER, ShardedCluster } from '../../shards/sharded-cluster.js';
 import { change, settled } from '../../support/changes.js';
 import { ALL } from '../../support/etcd-calls.js';
 import { OpenCall } from '../../support/open-call.js';
 import { describeOverProtocols } from '../../support/over-protocols.js';
 import type { TestMember } from '../../support/test-cluster.js';
-import { REBUILD_AFTER, ShardedCluster } from '../../shards/sharded-cluster.js';
 
 const KEYS = 30;
 /** The log is so short that a new replica needs a snapshot. */

@@ -1,12 +1,12 @@
 import { createRangeRequest, decodeRangeStreamResponse, encodeRangeRequest } from '@reknit/etcd-api';
 import { Status } from '@reknit/grpc';
 import { describe, expect, it } from 'vitest';
+import { ShardedCluster } from '../../shards/sharded-cluster.js';
 import { keys } from '../../support/auth-calls.js';
 import { ALL, bytes } from '../../support/etcd-calls.js';
 import { KeepAliveClient } from '../../support/keep-alive-client.js';
 import { OpenCall } from '../../support/open-call.js';
 import { WatchClient } from '../../support/watch-client.js';
-import { ShardedCluster } from '../../shards/sharded-cluster.js';
 
 const metadata = { 'reknit-keyspace': 'orders' };
 const LARGE = new Uint8Array(700_000).fill(7);
