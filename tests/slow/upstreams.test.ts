@@ -108,7 +108,7 @@ scenario('the instances of a dead agent stay listed, and those of a dead host do
 });
 
 scenario(
-  'an instance stays if the host of its sibling is lost while it leaves the lists',
+  'a restart is refused if the host of the sibling is lost while the instance leaves the lists',
   { instances: 2 },
   async (site, world) => {
     const restarting = world.command('b', { name: 'order', order: 'restart', subject: 'web-2' });
@@ -117,7 +117,9 @@ scenario(
     const serves = async () => expect(await site.serving()).not.toEqual([]);
     await site.watch(world.wait(7000), serves);
     expect(site.listed('c')).toEqual(['b:1112']);
-    expect(await site.watch(restarting, serves)).toBe(true);
+    expect(await site.watch(restarting, serves)).toBe(false);
+    await site.watch(world.wait(40_000), serves);
+    expect(await site.watch(world.command('b', { name: 'order', order: 'restart', subject: 'web-2' }), serves)).toBe(true);
   },
 );
 

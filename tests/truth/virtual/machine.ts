@@ -42,6 +42,8 @@ export class HostMachine {
   readonly migrated: string[] = [];
   /** The version of each run of the migration that has begun here. A test may give all machines one list. */
   jobRuns: string[] = [];
+  /** The arguments of each hook or other command that has run here. */
+  readonly commands: string[] = [];
   /** The time that a program takes to exit after SIGTERM. */
   stopMs: Millis = 0;
   /** The programs that got SIGKILL during that time. */
@@ -211,6 +213,7 @@ export class HostMachine {
   #started(runtime: Runtime): void {
     const running = this.#running.get(runtime.processes.self.pid)!;
     const { subject } = running;
+    if (subject === HOOK) this.commands.push(running.args.join(' '));
     if (subject === HOOK) return exit(running, 0);
     if (subject.startsWith(JOB)) this.jobRuns.push(running.env.VERSION!);
     if (subject.startsWith(JOB))

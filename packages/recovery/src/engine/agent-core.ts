@@ -36,7 +36,7 @@ export interface AgentCore<Rollouts = RolloutExecutor | undefined> {
 export function createAgentCore(options: AgentCoreOptions & { readonly rollouts: object }): AgentCore<RolloutExecutor>;
 export function createAgentCore(options: AgentCoreOptions): AgentCore;
 export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentCoreOptions): AgentCore {
-  const { runtime, health, moves, settings } = options;
+  const { runtime, health, settings } = options;
   const driver = reportingKills(options.driver, (subject, pid) => {
     engine.tell(subject, say('incident.killed-after-grace', { subject, pid }));
     rollouts?.noteKill(subject);
@@ -49,7 +49,7 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
       return declaration.components.every(({ policy }) => ofFleet.includes(policy.digest)) ? (fleet?.digests ?? []) : [];
     },
     driver: reportingExits(driver, (subject, exit) => rollouts?.noteExit(subject, exit)),
-    ...(moves && { moves: { ...moves, awaitedBy: (stop) => rollouts!.awaitedBy(stop) } }),
+    stopGuard: { coverOf: (stop) => rollouts!.coverOf(stop), stopOf: (subject) => rollouts!.stopOf(subject) },
     ...(health && { health: { ...health, isDrained: (subject) => rollouts?.leftDrained(subject) === true } }),
   };
   const engine: Engine = new Engine({ ...options, driver, ...linkToRollouts, journal });

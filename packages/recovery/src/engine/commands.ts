@@ -40,7 +40,7 @@ type Of<Kind extends Command['kind']> = Extract<Command, { readonly kind: Kind }
 
 export function carryOut(
   task: Task,
-  command: Exclude<Command, Of<'start' | 'wait' | 'await-service'>>,
+  command: Exclude<Command, Of<'start' | 'wait' | 'await-service' | 'guard'>>,
 ): Promise<Results[keyof Results]> {
   const { driver, settings, runtime } = task.host;
   const { subject } = task.supervisor;
@@ -79,13 +79,12 @@ export function carryOut(
   }
 }
 
-/** Every orderly stop passes through here, so this is where an instance leaves its proxies. */
+/** An instance that has passed the guard has left its proxies already. Any other leaves them here, and nothing holds it back. */
 function stop({ host, supervisor }: Task, process: ProcessIdentity): Promise<Results['stop']> {
   const { subject } = supervisor;
-  const mayStay = (): boolean => supervisor.state.kind === 'stopping' && supervisor.state.next === 'go-on';
   const signal = (): Promise<Results['stop']> => host.driver.stop(subject, process, host.settings.stopGraceMs);
   const isGone = (): boolean => host.driver.state(process) === 'gone';
-  const withdrawal = host.upstreams?.withdraw(subject, process, isGone, mayStay);
+  const withdrawal = host.upstreams?.withdraw(subject, process, isGone);
   return withdrawal?.then(() => (isGone() ? 'already-gone' : host.hasEnded ? 'still-there' : signal())) ?? signal();
 }
 

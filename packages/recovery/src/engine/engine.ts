@@ -10,6 +10,7 @@ import type { Question, Testimony } from '../diagnose/chain/testimony.js';
 import type { ControllerDuties } from '../fleet/controller/duties.js';
 import type { ControllerElection } from '../fleet/controller/election.js';
 import type { MoveRequests } from '../fleet/moves/requests.js';
+import type { StopGuard } from '../fleet/stop-guard.js';
 import type { StopOutcome } from '../model/driver.js';
 import { BACKUP_SUBJECT, type Incident, isFinal } from '../model/incident.js';
 import { RequestRefused } from '../model/request-refused.js';
@@ -51,6 +52,7 @@ const LAST_PAGES_MS = 3000;
 export class Engine {
   /** This is undefined outside a fleet. */
   readonly moves: MoveRequests | undefined;
+  readonly stopGuard: StopGuard;
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #executor: Executor;
@@ -77,6 +79,7 @@ export class Engine {
       if (trace.input.kind !== 'health') this.#replication?.wakeSoon();
     });
     this.#host = host;
+    this.stopGuard = host.stopGuard;
     this.#reporter = reporter;
     this.#executor = executor;
     this.#problems = new ProblemIncidents(host, reporter);
@@ -285,8 +288,9 @@ export class Engine {
    * Stops the subject gracefully, starts it and verifies it. Resolves with the incident as it begins, or rejects with
    * RequestRefused.
    */
-  restart(subject: string, { by, force, holdsDependants }: Omit<RepairOrder, 'kind'>): Promise<Incident> {
-    return this.#orders.repair(subject, { kind: 'restart', by, force, ...(holdsDependants && { holdsDependants }) });
+  restart(subject: string, { by, force, holdsDependants, stop }: Omit<RepairOrder, 'kind'>): Promise<Incident> {
+    const ofRollout = { ...(holdsDependants && { holdsDependants }), ...(stop && { stop }) };
+    return this.#orders.repair(subject, { kind: 'restart', by, force, ...ofRollout });
   }
 
   /** A reload, repair or replacement, verified like a restart. Rejects with RequestRefused, as `restart` does. */

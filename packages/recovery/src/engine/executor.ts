@@ -285,6 +285,10 @@ export class Executor {
     if (command.kind === 'wait') return answer(undefined);
     if (command.kind === 'await-service')
       return void slot.cancellers.set(id, { cancel: this.#host.service.await(() => answer(undefined)) });
+    const failed = (error: unknown): unknown => slot.isSuspended || this.#host.defects.note(supervisor.subject, error);
+    // The consent is not paced, because it holds only for this turn.
+    if (command.kind === 'guard')
+      return void this.#host.stopGuard.pass(command.stop, () => answer(undefined)).then((why) => why && answer(why), failed);
     const stepInTurn = (input: Input): void => this.#host.pace(supervisor.subject, () => this.#step(slot, input));
     const task: Task = {
       host: this.#host,
@@ -295,7 +299,7 @@ export class Executor {
     void carryOut(task, command).then(
       // An old "not ready" would charge the wait for its turn to the program's start limit.
       command.kind === 'identify' ? answer : (result) => stepInTurn({ kind: 'answer', id, result }),
-      (error: unknown) => slot.isSuspended || this.#host.defects.note(supervisor.subject, error),
+      failed,
     );
   }
 

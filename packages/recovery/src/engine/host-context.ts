@@ -12,6 +12,7 @@ import { Divergence } from '../detect/divergence.js';
 import { PeerViews } from '../detect/peer-views.js';
 import { steadyStamp, wallSkew } from '../detect/stamp.js';
 import { NOTHING_MOVES, type PlacementControl } from '../fleet/placement/placement-control.js';
+import { StopGuard } from '../fleet/stop-guard.js';
 import type { Upstreams } from '../fleet/upstreams/upstreams.js';
 import type { Policy } from '../model/actions.js';
 import type { CompleteDriver } from '../model/driver.js';
@@ -111,6 +112,7 @@ export class HostContext {
   readonly peerViews: PeerViews;
   readonly divergence: Divergence;
   readonly service: ServiceWatch;
+  readonly stopGuard: StopGuard;
   /** The subjects whose part in an orderly stop is not over. */
   readonly stopping: Set<string> = new Set();
   /** The subjects that have moved here, and must not start before the incident that they were moved for has been read. */
@@ -146,6 +148,7 @@ export class HostContext {
     this.supersededDigests = options.supersededDigests;
     this.releaseOf = options.releaseOf;
     this.jobs = new JobRuns(this, options.versionOfJob);
+    this.stopGuard = new StopGuard(this, options.stopGuard);
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
     this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_GRAIN_MS }, clock.now());

@@ -5,6 +5,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { SkippedJob, StartCause } from '../deploy/jobs/job-runs.js';
 import { classOf } from '../diagnose/faults/catalogue.js';
 import { isAnotherGroupFull } from '../diagnose/faults/shared/full-groups.js';
+import type { PlannedStop } from '../fleet/serving.js';
 import type { Action, Policy } from '../model/actions.js';
 import type { Check } from '../model/check.js';
 import type { Seen } from '../model/driver.js';
@@ -12,7 +13,7 @@ import type { Silence } from '../model/facts.js';
 import type { FaultName } from '../model/fault-names.js';
 import type { DeployedRelease } from '../model/incident.js';
 import { type Incident, isClosed } from '../model/incident.js';
-import type { Signal } from '../model/signal.js';
+import { isFailingProbe, type Signal } from '../model/signal.js';
 import { DEFAULT_POLICY, type Kin, type PastRepair } from '../recover/brakes.js';
 import type { Asker, HostView } from '../recover/why-not.js';
 import { closedAt } from '../state/journal/clock-shift.js';
@@ -76,6 +77,11 @@ export class LiveView implements SubjectView {
 
   get hasStore(): boolean {
     return this.#host.store !== NO_STORE;
+  }
+
+  guardedStop(): PlannedStop | undefined {
+    const stop = this.#host.stopGuard.stopOf(this.#subject);
+    return stop.others.length === 0 || this.#host.signals(this.#subject).some(isFailingProbe) ? undefined : stop;
   }
 
   hostView(state: State, memory: SubjectMemory): HostView {

@@ -2,6 +2,7 @@
 
 import { assert } from '@reknit/base';
 import { say, withCode } from '@reknit/base/codes';
+import { StopRefused } from '../fleet/stop-guard.js';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, isFinal, SHARDS_SUBJECT } from '../model/incident.js';
 import { RequestRefused } from '../model/request-refused.js';
 import { onWallClock } from '../state/journal/wall-time.js';
@@ -9,7 +10,7 @@ import type { Executor } from './executor.js';
 import type { HostContext } from './host-context.js';
 import type { ProblemIncidents } from './problem-incidents.js';
 import type { Replication } from './roles/replication.js';
-import type { Answering, OperatorOrder, RepairOrder, Response } from './supervisor/contract.js';
+import { type Answering, discardsData, type OperatorOrder, type RepairOrder, type Response } from './supervisor/contract.js';
 
 export class OperatorOrders {
   readonly #host: HostContext;
@@ -25,8 +26,10 @@ export class OperatorOrders {
   }
 
   async repair(subject: string, order: RepairOrder): Promise<Incident> {
-    const stuck = order.force || order.kind === 'reload' ? undefined : this.#host.upstreams?.whyNotWithdrawn(subject);
-    if (stuck !== undefined) throw new RequestRefused(say('command.proxy-stuck', { subject, reason: stuck }));
+    // A restart is judged by the guard. What comes back on another port or host is of no use behind a proxy that cannot follow.
+    const isReplaced = !order.force && discardsData(order.kind);
+    const stuckProxy = isReplaced ? this.#host.upstreams?.whyNotWithdrawn(subject) : undefined;
+    if (stuckProxy !== undefined) throw new StopRefused(subject, { stuckProxy });
     try {
       return await this.#order(subject, order);
     } catch (error) {
@@ -56,9 +59,10 @@ export class OperatorOrders {
   }
 
   #order(subject: string, order: OperatorOrder): Promise<Incident> {
-    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then((response) =>
-      this.#shown(incidentIn(response)),
-    );
+    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then((response) => {
+      if (response.kind === 'held') throw new StopRefused(subject, response.objection);
+      return this.#shown(incidentIn(response));
+    });
   }
 
   #orderAtOnce(order: Extract<OperatorOrder, { readonly kind: 'reject' | 'acknowledge' }>): Incident {

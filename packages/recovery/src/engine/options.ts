@@ -1,6 +1,7 @@
 import type { Runtime } from '@reknit/runtime';
 import type { VersionOfJob } from '../deploy/jobs/job-runs.js';
 import type { MoveOptions } from '../fleet/moves/options.js';
+import type { StopGuardOptions } from '../fleet/stop-guard.js';
 import type { UpstreamsOptions } from '../fleet/upstreams/contract.js';
 import type { Driver } from '../model/driver.js';
 import type { FencingWatchdog } from '../model/fencing-watchdog.js';
@@ -60,6 +61,8 @@ export interface EngineOptions {
   readonly replication?: ReplicationOptions;
   /** Without this no upstream file is written. */
   readonly upstreams?: UpstreamsOptions;
+  /** Without this no stop waits for another instance. `createAgentCore` provides it. */
+  readonly stopGuard?: StopGuardOptions;
   readonly settings?: Partial<EngineSettings>;
   /** It is called when the agent learns of a higher level of the cluster. */
   readonly onLevel?: (level: number) => void;

@@ -201,6 +201,8 @@ function answered(step: Step, answer: Answered): void {
       return answer.for === 'approval' ? approvals.investigate(step, answer) : undefined;
     case 'ask-voters':
       return orders.admit(step, answer, answer.result);
+    case 'guard':
+      return answer.for === 'order' ? orders.guarded(step, answer, answer.result) : repair.guarded(step, answer, answer.result);
     case 'hook':
       return hookEnded(step, answer);
     case 'wait':

@@ -1,4 +1,4 @@
-// What it means that an instance serves, and the guard that rollouts and moves ask before they stop one that does.
+// What it means that an instance serves, and whether another would serve in its place. stop-guard.ts acts on the answer.
 import { componentOf } from '../model/subject.js';
 import { type HostEvidence, isFresh, isReporting, type SubjectReport } from '../report/health/evidence.js';
 
@@ -20,6 +20,17 @@ export interface PlannedStop {
   readonly ignoresUnheard?: boolean;
   /** A host may declare only its own instance of a database, so the others are taken from the reports instead. */
   readonly isReplica?: boolean;
+  /** It served until its `drain` command ran, which may have made its probes fail. */
+  readonly isDrained?: boolean;
+  /** It is in the lists of proxies, so only another that is in them can take its requests. */
+  readonly isListed?: boolean | undefined;
+}
+
+export interface Cover {
+  /** The instances of which one has to serve before the stop. If there are none, the stop may begin. */
+  readonly awaited: readonly string[];
+  /** Another instance has just been found to serve. */
+  readonly isCovered: boolean;
 }
 
 /** Has the host probe its instance now. Resolves with undefined if it takes no such request, and then its report counts. */
@@ -37,8 +48,10 @@ function siblingsIfAnyIsLost({ subject }: PlannedStop, hosts: readonly HostEvide
   return isAnyLost ? hosts.flatMap(siblingsOn) : [];
 }
 
-/** Returns the instances of which one has to serve before the stop. If there are none, the stop may begin. */
-export async function awaitedBy(stop: PlannedStop, hosts: readonly HostEvidence[], confirm: Confirm): Promise<readonly string[]> {
+const isListedOn = ({ report }: HostEvidence, subject: string): boolean =>
+  report?.upstreams?.backends.some((each) => each.subject === subject && each.state === 'ready') === true;
+
+export async function coverOf(stop: PlannedStop, hosts: readonly HostEvidence[], confirm: Confirm): Promise<Cover> {
   const copies = hosts
     .filter(isReporting)
     .flatMap((host) => host.report.subjects.map((report) => ({ host, report })))
@@ -54,8 +67,9 @@ export async function awaitedBy(stop: PlannedStop, hosts: readonly HostEvidence[
   const awaited = (stop.isReplica ? siblingsIfAnyIsLost(stop, hosts) : stop.others).filter((subject) =>
     copiesOf(subject).length === 0 ? !ignoresUnheard : !copiesOf(subject).every(({ report }) => isKeptDown(report)),
   );
-  if (own === undefined || awaited.length === 0) return [];
-  for (const copy of awaited.flatMap(copiesOf)) if (await serves(copy)) return [];
+  if (own === undefined || awaited.length === 0) return { awaited: [], isCovered: false };
+  const standIns = awaited.flatMap(copiesOf).filter(({ host, report }) => !stop.isListed || isListedOn(host, report.subject));
+  for (const copy of standIns) if (await serves(copy)) return { awaited: [], isCovered: true };
   // An instance that fails too has nothing to lose, and the probes may be those of a version that none runs yet.
-  return (await serves(own)) ? awaited : [];
+  return { awaited: stop.isDrained === true || (await serves(own)) ? awaited : [], isCovered: false };
 }

@@ -63,6 +63,8 @@ export interface HostView extends CauseView {
   readonly runningDependants?: readonly string[];
   /** Its memory holds data that no other instance has. */
   readonly isLastCopy?: boolean;
+  /** The guard of stops has objected since that time, because none of these instances serves. */
+  readonly lastServing?: { readonly awaited: readonly string[]; readonly since: number } | undefined;
   /** What would be lost with its data directory. */
   readonly loss?: DataLoss | undefined;
   /** The last read of the controller's epoch found no quorum. */
@@ -111,6 +113,7 @@ export type ReasonKind =
   | 'outside-cause'
   | 'trial'
   | 'last-copy'
+  | 'last-serving'
   | 'quorum'
   | 'majority'
   | 'repair-lock'
@@ -154,6 +157,9 @@ export const COORDINATED: ReadonlySet<Intent> = new Set<Intent>(['replace', 'rel
 /** Another repair may take longer than this, but then it has had its chance. */
 const WAIT_FOR_OTHERS_MS: Millis = 30_000;
 
+/** This covers the move of a sibling from a lost host. A fault that waits longer may well end the service by itself. */
+const WAIT_FOR_COVER_MS: Millis = 75_000;
+
 type Rule = (action: Intent, question: WhyNotQuestion) => readonly Reason[];
 
 const AUTOMATIC: readonly Asker[] = ['engine', 'controller'];
@@ -173,6 +179,7 @@ const RULES: readonly { readonly rule: Rule; readonly binds: readonly Asker[] }[
   { rule: outsideCause, binds: AUTOMATIC },
   { rule: trial, binds: AUTOMATIC },
   { rule: lastCopy, binds: AUTOMATIC },
+  { rule: lastServing, binds: UNFORCED },
   { rule: dataLoss, binds: UNFORCED },
   { rule: quorum, binds: EVERYBODY },
   { rule: majority, binds: UNFORCED },
@@ -352,6 +359,14 @@ const dependants = ({ runningDependants = [] }: HostView): readonly Reason[] =>
 function lastCopy(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
   if (view.isLastCopy !== true || action === 'start' || !DISRUPTIVE.has(action)) return [];
   return reasonIf('last-copy', say('restraint.last-copy'), `reknit restart ${subject}`);
+}
+
+function lastServing(_action: Intent, { view }: WhyNotQuestion): readonly Reason[] {
+  if (view.lastServing === undefined || view.condition !== 'serving') return [];
+  const { awaited, since } = view.lastServing;
+  const until = since + WAIT_FOR_COVER_MS;
+  const why = say('restraint.last-serving', { subjects: awaited.join(', ') });
+  return view.at < until ? [{ kind: 'last-serving', ...why, until, next: `reknit why ${awaited[0]}` }] : [];
 }
 
 function dataLoss(action: Intent, { subject, view: { loss } }: WhyNotQuestion): readonly Reason[] {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { awaitedBy } from '../../src/fleet/serving.js';
+import { coverOf } from '../../src/fleet/serving.js';
 
 const host = (subject, activity, ageMs = 0) => ({
   name: subject,
@@ -14,5 +14,7 @@ test.each([
   ['stops if its siblings fail on hosts that report', host('db-1', 'down'), 'down', []],
 ])('on the way back, a replica %s', async (_, first, third, awaited) => {
   const hosts = [first, host('db-2', 'serving'), host('db-3', third)];
-  expect(await awaitedBy({ subject: 'db-2', others: [], isReplica: true }, hosts, async () => undefined)).toEqual(awaited);
+  expect(await coverOf({ subject: 'db-2', others: [], isReplica: true }, hosts, async () => undefined)).toMatchObject({
+    awaited,
+  });
 });

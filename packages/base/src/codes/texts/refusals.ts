@@ -29,6 +29,8 @@ export const REFUSALS = {
   'command.own-configuration':
     'this agent was started with a configuration of its own; change that file, and start the agent again',
   'command.placement-changed': 'an instance or a host has changed meanwhile; run the command again',
+  'command.last-serving':
+    '{subject} is left running, because no other instance serves; see  reknit why {other} , or accept an outage with  reknit restart {subject} --force',
   'command.proxy-stuck': '{subject} is left running, because {reason}; repair the proxy first',
   'command.refused': '{reason}',
   'command.remote-member': '{subject} is a member of the store, which only its own host can stop',

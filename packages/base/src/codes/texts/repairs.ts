@@ -23,6 +23,7 @@ export const REPAIRS = {
   'restraint.kill-switch': 'the kill switch {path} is present: only observing until it is removed',
   'restraint.kill-switch-unreadable': 'the kill switch {path} cannot be read: only observing',
   'restraint.last-copy': 'its memory holds the last copy of the data, which a restart would lose',
+  'restraint.last-serving': 'it is the last instance that serves, so its repair waits for one of {subjects}',
   'restraint.maintenance': 'in maintenance{left} (set by {by}): only observing',
   'restraint.majority':
     'a {action} of {subject} {risk}; wait for it, or accept the outage with  reknit {action} {subject} --force',

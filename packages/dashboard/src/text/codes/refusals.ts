@@ -28,6 +28,8 @@ export const REFUSALS = {
   'command.other-store': '运行中的代理不能把记录移到另一个前缀或另一种存储',
   'command.own-configuration': '此代理使用自己的配置启动；请修改该文件并重新启动代理',
   'command.placement-changed': '期间有实例或主机发生了变化；请重新运行命令',
+  'command.last-serving':
+    '{subject} 继续运行，因为没有其他实例在提供服务；请查看  reknit why {other} ，或接受服务中断并运行  reknit restart {subject} --force',
   'command.proxy-stuck': '{subject} 继续运行，因为 {reason}；请先修复代理服务器',
   'command.refused': '{reason}',
   'command.remote-member': '{subject} 是存储的成员，只能由它所在的主机停止',

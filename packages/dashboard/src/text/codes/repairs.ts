@@ -22,6 +22,7 @@ export const REPAIRS = {
   'restraint.kill-switch': '存在紧急开关 {path}：删除之前只观察',
   'restraint.kill-switch-unreadable': '无法读取紧急开关 {path}：只观察',
   'restraint.last-copy': '它的内存中是数据的最后一份副本，重启会使其丢失',
+  'restraint.last-serving': '它是最后一个提供服务的实例，因此修复要等到 {subjects} 之一恢复服务',
   'restraint.maintenance': '维护中{left}（由 {by} 设置）：只观察',
   'restraint.majority':
     '对 {subject} 执行 {action} 会危及多数派（{risk}）；请等待，或用  reknit {action} {subject} --force  接受中断',

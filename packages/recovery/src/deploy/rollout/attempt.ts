@@ -6,11 +6,11 @@ import type { Incident } from '../../model/incident.js';
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
-import { standInsFor } from './last-serving.js';
 import { describeWait, HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
 import { restraintOn } from './restraint.js';
+import { type Held, StepGuard } from './step-guard.js';
 import { Traffic, type TrafficContext } from './traffic.js';
 import { databaseView, WriteProof, writeWithinMs } from './write-proof.js';
 
@@ -28,7 +28,7 @@ export type Next =
   | { readonly command: Command; readonly restraint?: string | undefined }
   | { readonly finished: Step }
   /** The guard holds the step back. */
-  | { readonly awaited: readonly string[]; readonly waitedMs: Millis };
+  | Held;
 
 export interface AttemptContext extends TrafficContext {
   /**
@@ -57,6 +57,7 @@ export class Attempt {
   readonly #step: Step;
   readonly #context: AttemptContext;
   readonly #traffic: Traffic;
+  readonly #guard: StepGuard;
   /** An escalation from before the step says nothing about the new declaration. */
   readonly #oldEscalation: string | undefined;
   #since: Millis;
@@ -73,10 +74,6 @@ export class Attempt {
   #wantsCause = false;
   #hasPassedCheck = false;
   #hasUndrainFailed = false;
-  /** The guard's consent ends with the next wait. */
-  #mayStop = false;
-  #awaited: readonly string[] = [];
-  #heldSince: Millis | undefined;
   #probes: StepView['probes'] = { kind: 'unasked' };
   /** The last round of probes. Only one that began after the soak ends the step. */
   #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
@@ -88,6 +85,7 @@ export class Attempt {
     this.#step = step;
     this.#context = context;
     this.#traffic = new Traffic(step, context, view);
+    this.#guard = new StepGuard(step, context, this.#traffic);
     this.#since = view.now;
     this.#oldEscalation = this.#statusIn(view)?.escalated;
   }
@@ -108,9 +106,9 @@ export class Attempt {
         return { command: { kind: 'wait', for: cause, forMs: LOOK_EVERY_MS[cause] }, restraint };
       }
       case 'remove':
-        return this.#prepareStop(view, this.#seen) ?? { command: { kind: 'remove', subject, by } };
+        return this.#prepareStop(view, this.#seen) ?? this.#guarded(view, { kind: 'remove', subject, by });
       case 'restart':
-        return this.#prepareStop(view, this.#seen) ?? this.#restart(decision.ifRefused);
+        return this.#prepareStop(view, this.#seen) ?? this.#restart(view, decision.ifRefused);
       case 'reload':
         return { command: { kind: 'reload', subject, by, ifRefused: 'fail' } };
       case 'cut-off':
@@ -137,11 +135,12 @@ export class Attempt {
     switch (answer.kind) {
       case 'wait':
         if (answer.for === 'restraint') [this.#since, this.#proof] = [view.now, undefined];
-        this.#mayStop = false;
+        this.#guard.expire();
         return this.look(view);
       case 'guard':
-        return this.#guarded(view, answer.result);
+        return this.#guard.answered(answer.result, view.now, this.#since) ?? this.look(view);
       case 'remove': {
+        if (typeof answer.result === 'object') return this.#objected(view, answer.result.awaited);
         const stuck = answer.result === 'still-there' ? 'its process was killed, but is still there' : undefined;
         return this.#finish(view, 'done', stuck ?? this.#remark);
       }
@@ -153,7 +152,7 @@ export class Attempt {
       case 'check':
         // The stop ends by itself, so the instance starts again even if this agent dies now.
         if (answer.result === undefined && answer.for === 'stop')
-          return { command: { kind: 'stop', subject, by, forMs: HELD_FOR_MS / 2 } };
+          return this.#guarded(view, { kind: 'stop', subject, by, forMs: HELD_FOR_MS / 2 });
         this.#hasPassedCheck = answer.result === undefined;
         if (answer.result !== undefined) this.#fail(view, `its check fails: ${answer.result.failure}`, []);
         return this.look(view);
@@ -163,7 +162,8 @@ export class Attempt {
           this.#fail(view, `it is the primary, and could not hand over: ${answer.result.failure}`, []);
         return this.look(view);
       case 'stop':
-        return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was interrupted') : this.#restart('go-on');
+        if (answer.result !== undefined) return this.#objected(view, answer.result.awaited);
+        return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was interrupted') : this.#restart(view, 'go-on');
       case 'drain':
       case 'undrain':
         return this.#ran(view, answer);
@@ -220,37 +220,27 @@ export class Attempt {
     const drain = process === undefined ? undefined : this.#traffic.drain();
     // The engine runs the check too, but by then the instance would be drained for nothing.
     if (drain && !isRemoval(this.#step) && !this.#hasPassedCheck) return { command: { kind: 'check', subject, for: 'drain' } };
-    const guard = this.#askGuard(view);
+    const question = this.#guard.question(view, this.#seen);
+    const guard =
+      this.#guard.takeObjection(view.now, this.#since) ?? (question && { command: { kind: 'guard' as const, ...question } });
     if (guard !== undefined || drain === undefined) return guard;
     this.waitingFor = 'its drain command';
     return { command: drain };
   }
 
-  #askGuard(view: RolloutView): Next | undefined {
-    const { declaration, rollout, fleet } = this.#context;
-    const others = standInsFor(this.#step, rollout.isOfFleet ? fleet!.declaration : declaration, view.rules);
-    const { subject, action, isRestoring } = this.#step;
-    if (this.#mayStop || this.#traffic.isDrained || this.#seen?.state !== 'living') return undefined;
-    // A change also goes back when the primary's host is lost meanwhile. A replica may then be all that serves.
-    const isReplica =
-      isRestoring === true &&
-      action === 'restart' &&
-      !this.#seen.isPrimary &&
-      view.instances().policy(subject).replication !== undefined;
-    if (others.length === 0 && !isReplica) return undefined;
-    // Without a quorum no instance of a lost host comes back, and an operator must still be able to change this host.
-    const ignoresUnheard = !rollout.isOfFleet && !rollout.isCatchUp && view.status().controller === undefined;
-    return { command: { kind: 'guard', subject, others, ignoresUnheard, ...(isReplica && { isReplica }) } };
+  /** Adds what the guard needs to a command that stops the instance. */
+  #guarded(view: RolloutView, command: Extract<Command, { readonly stop?: unknown }>): Next {
+    const { port, nextPort } = this.#driftIn(view) ?? {};
+    // Even an only instance is lost to a proxy that cannot follow it to another port.
+    const stop = this.#guard.stop(view, this.#seen) ?? (port === nextPort ? undefined : { subject: command.subject, others: [] });
+    return { command: { ...command, ...(stop && { stop }) } };
   }
 
-  #guarded(view: RolloutView, awaited: readonly string[]): Next {
-    this.#mayStop = awaited.length === 0;
-    // The instance that it has waited for gets its pause too.
-    if (this.#mayStop) for (const subject of this.#awaited) this.#context.backAt.set(subject, view.now);
-    this.#awaited = awaited;
-    if (this.#mayStop) return this.look(view);
-    this.#heldSince = Math.max(this.#heldSince ?? view.now, this.#since);
-    return { awaited, waitedMs: view.now - this.#heldSince };
+  /** The instance gets requests again while the step waits. */
+  #objected(view: RolloutView, awaited: readonly string[]): Next {
+    const undrain = this.#traffic.isDrained ? this.#traffic.undrain() : undefined;
+    this.#guard.objected(awaited);
+    return undrain === undefined ? this.look(view) : { command: undrain };
   }
 
   /** What the running process says counts only if its declaration stays. */
@@ -260,14 +250,15 @@ export class Attempt {
   }
 
   /** `reknit up` has no way back, so the dependants of its job must not start before that has finished again. */
-  #restart(ifRefused: 'fail' | 'stop-first' | 'go-on'): Next {
+  #restart(view: RolloutView, ifRefused: 'fail' | 'stop-first' | 'go-on'): Next {
     const { subject, replaces } = this.#step;
     const { by, onFailure } = this.#context.rollout;
     const holdsDependants = onFailure === 'stop' && replaces === undefined;
-    return { command: { kind: 'restart', subject, by, ifRefused, holdsDependants } };
+    return this.#guarded(view, { kind: 'restart', subject, by, ifRefused, holdsDependants });
   }
 
   #ordered(view: RolloutView, { result, ifRefused, subject }: Answered<'restart' | 'reload'>): Next {
+    if ('awaited' in result) return this.#objected(view, result.awaited);
     if ('incident' in result || ifRefused === 'go-on') {
       this.#order = 'incident' in result ? result : {};
       return this.look(view);

@@ -1,6 +1,6 @@
 // The inputs, the view and the effects of the rollout machine. The rules for their order stand in machine.ts.
 import type { Millis } from '@reknit/base';
-import type { PlannedStop } from '../../fleet/serving.js';
+import type { Cover, PlannedStop } from '../../fleet/serving.js';
 import type { ProcessEnd, StopOutcome } from '../../model/driver.js';
 import type { Incident } from '../../model/incident.js';
 import type { EngineStatus } from '../../report/status.js';
@@ -99,42 +99,46 @@ export type Command =
   /** The driver and the engine learn of a new declaration, and forget the instances that were removed. */
   | { readonly kind: 'declare'; readonly declaration: Declaration | undefined; readonly forget: readonly string[] }
   | { readonly kind: 'wait'; readonly forMs: Millis; readonly for: 'instance' | 'restraint' }
-  | { readonly kind: 'remove'; readonly subject: string; readonly by: string }
-  | { readonly kind: 'stop'; readonly subject: string; readonly by: string; readonly forMs: Millis }
-  | {
+  | ({ readonly kind: 'remove'; readonly subject: string; readonly by: string } & Guarded)
+  | ({ readonly kind: 'stop'; readonly subject: string; readonly by: string; readonly forMs: Millis } & Guarded)
+  | ({
       readonly kind: 'restart' | 'reload';
       readonly subject: string;
       readonly by: string;
       readonly ifRefused: 'fail' | 'stop-first' | 'go-on';
       /** The dependants of a job wait for this run, as they do for its first. */
       readonly holdsDependants?: boolean;
-    }
+    } & Guarded)
   /** A running database takes up its declared settings. */
   | { readonly kind: 'reconfigure'; readonly subject: string }
   | { readonly kind: 'switchover'; readonly component: string; readonly by: string }
   | { readonly kind: 'check'; readonly subject: string; readonly for: 'drain' | 'stop' }
   | { readonly kind: 'probe'; readonly subject: string }
+  /** Asks what the guard would say. */
   | ({ readonly kind: 'guard' } & PlannedStop)
   | { readonly kind: 'drain' | 'undrain'; readonly subject: string; readonly settings: RolloutSettings }
   /** It passes if that many requests in a row do. */
   | { readonly kind: 'probe-proxy'; readonly subject: string; readonly settings: RolloutSettings; readonly times: number };
 
+/** With this the command passes the guard, and may be answered with `Awaited`. */
+type Guarded = { readonly stop?: PlannedStop | undefined };
+/** The instances of which one has to serve first. */
+type Awaited = Pick<Cover, 'awaited'>;
 type Failed = { readonly failure: string };
 
 export interface Results {
   readonly commit: Failed | undefined;
   readonly declare: undefined;
   readonly wait: undefined;
-  readonly remove: StopOutcome | undefined;
-  readonly stop: undefined;
-  readonly restart: Failed | { readonly incident: Incident };
+  readonly remove: StopOutcome | Awaited | undefined;
+  readonly stop: Awaited | undefined;
+  readonly restart: Failed | Awaited | { readonly incident: Incident };
   readonly reload: Results['restart'];
   readonly reconfigure: Failed | 'done' | 'needs-restart';
   readonly switchover: Failed | undefined;
   readonly check: Failed | undefined;
   readonly probe: Failed | undefined;
-  /** The instances of which one has to serve first. */
-  readonly guard: readonly string[];
+  readonly guard: Cover;
   readonly drain: Failed | undefined;
   readonly undrain: Failed | undefined;
   readonly 'probe-proxy': Failed | undefined;

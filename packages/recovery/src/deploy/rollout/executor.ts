@@ -4,7 +4,8 @@ import { assert, type Millis, messageOf, unreachable } from '@reknit/base';
 import { withCode } from '@reknit/base/codes';
 import { type Runtime, sleep } from '@reknit/runtime';
 import type { SwitchoverOrder } from '../../databases/replication/contract.js';
-import { awaitedBy, isServing, type PlannedStop } from '../../fleet/serving.js';
+import { type Cover, coverOf, isServing, type PlannedStop } from '../../fleet/serving.js';
+import { type StopGuard, StopRefused } from '../../fleet/stop-guard.js';
 import type { HookOutcome, StopOutcome } from '../../model/driver.js';
 import type { Incident } from '../../model/incident.js';
 import { RequestRefused } from '../../model/request-refused.js';
@@ -24,6 +25,7 @@ import type {
   Response,
   Results,
 } from './contract.js';
+import { standInsFor } from './last-serving.js';
 import { type MachineStanding, RolloutMachine } from './machine.js';
 import { isRemoval, isUnderWay, type RolloutRecord } from './record.js';
 
@@ -31,10 +33,12 @@ interface Order {
   readonly by: string;
   readonly force: boolean;
   readonly holdsDependants?: boolean | undefined;
+  readonly stop?: PlannedStop | undefined;
 }
 
 /** What a rollout asks of the engine. `Engine` documents the methods. */
 interface RolloutEngine {
+  readonly stopGuard: Pick<StopGuard, 'foresee' | 'pass' | 'isLeaving'>;
   status(): EngineStatus;
   hostReport(): HostReport | undefined;
   evidence(): HealthEvidence | undefined;
@@ -149,18 +153,34 @@ export class RolloutExecutor {
     return { failure: answer?.detail ?? driver.whyNotReady(subject) ?? 'it is not ready' };
   }
 
-  /** Whether an instance of this host serves at this moment. One that is left out of its proxy does not. */
+  /** Whether an instance of this host serves at this moment. One that is drained or about to stop does not. */
   async serves(subject: string): Promise<boolean> {
+    return !this.#options.engine.stopGuard.isLeaving(subject) && (await this.#answers(subject));
+  }
+
+  async #answers(subject: string): Promise<boolean> {
     const report = this.#options.engine.hostReport()?.subjects.find((each) => each.subject === subject);
     return isServing(report) && !this.leftDrained(subject) && (await this.probe(subject)) === undefined;
   }
 
-  /** Asks the guard in serving.ts. */
-  awaitedBy(stop: PlannedStop): Promise<readonly string[]> {
+  /** Finds out for the guard whether another instance serves. */
+  coverOf(stop: PlannedStop): Promise<Cover> {
     const { engine, servesOn } = this.#options;
-    return awaitedBy(stop, engine.evidence()?.hosts ?? [], async ({ name, isLocal }, subject) =>
-      isLocal ? this.serves(subject) : servesOn?.(name, subject),
-    );
+    return coverOf(stop, engine.evidence()?.hosts ?? [], async ({ name, isLocal }, subject) => {
+      if (!isLocal) return servesOn?.(name, subject);
+      return subject === stop.subject && stop.host === undefined ? this.#answers(subject) : this.serves(subject);
+    });
+  }
+
+  /** Returns the instances of which one has to serve before the stop. */
+  async awaitedBy(stop: PlannedStop): Promise<readonly string[]> {
+    return (await this.coverOf(stop)).awaited;
+  }
+
+  /** Describes a stop that is no step of a rollout. */
+  stopOf(subject: string): PlannedStop {
+    const { journal, rules } = this.#options;
+    return { subject, others: standInsFor({ action: 'restart', subject }, journal.record.declaration, rules) };
   }
 
   standing(): MachineStanding {
@@ -274,9 +294,14 @@ export class RolloutExecutor {
       case 'wait':
         return void (await sleep(runtime.clock, command.forMs));
       case 'remove':
-        return (await engine.remove([command.subject], command.by)).get(command.subject);
+        return await this.#guarded(command.stop, async () =>
+          (await engine.remove([command.subject], command.by)).get(command.subject),
+        );
       case 'stop':
-        return void (await engine.plannedStop(command.subject, command.forMs, command.by));
+        return await this.#guarded(
+          command.stop,
+          async () => void (await engine.plannedStop(command.subject, command.forMs, command.by)),
+        );
       case 'restart':
       case 'reload':
         return await this.#order(command);
@@ -299,7 +324,7 @@ export class RolloutExecutor {
         return failure;
       }
       case 'guard':
-        return await this.awaitedBy(command);
+        return await engine.stopGuard.foresee(command);
       case 'probe':
         return await this.probe(command.subject);
       default:
@@ -307,17 +332,24 @@ export class RolloutExecutor {
     }
   }
 
+  async #guarded<Result>(stop: PlannedStop | undefined, begin: () => Promise<Result>): Promise<Result | Pick<Cover, 'awaited'>> {
+    if (stop === undefined) return await begin();
+    const begun: Promise<Result>[] = [];
+    const objection = await this.#options.engine.stopGuard.pass(stop, () => void begun.push(begin()));
+    return objection !== undefined && 'awaited' in objection ? objection : await begun[0]!;
+  }
+
   async #order(command: Extract<Command, { readonly kind: 'restart' | 'reload' }>): Promise<Results['restart']> {
     const { engine } = this.#options;
-    const { kind: action, subject, by, holdsDependants = false } = command;
-    const request = { by, force: false, holdsDependants };
+    const { kind: action, subject, by, holdsDependants = false, stop } = command;
+    const request = { by, force: false, holdsDependants, stop };
     try {
       return {
         incident: await (action === 'reload' ? engine.mend(subject, { ...request, action }) : engine.restart(subject, request)),
       };
     } catch (error) {
       if (!(error instanceof RequestRefused)) throw error;
-      return { failure: error.message };
+      return error instanceof StopRefused && 'awaited' in error.objection ? error.objection : { failure: error.message };
     }
   }
 }

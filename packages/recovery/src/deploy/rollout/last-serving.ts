@@ -1,4 +1,4 @@
-// Decides which steps ask the guard in serving.ts, and what a step does while that holds it back.
+// Decides which steps pass the guard in fleet/stop-guard.ts, and what a step does while that holds it back.
 import type { Millis } from '@reknit/base';
 import { componentOf } from '../../model/subject.js';
 import type { ComponentRules, Declaration } from './components.js';
@@ -9,7 +9,11 @@ import { currentStep, type Rollout, type Step } from './record.js';
 export const MOVED_WITHIN_MS: Millis = 75_000;
 
 /** Returns the instances that stay, and could serve meanwhile. A database has its switchover, and its proxy serves only one host. */
-export function standInsFor({ action, subject }: Step, { components }: Declaration, rules: ComponentRules): readonly string[] {
+export function standInsFor(
+  { action, subject }: Pick<Step, 'action' | 'subject'>,
+  { components }: Declaration,
+  rules: ComponentRules,
+): readonly string[] {
   const component = components.find(({ name }) => name === componentOf(subject));
   if (component === undefined || component.policy.oneShot || component.replication || component.numbers) return [];
   return action === 'restart' || action === 'remove' ? rules.subjectsOf(component).filter((each) => each !== subject) : [];

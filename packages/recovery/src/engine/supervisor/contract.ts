@@ -5,6 +5,8 @@ import type { Millis } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { SkippedJob, StartCause } from '../../deploy/jobs/job-runs.js';
+import type { PlannedStop } from '../../fleet/serving.js';
+import type { GuardedStop, Objection } from '../../fleet/stop-guard.js';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Policy } from '../../model/actions.js';
 import type { Answer, Check } from '../../model/check.js';
 import type { Diagnosis } from '../../model/diagnosis.js';
@@ -95,6 +97,8 @@ export interface WantedStep {
   readonly lacksQuorum?: boolean;
   /** What the step would lose, and when the driver said so. */
   readonly loss?: (DataLoss & { readonly at: number }) | undefined;
+  /** The objection of the guard, and when it was last made. */
+  readonly lastServing?: (NonNullable<HostView['lastServing']> & { readonly at: number }) | undefined;
 }
 
 export const discardsData = (orderKind: string | undefined): boolean => orderKind === 'repair' || orderKind === 'replace';
@@ -148,6 +152,8 @@ export interface RepairOrder {
   readonly force: boolean;
   /** A job runs as if for the first time: its dependants wait for it, and it is retried until it succeeds. */
   readonly holdsDependants?: boolean | undefined;
+  /** A rollout knows better than the declaration in force what has to serve meanwhile. */
+  readonly stop?: PlannedStop | undefined;
 }
 
 export interface Approval {
@@ -171,7 +177,8 @@ export interface Pending<Order> {
 export type Response =
   | { readonly kind: 'accepted'; readonly incident: Incident }
   | { readonly kind: 'stopped'; readonly outcome: StopOutcome }
-  | { readonly kind: 'refused'; readonly reason: string };
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'held'; readonly objection: Objection };
 
 /** The turn of a page about a restart that would be in vain. Another page may have told of the same cause. */
 export const WITHHELD_TURN = 'withheld';
@@ -250,9 +257,15 @@ export type Question =
   | ({ readonly kind: 'foresee'; readonly action: Action; readonly for: 'approval' } & Pending<Approval>)
   /** Takes the repair lock, and asks whether the other voters can spare this one. */
   | ({ readonly kind: 'ask-voters' } & Pending<RepairOrder>)
+  /** Takes the instance out of its proxies. It returns to them unless the step that gets the consent begins its stop. */
+  | ({ readonly kind: 'guard'; readonly stop: GuardedStop } & GuardPurpose)
   /** Answered after its delay. */
   | { readonly kind: 'wait'; readonly for: 'back-off' | 'verification' | 'held-order' | 'trial' }
   | { readonly kind: 'wait'; readonly for: 'retry' | 'busy'; readonly run: StepRun; readonly detail: string };
+
+type GuardPurpose =
+  | { readonly for: 'step'; readonly move: StepMove; readonly epoch: number | undefined }
+  | ({ readonly for: 'order'; readonly process: ProcessIdentity } & Pending<RepairOrder>);
 
 type InvestigationPurpose =
   | { readonly for: 'exit' | 'health' }
@@ -291,6 +304,7 @@ export interface Results {
   readonly foresee: Foresight | undefined;
   /** Why they cannot spare it, or undefined. */
   readonly 'ask-voters': string | DataLoss | undefined;
+  readonly guard: Objection | undefined;
   readonly wait: undefined;
 }
 
@@ -317,6 +331,8 @@ export interface SubjectView {
   hostView(state: State, memory: SubjectMemory): HostView;
   /** This part of the view costs the same however many subjects the host has. */
   examined(state: State): Pick<HostView, 'outsideCause' | 'findings'>;
+  /** Returns undefined if it has no siblings, or fails its probes and so has no service to lose. */
+  guardedStop(): PlannedStop | undefined;
   /** The others of its group on this host. */
   peers(): readonly { readonly isWell: boolean }[];
   /** Whether this incident of another subject is known and not closed. */

@@ -16,6 +16,8 @@ const HELD_LONG_MS: Millis = 5 * 60_000;
 const OUTSIDE_CAUSE_MS: Millis = 10_000;
 /** The cost changes with each member that comes back, and an operator should not read an outdated one for long. */
 const FORESEE_EVERY_MS: Millis = 10_000;
+/** Each question to the guard probes the other instances. */
+const ASK_GUARD_EVERY_MS: Millis = 2000;
 /** These cannot be undone. Their cost stands in the plan before anybody is asked, and an approval is bound to it. */
 export const IRREVERSIBLE: ReadonlySet<Action> = new Set<Action>(['unsafe-recover', 'revoke-lock']);
 
@@ -69,9 +71,18 @@ export function recentLoss(step: Step): WantedStep['loss'] {
   return loss !== undefined && step.now - loss.at < FORESEE_EVERY_MS ? loss : undefined;
 }
 
-function whyNotStep(step: Step, { action, diagnosis, lacksQuorum = false, loss }: WantedStep): readonly Reason[] {
+export const knownObjection = ({ self: { waitingStep }, open }: Step): WantedStep['lastServing'] =>
+  waitingStep?.incident === open?.id ? waitingStep?.wanted.lastServing : undefined;
+
+/** Returns undefined once it is time to ask the guard again. */
+export function recentObjection(step: Step): WantedStep['lastServing'] {
+  const objection = knownObjection(step);
+  return objection !== undefined && step.now - objection.at < ASK_GUARD_EVERY_MS ? objection : undefined;
+}
+
+function whyNotStep(step: Step, { action, diagnosis, lacksQuorum = false, loss, lastServing }: WantedStep): readonly Reason[] {
   const isSilent = step.state.kind === 'living' && diagnosis?.facts.silence !== undefined;
-  const found = { lacksQuorum, loss, unforeseen: whyUnforeseen(step, action) };
+  const found = { lacksQuorum, loss, lastServing, unforeseen: whyUnforeseen(step, action) };
   // A spent restart budget does not hold the step back: it makes its rung futile.
   return reasonsBut(step.whyNot(action, isSilent ? { ...found, condition: 'silent' } : found), 'restart-budget');
 }

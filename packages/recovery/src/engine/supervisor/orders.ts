@@ -2,8 +2,10 @@
 // would cost the majority, where the declared `check` fails, where it could not be started again, or where the engine is at work already.
 
 import { say } from '@reknit/base/codes';
+import type { ProcessIdentity } from '@reknit/runtime';
 import type { Action } from '../../model/actions.js';
 import type { HookOutcome } from '../../model/driver.js';
+import { sameProcess } from '../../model/incident.js';
 import { planFor } from '../../recover/plan.js';
 import { describeReasons, type Intent, reasonOf, reasonsBut, whyNot } from '../../recover/why-not.js';
 import { FULL_BUDGET } from '../../state/journal/marks.js';
@@ -27,7 +29,7 @@ const CANNOT = {
 const IN_PASSING: ReadonlySet<State['kind']> = new Set<State['kind']>(['new', 'looking', 'diagnosing', 'launching']);
 const STARTABLE: ReadonlySet<State['kind']> = new Set<State['kind']>(['waiting', 'parked', 'held', 'halted', 'finished']);
 
-/** An order passes the check, then the other voters, then `whyNot`. Each waits for its answer whatever the subject does meanwhile. */
+/** An order passes the check, then the other voters or the guard, then `whyNot`. Each waits for its answer whatever the subject does meanwhile. */
 export function receive(step: Step, pending: Pending<RepairOrder>): void {
   const needsCheck = step.state.kind === 'living' && step.hasHook('check') && step.view.silence() === undefined;
   // A check is not run for an order that is refused anyhow.
@@ -42,8 +44,34 @@ export function checked(step: Step, { request, order }: Pending<RepairOrder>, ou
 
 function askVoters(step: Step, pending: Pending<RepairOrder>): void {
   const isRisky = step.state.kind === 'living' || discardsData(pending.order.kind);
-  if (pending.order.force || !isRisky || step.policy.voters !== true) return admit(step, pending, undefined);
+  if (pending.order.force || !isRisky) return admit(step, pending, undefined);
+  if (step.policy.voters !== true) return askGuard(step, pending);
   step.send({ kind: 'ask-voters', ...pending }, []);
+}
+
+/** Any other order passes the guard when its plan comes to the stop. */
+function askGuard(step: Step, pending: Pending<RepairOrder>): void {
+  const { order } = pending;
+  const process = step.state.kind === 'living' && order.kind === 'restart' ? processOf(step.state) : undefined;
+  const stop = process && (order.stop ?? step.view.guardedStop());
+  if (process === undefined || stop === undefined || whyRefused(step, order, undefined) !== undefined)
+    return admit(step, pending, undefined);
+  step.send({ kind: 'guard', stop: { ...stop, heedsProxies: true }, for: 'order', process, ...pending }, []);
+}
+
+/** The order must not start what an operator has stopped meanwhile. */
+export function guarded(
+  step: Step,
+  { request, order, process }: Pending<RepairOrder> & { readonly process: ProcessIdentity },
+  objection: Results['guard'],
+): void {
+  const { subject, state } = step;
+  if (state.kind !== 'living' || !sameProcess(state.boot.process, process)) {
+    const reason = `${refusalOf(step, order)}: it has stopped meanwhile, or is stopping; see  reknit why ${subject}`;
+    return step.respond(request, { kind: 'refused', reason });
+  }
+  if (objection === undefined) admit(step, { request, order }, undefined);
+  else step.respond(request, { kind: 'held', objection });
 }
 
 /** @param risk what asking the other voters has shown */

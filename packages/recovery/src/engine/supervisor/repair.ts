@@ -127,7 +127,7 @@ export function beginUnlessHeld(
   diagnosis: Diagnosis | undefined,
   check: 'passed' | 'unchecked',
 ): void {
-  const wanted = { action: move.action, diagnosis, loss: gate.recentLoss(step) };
+  const wanted = { action: move.action, diagnosis, loss: gate.recentLoss(step), lastServing: gate.recentObjection(step) };
   const reasons = gate.ask(step, wanted);
   if (reasons.length > 0) return holdBack(step, wanted, reasons);
   if (step.awaits(isBeforeStep)) return;
@@ -138,7 +138,7 @@ export function beginUnlessHeld(
     const command = { kind: 'hook', hook: 'check', for: 'step', move, diagnosis, incident: step.incident } as const;
     return step.send(command, ['state', 'phase', 'plan']);
   }
-  if (!COORDINATED.has(move.action) || !step.view.hasStore) return begin(step, move);
+  if (!COORDINATED.has(move.action) || !step.view.hasStore) return askGuard(step, move, undefined);
   // Both sides of a partition would carry out such a step, so a quorum has to answer first. Until then the step counts as waiting.
   if (processOf(step.state) === undefined) step.enter({ kind: 'acting' });
   step.send({ kind: 'epoch', move }, ['state', 'phase', 'plan']);
@@ -165,7 +165,7 @@ export function controllerEpochRead(step: Step, move: StepMove, controllerEpoch:
   // Another repair may have begun meanwhile.
   const reasons = gate.ask(step, wanted);
   if (reasonsBut(reasons, 'quorum').length > 0) return holdBack(step, wanted, reasons);
-  if (typeof controllerEpoch === 'number') return begin(step, move, controllerEpoch);
+  if (typeof controllerEpoch === 'number') return askGuard(step, move, controllerEpoch);
   const next = step.incident.plan === undefined ? undefined : afterFutile(step.incident.plan, move.step);
   if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, joined(reasons));
   // The step waits, because a human could not do more either. But a move that waits must not keep it from being started here.
@@ -173,6 +173,29 @@ export function controllerEpochRead(step: Step, move: StepMove, controllerEpoch:
   if (processOf(step.state) === undefined && move.action === 'relocate' && !needsNewData && starts.mayRetry(step))
     return page(step, joined([...reasons, course.whyHumanIsNeeded(step, wanted.diagnosis)]));
   holdBack(step, wanted, reasons);
+}
+
+/** A silent process is fenced, which nothing holds back. A restart that was ordered has passed the guard as an order. */
+function askGuard(step: Step, move: StepMove, epoch: number | undefined): void {
+  const isOrderly = move.action === 'stop' || move.action === 'restart' || course.NEEDS_DOWN.has(move.action);
+  const isVoluntary = isOrderly && step.state.kind === 'living' && !course.isSilent(step) && !step.isRetryOfOrder;
+  const stop = isVoluntary && step.incident.request?.action !== 'restart' ? step.view.guardedStop() : undefined;
+  if (stop === undefined) return begin(step, move, epoch);
+  step.send({ kind: 'guard', stop, for: 'step', move, epoch }, ['state', 'phase', 'plan']);
+}
+
+export function guarded(
+  step: Step,
+  { move, epoch }: { readonly move: StepMove; readonly epoch: number | undefined },
+  objection: Results['guard'],
+): void {
+  const awaited = objection !== undefined && 'awaited' in objection ? objection.awaited : undefined;
+  const lastServing = awaited && { awaited, since: gate.knownObjection(step)?.since ?? step.now, at: step.now };
+  const wanted = { action: move.action, diagnosis: step.incident.diagnosis, lastServing };
+  // Another repair or a pause may have begun meanwhile.
+  const reasons = gate.ask(step, wanted);
+  if (reasons.length > 0) holdBack(step, wanted, reasons);
+  else begin(step, move, epoch);
 }
 
 /** Records a step that could not be begun, and goes on to the next rung. */

@@ -12,6 +12,7 @@ import type { AgentsLevel } from '../../state/agents-level.js';
 import type { SubjectMemory } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import type { PlacementControl } from '../placement/placement-control.js';
+import type { StopGuard } from '../stop-guard.js';
 import type { Upstreams } from '../upstreams/upstreams.js';
 
 export interface SupervisorView {
@@ -36,6 +37,7 @@ export interface MoveContext {
   readonly supervisors: ReadonlyMap<string, SupervisorView>;
   readonly restraints: Restraints;
   readonly places: PlacementControl;
+  readonly stopGuard: StopGuard;
   readonly upstreams: Upstreams | undefined;
   readonly hasEnded: boolean;
   stamp(): number;

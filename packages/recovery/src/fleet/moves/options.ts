@@ -1,5 +1,4 @@
 import type { Millis } from '@reknit/base';
-import type { PlannedStop } from '../serving.js';
 
 /** What planned moves need from outside the engine. */
 export interface MoveOptions {
@@ -9,8 +8,6 @@ export interface MoveOptions {
   readonly isChanging: () => boolean;
   /** The time for which a new process must serve until its proxy uses it. */
   readonly pauseMsOf: (subject: string) => Millis;
-  /** Asks the guard in serving.ts. `createAgentCore` provides it. */
-  readonly awaitedBy?: (stop: PlannedStop) => Promise<readonly string[]>;
   /** Runs that command of the component's `rollout:`, if it has one. Resolves with the cause of a failure. */
   readonly steerTraffic: (subject: string, command: 'drain' | 'undrain') => Promise<string | undefined>;
 }

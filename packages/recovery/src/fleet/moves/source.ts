@@ -2,10 +2,10 @@
 import type { Millis } from '@reknit/base';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { placeKey } from '../placement/place.js';
-import { isServing } from '../serving.js';
+import { isServing, type PlannedStop } from '../serving.js';
 import { decisionsOn, forgetDecisions } from './decisions.js';
 import { chooseTarget, failuresOf, type Obstacle, servicesOf, whyNotItsTurn, whyNotSource, whyNotTarget } from './plan.js';
-import type { Turn } from './turn.js';
+import { phaseKeyOf, type Turn } from './turn.js';
 
 /** A target looks and reports once a second. */
 const ANSWER_WITHIN_MS: Millis = 10_000;
@@ -82,25 +82,40 @@ async function retire(turn: Turn, move: Move): Promise<void> {
 
 /** Returns true once it has ended. The guard and a failed drain command fail the move, unless this host stops anyway. */
 async function stopHere(turn: Turn, move: Move): Promise<boolean> {
-  if (turn.supervisor.state.kind === 'living') {
-    const drained = turn.once(
-      'drain',
-      async () => (await whyNeededHere(turn, move)) ?? turn.parts.steerTraffic(turn.subject, 'drain'),
-    );
-    if (drained === undefined) return false;
-    if (drained.failure !== undefined && move.cause !== 'stop' && turn.memory.endingSince === undefined) {
-      await turn.fail(move, drained.failure, move.order === 'start-first' ? move.from : undefined);
-      return false;
-    }
-  }
-  return turn.end(`it moves to ${move.to}`);
+  const reason = `it moves to ${move.to}`;
+  if (turn.supervisor.state.kind !== 'living' || turn.memory.endingSince !== undefined) return turn.end(reason);
+  const drained = turn.once('drain', () => drainUnlessNeeded(turn, move));
+  if (drained === undefined) return false;
+  if (move.cause === 'stop') return turn.end(reason);
+  const failure = drained.failure ?? turn.once('guard', () => passGuard(turn, move, reason))?.failure;
+  if (failure !== undefined) await turn.fail(move, failure, move.order === 'start-first' ? move.from : undefined);
+  return false;
 }
 
-async function whyNeededHere({ subject, fleet, parts }: Turn, { cause, order }: Move): Promise<string | undefined> {
-  const others = order === 'start-first' ? [subject] : fleet.siblingsOf(subject).map((each) => each.subject);
-  const awaited = cause === 'stop' ? undefined : await parts.awaitedBy?.({ subject, others });
-  if (!awaited?.length) return undefined;
-  return order === 'start-first' ? 'it fails its probes there' : `no other instance serves; see  reknit why ${awaited[0]}`;
+const stopOf = ({ subject, fleet }: Turn, { order }: Move): PlannedStop => ({
+  subject,
+  others: order === 'start-first' ? [subject] : fleet.siblingsOf(subject).map((each) => each.subject),
+});
+
+const describeNeed = ({ order }: Move, awaited: readonly string[]): string =>
+  order === 'start-first' ? 'it fails its probes there' : `no other instance serves; see  reknit why ${awaited[0]}`;
+
+async function drainUnlessNeeded(turn: Turn, move: Move): Promise<string | undefined> {
+  const { subject, parts, memory } = turn;
+  const cover = move.cause === 'stop' ? undefined : await parts.context.stopGuard.foresee(stopOf(turn, move));
+  memory.isCovered = cover?.isCovered === true;
+  return cover?.awaited.length ? describeNeed(move, cover.awaited) : await parts.steerTraffic(subject, 'drain');
+}
+
+/** It runs beside the turns, one of which may give the move up meanwhile. */
+async function passGuard(turn: Turn, move: Move, reason: string): Promise<string | undefined> {
+  const { subject, parts, memory } = turn;
+  const stop = { ...stopOf(turn, move), isDrained: memory.isCovered === true, heedsProxies: true };
+  const objection = await parts.context.stopGuard.pass(stop, () => {
+    const place = parts.book.get(subject)?.place;
+    if (!parts.context.hasEnded && place !== undefined && phaseKeyOf(place) === memory.key) turn.end(reason);
+  });
+  return objection && ('awaited' in objection ? describeNeed(move, objection.awaited) : objection.stuckProxy);
 }
 
 async function finish(turn: Turn, move: Move): Promise<void> {

@@ -31,6 +31,8 @@ export interface PhaseMemory {
   readonly tasks: Map<string, TaskOutcome | undefined>;
   /** From then on the instance must not run here, until the store has another phase. */
   endingSince?: Millis;
+  /** Another instance served when this one was drained. */
+  isCovered?: boolean;
   hasSeenRollout?: boolean;
   servingSince?: Millis | undefined;
   failure?: string | undefined;

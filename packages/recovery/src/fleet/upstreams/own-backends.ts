@@ -42,7 +42,8 @@ interface Slot {
   process: ProcessIdentity | undefined;
   backend?: Backend | undefined;
   candidate?: Candidate | undefined;
-  isWithdrawn?: boolean;
+  /** What the process was before it was taken out for a stop. */
+  withdrawn?: Backend | undefined;
   failures?: { readonly count: number; readonly lastAt: Millis };
 }
 
@@ -73,11 +74,17 @@ export class OwnBackends {
 
   /** Only `readmit` brings this process back. */
   withdraw(subject: string, process: ProcessIdentity): void {
-    if (this.#slots.has(subject)) this.#slots.set(subject, { process, isWithdrawn: true });
+    const slot = this.#slots.get(subject);
+    if (slot?.backend !== undefined) this.#slots.set(subject, { process, withdrawn: slot.backend });
   }
 
-  readmit(backend: Backend, process: ProcessIdentity): void {
-    if (this.#slots.has(backend.subject)) this.#slots.set(backend.subject, { process, backend });
+  withdrawn(subject: string): Backend | undefined {
+    return this.#slots.get(subject)?.withdrawn;
+  }
+
+  readmit(subject: string): void {
+    const slot = this.#slots.get(subject);
+    if (slot?.withdrawn !== undefined) this.#slots.set(subject, { process: slot.process, backend: slot.withdrawn });
   }
 
   update(instances: readonly OwnInstance[]): void {
@@ -89,8 +96,8 @@ export class OwnBackends {
       this.#slots.set(subject, slot);
       const isReplaced = !sameProcess(slot.process, process);
       if (isReplaced || health === 'unwell') this.#fail(slot);
-      if (isReplaced) Object.assign(slot, { process, isWithdrawn: false });
-      if (health === 'well' && slot.isWithdrawn !== true && slot.backend?.state !== 'ready')
+      if (isReplaced) Object.assign(slot, { process, withdrawn: undefined });
+      if (health === 'well' && slot.withdrawn === undefined && slot.backend?.state !== 'ready')
         void this.#tryToAdmit(slot, instance);
     }
   }

@@ -4,9 +4,8 @@
 //  1. A process enters the lists after it has passed its probes (own-backends.ts), and leaves them when it fails.
 //  2. Before an orderly stop, the other ready instances are confirmed in every proxy, and then this one is confirmed out.
 //  3. Both waits are bounded, and leave out the hosts that are silent and the proxies whose reload fails.
-//  4. A restart that such a proxy could not follow is refused.
-//  5. If the last other instance fails during these waits, this one returns to the lists until another serves, but not for ever.
-import { type Millis, pollFor } from '@reknit/base';
+//  4. Whether the stop then takes place is for ../stop-guard.ts to say. If not, the instance returns to the lists.
+import type { Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, sleep, type Timer } from '@reknit/runtime';
 import { type HostEvidence, isReporting } from '../../report/health/evidence.js';
 import type { Backend, FileReport, UpstreamsReport } from '../../report/health/upstreams-report.js';
@@ -19,7 +18,7 @@ import { RemoteBackends } from './remote-backends.js';
 const UPDATE_EVERY_MS: Millis = 250;
 /** An agent without upstreams asks this often whether another host has declared some. */
 const IDLE_LOOK_EVERY_MS: Millis = 1000;
-const WAIT_MS = { siblings: 5000, withdrawal: 15_000, standIn: 60_000, poll: 20 };
+const WAIT_MS = { siblings: 5000, withdrawal: 15_000, poll: 20 };
 const CONNECT_WITHIN_MS: Millis = 1000;
 /** A healthy instance that is not admitted for this long is impaired. */
 const ADMITTED_WITHIN_MS: Millis = 5000;
@@ -48,6 +47,7 @@ export class Upstreams {
   readonly #own: OwnBackends;
   readonly #remote: RemoteBackends;
   readonly #proxies: Map<string, ProxyFiles> = new Map();
+  readonly #withdrawals: Map<string, Promise<void>> = new Map();
   #hosts: readonly HostEvidence[] = [];
   /** It runs while any host declares a file. */
   #timer: Timer | undefined;
@@ -112,21 +112,33 @@ export class Upstreams {
   /**
    * Resolves once no proxy sends it requests, or the time is up. It returns undefined if there is nothing to wait for.
    * @param isGone whether the process has exited meanwhile
-   * @param mayStay whether the stop is still one that can be put off
    */
-  withdraw(
-    subject: string,
-    process: ProcessIdentity,
-    isGone: () => boolean,
-    mayStay: () => boolean = () => false,
-  ): Promise<void> | undefined {
+  withdraw(subject: string, process: ProcessIdentity, isGone: () => boolean): Promise<void> | undefined {
     const backend = this.#own.of(subject);
-    return backend === undefined ? undefined : this.#withdrawUnlessLast(backend, process, isGone, mayStay);
+    if (backend !== undefined && !this.#withdrawals.has(subject))
+      this.#withdrawals.set(
+        subject,
+        this.#withdraw(backend, process, isGone).finally(() => this.#withdrawals.delete(subject)),
+      );
+    return this.#withdrawals.get(subject);
+  }
+
+  /** Puts an instance back whose stop has not taken place. */
+  readmit(subject: string): void {
+    if (this.#own.withdrawn(subject) === undefined) return;
+    this.#own.readmit(subject);
+    this.update();
+  }
+
+  /** Whether the proxies are told to send it requests, or were until its stop was prepared. */
+  isListed(subject: string): boolean {
+    const backend = this.#own.of(subject) ?? this.#own.withdrawn(subject);
+    return backend?.state === 'ready' && this.#filesOf(backend).length > 0;
   }
 
   /** Returns why a stop of this instance would cost requests. */
   whyNotWithdrawn(subject: string): string | undefined {
-    const backend = this.#own.of(subject);
+    const backend = this.#own.of(subject) ?? this.#own.withdrawn(subject);
     if (backend?.state !== 'ready') return undefined;
     const others = this.#siblingsOf(backend).filter(({ state }) => state === 'ready');
     // A process that the proxy has never loaded may go while another one serves, so that a failed rollout can be undone.
@@ -155,34 +167,6 @@ export class Upstreams {
     const candidate = this.#own.candidate(subject);
     if (candidate === undefined || this.#context.runtime.clock.now() - candidate.since < ADMITTED_WITHIN_MS) return undefined;
     return `it is left out of its upstream files: ${candidate.refusal}`;
-  }
-
-  async #withdrawUnlessLast(
-    backend: Backend,
-    process: ProcessIdentity,
-    isGone: () => boolean,
-    mayStay: () => boolean,
-  ): Promise<void> {
-    const { subject } = backend;
-    const { clock, log } = this.#context.runtime;
-    const reliesOnOthers = backend.state === 'ready' && this.#hasStandIn(backend);
-    const isNeeded = (): boolean => !this.#hasEnded && !isGone() && mayStay() && !this.#hasStandIn(backend);
-    await this.#withdraw(backend, process, isGone);
-    if (!reliesOnOthers || !isNeeded()) return;
-    log.log('warn', `${subject} has become the last instance that serves, so its stop waits for another one`, { subject });
-    this.#own.readmit(backend, process);
-    this.update();
-    const deadline = clock.now() + WAIT_MS.standIn;
-    await pollFor(() => !isNeeded(), { pause: () => sleep(clock, UPDATE_EVERY_MS), isOver: () => clock.now() >= deadline });
-    if (!this.#hasEnded) await this.#withdraw(backend, process, isGone);
-  }
-
-  /** The instances of a silent host stay listed for a while, but nothing may rely on them. */
-  #hasStandIn({ component, address }: Backend): boolean {
-    const reported = this.#hosts.filter(isReporting).flatMap(({ report }) => report.upstreams?.backends ?? []);
-    return [...this.#own.backends, ...reported].some(
-      (each) => each.component === component && each.address !== address && each.state === 'ready',
-    );
   }
 
   async #withdraw(backend: Backend, process: ProcessIdentity, isGone: () => boolean): Promise<void> {

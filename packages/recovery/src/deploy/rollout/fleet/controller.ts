@@ -196,7 +196,7 @@ export class FleetController {
     const now = this.#options.runtime.clock.now();
     const since = this.#waitsSince ?? now;
     const assigned = assign(step, { record, hosts, isComplete: hosts.length === reports.size, waitedMs: now - since });
-    // The host asks the guard again just before the stop. But it cannot change the order of the steps, and an older one does not ask.
+    // The stop passes the guard on its host. But it cannot change the order of the steps, and an older one does not ask.
     const stop = { subject: step.subject, others: standInsFor(step, record.declaration, rules) };
     const isNew = assigned.kind === 'attempt' && !hosts.some(({ isAttempting, isFollowing }) => isAttempting && isFollowing);
     const awaited = isNew ? await this.#options.awaitedBy({ ...stop, host: assigned.host }) : [];
