@@ -23,9 +23,9 @@ const patternOf = (shown: string): RegExp =>
 
 /** @param project has the package installed, which replaces the page's first step. Every user must be able to read it. */
 export async function followTutorial(project: string): Promise<void> {
-  const [first, second] = await freePorts(2);
+  const ports = await freePorts(3);
   const page = readFileSync(join(project, 'node_modules/reknit/docs/tutorial.md'), 'utf8');
-  const [install, ...steps] = page.replace(/\b800[12]\b/g, (port) => `${port === '8001' ? first : second}`).matchAll(STEP);
+  const [install, ...steps] = page.replace(/\b800([012])\b/g, (_, at) => `${ports[at]}`).matchAll(STEP);
   expect(install?.[1]).toContain('npm install');
 
   const cwd = join(project, 'shop');

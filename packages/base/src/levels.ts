@@ -102,6 +102,7 @@ export type Feature =
   | 'lease-ages'
   | 'lease-recall'
   | 'postgres-roles'
+  | 'program-proxies'
   | 'shard-hash-checks'
   | 'shard-recovery'
   | 'short-leases'
@@ -151,6 +152,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'copy-positions': 8,
   /** The primary of an older agent would not create them. */
   'declared-databases': 9,
+  /** An older agent cannot run the proxy of a program. */
+  'program-proxies': 9,
 };
 
 /** The level that this version speaks. */

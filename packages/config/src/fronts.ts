@@ -1,23 +1,25 @@
-// The components that every host runs in front of a database, so that clients find its primary.
+// The components that every host runs in front of another, so that clients find a database's primary or a program's ready instances.
 import type { ReplicationSettings } from '@reknit/recovery';
 import { proxyNameOf } from './variables.js';
 
 export interface Front {
-  /** It is also the field of `replication` that asks for it. */
-  readonly kind: 'proxy' | 'sentinel';
+  /** The first two are also the fields of `replication` that ask for them. A `balancer` is the `proxy` of a program. */
+  readonly kind: 'proxy' | 'sentinel' | 'balancer';
   readonly name: string;
   readonly port: number;
 }
 
-export function frontsOf(database: {
+export function frontsOf(component: {
   readonly name: string;
   readonly replication?: ReplicationSettings | undefined;
+  readonly proxy?: { readonly port: number } | undefined;
 }): readonly Front[] {
-  const { proxyPort, sentinelPort } = database.replication ?? {};
+  const { proxyPort, sentinelPort } = component.replication ?? {};
   const front = (kind: Front['kind'], name: string, port: number | undefined): readonly Front[] =>
     port === undefined ? [] : [{ kind, name, port }];
   return [
-    ...front('proxy', proxyNameOf(database.name), proxyPort),
-    ...front('sentinel', `${database.name}-sentinel`, sentinelPort),
+    ...front('proxy', proxyNameOf(component.name), proxyPort),
+    ...front('sentinel', `${component.name}-sentinel`, sentinelPort),
+    ...front('balancer', proxyNameOf(component.name), component.proxy?.port),
   ];
 }

@@ -17,8 +17,8 @@ interface Numbered {
 export const subjectsOf = ({ name, instances, firstInstance = 1, numbers }: Numbered): readonly string[] =>
   Array.from({ length: instances }, (_, at) => `${name}-${numbers?.[at] ?? firstInstance + at}`);
 
-/** The component that `replication.proxy` adds. */
-export const proxyNameOf = (database: string): string => `${database}-proxy`;
+/** The component that `proxy` or `replication.proxy` adds. */
+export const proxyNameOf = (component: string): string => `${component}-proxy`;
 
 /** Fills in the variables of every string in the value, however deeply nested. */
 export function fillIn<Value>(value: Value, values: Readonly<Record<string, string>>): Value {

@@ -106,6 +106,7 @@ export type {
   UpstreamsMemory,
   UpstreamsOptions,
 } from './fleet/upstreams/contract.js';
+export type { InstanceList } from './fleet/upstreams/formats.js';
 export * from './model/actions.js';
 export { describeRootCause, lastWordsOf, nextCommand } from './model/advice.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './model/check.js';

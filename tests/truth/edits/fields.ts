@@ -160,6 +160,7 @@ export const OUTWARD: Readonly<Record<'file' | 'program' | 'database', Values>> 
     'recover.ladder': LADDERS,
     detect: [...PROBES.map((probe) => [probe]), [{ tcp: ADDRESS }, { metric: 'queue_length > 9', url: URL }]],
     limits: LIMITS,
+    proxy: [1191, { port: 1192, listen: '0.0.0.0', hold: '5s' }],
     upstreams: [
       { ...UPSTREAM, pidFile: 'no-such.pid' },
       { ...UPSTREAM, reload: undefined, proxy: 'orders' },

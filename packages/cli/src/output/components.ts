@@ -8,8 +8,9 @@ import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
-  return components.map(({ name, instances, ports, command, policy, driver, replication }) => {
-    const where = ports.length === 0 ? '' : ` on ${ports.slice(0, instances).join(', ')}`;
+  return components.map(({ name, instances, ports, command, policy, driver, replication, proxy }) => {
+    const behind = proxy === undefined ? '' : `, behind ${proxy.port}`;
+    const where = ports.length === 0 ? '' : ` on ${ports.slice(0, instances).join(', ')}${behind}`;
     return `${name} × ${instances}${where}: ${replication === undefined ? command.join(' ') : `${driver}, ${replication.mode}`}${policy.mode === 'active' ? '' : ` (${policy.mode} only)`}`;
   });
 }

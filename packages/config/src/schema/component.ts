@@ -8,6 +8,7 @@ import { detect, verify } from './detect.js';
 import { account, limits, log } from './execution.js';
 import { componentHosts, whenCutOff } from './fleet.js';
 import { ports } from './ports.js';
+import { proxy } from './proxy.js';
 import { INSTANCES_MAX, recover } from './recover.js';
 import { replication, replicationOf } from './replication.js';
 import { rollout } from './rollout.js';
@@ -41,6 +42,7 @@ const fields = map(
         }),
       },
     ),
+    proxy: field(proxy, 'One port on every host that leads to its ready instances on all hosts, or a map.'),
     command: field(words, 'The program and its arguments. It must stay in the foreground, and no shell reads them.', {
       required: 'the program to run, such as node server.js',
     }),

@@ -8,6 +8,7 @@ import { fillIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
 import { type DatabaseBackupSettings, liesIn } from './backup.js';
 import { DEFAULT_DRIVER } from './component.js';
+import type { ProgramProxy } from './proxy.js';
 import { anyMap, notEmpty, type Schema } from './schema.js';
 import { checkUpstreams, type WithUpstreams } from './upstreams.js';
 
@@ -17,6 +18,7 @@ export interface Component extends WithUpstreams {
   readonly instances: number;
   readonly ports: readonly number[];
   readonly policy: Policy;
+  readonly proxy?: ProgramProxy;
   readonly replication?: ReplicationSettings;
   readonly cwd: string;
   readonly backup?: DatabaseBackupSettings;
@@ -47,6 +49,7 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
     refuseUnknownDependencies(all, given);
     refuseCycles(all, given);
     checkUpstreams(all, given);
+    for (const each of all) checkProxy(each, given.get(each.name).get('proxy'));
     // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
     if (scope.fleetHosts === undefined || given.isInWrongFile) return all;
     return all.map((each) => ({
@@ -63,11 +66,9 @@ function jobsNeededBy({ policy: { dependsOn } }: Component, all: readonly Compon
 
 function refuseSharedPorts(all: readonly Component[], given: Field): void {
   const owners = new Map<number, string>();
-  for (const { name, ports, replication } of all) {
-    for (const port of [
-      ...ports,
-      ...[replication?.proxyPort ?? [], replication?.sentinelPort ?? [], replication?.routePort ?? []].flat(),
-    ]) {
+  for (const each of all) {
+    const { name, ports, replication } = each;
+    for (const port of [ports, frontsOf(each).map((front) => front.port), replication?.routePort ?? []].flat()) {
       const owner = owners.get(port) ?? name;
       if (owner === name) owners.set(port, name);
       else given.get(name).fail(`has port ${port}, which ${owner} has already: expected ports of its own`);
@@ -102,8 +103,20 @@ const dataDirectoriesOf = ({ name, cwd, replication }: Component, given: Field):
   );
 
 function refuseNamesOfFronts(all: readonly Component[], given: Field): void {
-  for (const { name, kind } of all.flatMap(frontsOf).filter((each) => given.has(each.name)))
-    given.get(name).fail(`is the name of the ${kind} that  replication.${kind}  adds: expected another name`);
+  for (const { name, kind } of all.flatMap(frontsOf).filter((each) => given.has(each.name))) {
+    const origin = kind === 'balancer' ? 'proxy that  proxy:' : `${kind} that  replication.${kind}`;
+    given.get(name).fail(`is the name of the ${origin}  adds: expected another name`);
+  }
+}
+
+function checkProxy({ proxy, ports, replication, policy }: Component, given: Field): void {
+  if (proxy === undefined) return;
+  if (replication !== undefined) given.fail('cannot tell the primary from its replicas: use  replication.proxy');
+  else if (policy.oneShot === true) given.fail('would lead nowhere, because a job serves no requests: remove it');
+  else if (ports.length === 0)
+    given.fail('leads to the ports of the instances, but they have none: add  ports:  with the first of them');
+  else if (ports.includes(proxy.port))
+    given.fail(`is ${proxy.port}, which is among its  ports: , too: expected a port of its own`);
 }
 
 /** Pairs each dependency with its place in the file. One that comes from the component's kind has the place of the component. */

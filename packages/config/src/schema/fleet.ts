@@ -9,7 +9,7 @@ import { isAddress } from './units.js';
 
 const NAME = v.pipe(v.string(), v.regex(/^[a-z0-9]([a-z0-9.-]{0,62}[a-z0-9])?$/));
 const WITH_PORT = v.pipe(v.string(), v.regex(/:\d+$/));
-const IP_ADDRESS = v.pipe(v.string(), v.regex(/^(\d{1,3}(\.\d{1,3}){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:]*)$/));
+export const IP_ADDRESS = v.pipe(v.string(), v.regex(/^(\d{1,3}(\.\d{1,3}){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:]*)$/));
 /** Every agent talks to every other one now and then. */
 const HOSTS_MAX = 100;
 

@@ -57,7 +57,10 @@ export function componentOf<Component>({ builtIn, expand }: Kinds<Component>): S
       const defaults = Object.entries(kind.defaults).map(
         ([name, value]) => [name, given.get('driver').withValue(value)] as const,
       );
-      const stated = given.names.filter((name) => given.get(name).isPresent || !Object.hasOwn(kind.defaults, name));
+      // Kinds could have a `proxy` of their own before components had one, and it keeps that meaning.
+      const stated = given.names
+        .filter((name) => name !== 'proxy' || !kind.ownFields.includes(name))
+        .filter((name) => given.get(name).isPresent || !Object.hasOwn(kind.defaults, name));
       const merged = given.withEntries([...defaults, ...stated.map((name) => [name, given.get(name)] as const)]);
       for (const name of kind.ownFields) merged.get(name);
       const component = componentFields.read(merged, {

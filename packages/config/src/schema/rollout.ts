@@ -14,7 +14,7 @@ export const rollout = map(
     ),
     pause: field(
       duration({ minMs: 0 }),
-      'The least time from the return of one instance to the stop of the next. The default is 12s with `ports` and without a `soak` or the `upstreams` of a proxy, or else 0s.',
+      'The least time from the return of one instance to the stop of the next. The default is 12s with `ports` and without a `soak`, a `proxy` or the `upstreams` of one, or else 0s.',
       { as: 'pauseMs' },
     ),
     drain: field(hook, 'It runs before an instance is stopped, to take it out of its proxy. If it fails, the rollout fails.'),

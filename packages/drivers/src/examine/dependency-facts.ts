@@ -30,7 +30,9 @@ export interface Calls {
 
 export function addressesOf({ instance, component }: ManagedInstance): readonly string[] {
   const { peers = [], proxyPort } = component.replication ?? {};
-  const ports = [instance.port, probedPort(instance.detect), proxyPort].filter((port) => port !== undefined);
+  const ports = [instance.port, probedPort(instance.detect), proxyPort, component.proxy?.port].filter(
+    (port) => port !== undefined,
+  );
   const hosts = ['127.0.0.1', ...peers.map(({ address }) => address)];
   return [...new Set(hosts.flatMap((host) => ports.map((port) => `${host}:${port}`)))];
 }

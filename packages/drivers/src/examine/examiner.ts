@@ -31,7 +31,7 @@ import type { ManagedInstance } from '../process/managed-instance.js';
 import { isLiving, machineBoot, readText } from '../process/proc-table.js';
 import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
-import { databaseBehind } from '../proxy/proxy-component.js';
+import { componentBehind } from '../proxy/proxy-component.js';
 import { machineId, reachedAt } from './addresses.js';
 import { FactCollection } from './collect-facts.js';
 import { declaredAddresses } from './declared.js';
@@ -126,7 +126,7 @@ export class Examiner {
       // One that has never been well is known by its declared port.
       listens: habits.listens.length > 0 || port === undefined ? habits.listens : reachedAt(`0.0.0.0:${port}`),
       calls: calls.map((address) => onMachine(address, machineId())),
-      standsFor: databaseBehind(managed.component),
+      standsFor: componentBehind(managed.component),
     };
   }
 

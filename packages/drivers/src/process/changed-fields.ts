@@ -121,6 +121,9 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
     ...differs('check', 'refresh', oldCheck, check),
   ],
   reload: whole('reload', 'refresh'),
+  // The proxy is a component of its own, which follows from this.
+  proxy: whole('proxy', 'refresh'),
+  holdMs: whole('holdMs', 'refresh', 'proxy.hold'),
   upstreams: whole('upstreams', 'refresh'),
   runs: whole('runs', 'refresh', 'recover.ladder'),
   rollout: whole('rollout', 'refresh'),

@@ -18,6 +18,8 @@ export interface ProcessComponent extends Readonly<ComponentFields> {
   readonly kind?: { readonly settings: Readonly<Record<string, unknown>>; readonly actions: readonly Action[] };
   /** The number of its first instance on this host, if each host has instances of its own. */
   readonly firstInstance?: number;
+  /** The `proxy.hold` of the program whose proxy this is. It travels with the list, so that a change costs no restart. */
+  readonly holdMs?: number;
   /** The directory to which a link in `cwd` led when this was declared. */
   readonly release?: string;
   /** A process that somebody else started. It is observed and never signalled. */

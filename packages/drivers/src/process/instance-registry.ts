@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
+import { LIST_VARIABLE, listPathOf, receiptPathOf } from '../proxy/instance-list.js';
 import { RECORD_VARIABLE } from '../proxy/peers.js';
-import { gainedPeers, isFront } from '../proxy/proxy-component.js';
+import { gainedPeers, isBalancer, isFront } from '../proxy/proxy-component.js';
 import { ChangeHistory } from './change-history.js';
 import { changedFields, databaseUpdate } from './changed-fields.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
@@ -75,9 +76,14 @@ export class InstanceRegistry {
   forget(subjects: readonly string[]): void {
     const { disk } = this.#options.runtime;
     for (const subject of subjects.filter((each) => this.#registry.get(each)?.isSurplus)) {
+      const { component } = this.#registry.get(subject)!;
       this.#registry.delete(subject);
-      const path = this.#recordPath(subject);
-      this.#bestEffort(subject, () => disk.exists(path) && disk.remove(path));
+      // A later proxy of this name must not begin with addresses that other programs may have by then.
+      const list = listPathOf(this.#options.directory, component.name);
+      const isListUnused =
+        isBalancer(component) && [...this.#registry.values()].every((each) => each.component.name !== component.name);
+      for (const path of [this.#recordPath(subject), ...(isListUnused ? [list, receiptPathOf(list)] : [])])
+        this.#bestEffort(subject, () => disk.exists(path) && disk.remove(path));
     }
     this.#subjects = [...this.#registry.keys()];
   }
@@ -104,8 +110,9 @@ export class InstanceRegistry {
     return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
   }
 
-  /** A proxy or a sentinel reads its peers from its start record. */
+  /** The proxy or the sentinel of a database reads its peers from its start record, and the proxy of a program has a list. */
   variablesFor({ component, instance }: ManagedInstance): Readonly<Record<string, string>> {
+    if (isBalancer(component)) return { [LIST_VARIABLE]: listPathOf(this.#options.directory, component.name) };
     return isFront(component) ? { [RECORD_VARIABLE]: this.#recordPath(instance.subject) } : {};
   }
 

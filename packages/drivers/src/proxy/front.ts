@@ -8,11 +8,14 @@ import type { Address } from './route-protocol.js';
 import { type Route, type RouteAnswer, watchRoute } from './route-watch.js';
 import { nextTarget, type Target } from './target.js';
 
-export interface FrontSettings {
-  readonly component: string;
-  /** Unless this is a loopback address, it listens on 127.0.0.1 too. */
+export interface Listener {
+  /** Unless this is a loopback address or a wildcard, it listens on 127.0.0.1 too. */
   readonly address: string;
   readonly port: number;
+}
+
+export interface FrontSettings extends Listener {
+  readonly component: string;
   readonly routePort: number;
   /** The instances at its start. */
   readonly peers: readonly Address[];
@@ -59,7 +62,7 @@ function describe({ primary: { address, port, epoch }, standing }: Target): stri
 
 /** @param accept it gets each socket paused */
 export async function listen(
-  { address, port }: FrontSettings,
+  { address, port }: Listener,
   accept: (client: Socket) => void,
   log: (line: string) => void,
 ): Promise<readonly Server[]> {
@@ -71,7 +74,7 @@ export async function listen(
   };
   const own = await listenOn(address);
   // Several hosts that share a machine have an address of the loopback each.
-  if (/^(127\.|::1$)/.test((own.address() as AddressInfo).address)) return [own];
+  if (/^(127\.|(::1?|0\.0\.0\.0)$)/.test((own.address() as AddressInfo).address)) return [own];
   try {
     return [own, await listenOn('127.0.0.1')];
   } catch (error) {

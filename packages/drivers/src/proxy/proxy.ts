@@ -24,7 +24,7 @@ export async function startProxy(
   const stopping = new AbortController();
   const onTarget = (target: Target, before: Target | undefined): void => {
     if (target.primary !== before?.primary) forwarder.closeJoined();
-    forwarder.sendTo(target.standing === 'denied' ? undefined : target.primary);
+    forwarder.sendTo(target.standing === 'denied' ? [] : [target.primary]);
   };
   followPrimary(settings, { peers, onTarget, log, signal: stopping.signal });
   return () => {

@@ -1,8 +1,8 @@
 // Writes upstream files and runs the reload commands of proxies. Both happen as the agent's user, not as that of the component.
 import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { attempt, createRedactor } from '@reknit/base';
-import type { Instruments, UpstreamsDriver, UpstreamsMemory } from '@reknit/recovery';
+import { attempt, createRedactor, readJson } from '@reknit/base';
+import type { Instruments, ReloadProgress, UpstreamsDriver, UpstreamsMemory } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
 import { createDirectory, guardedFs, readBytes } from '../files/guarded-fs.js';
@@ -10,6 +10,7 @@ import { CommandRunner } from '../process/command-runner.js';
 import { createProcessGroups } from '../process/process-group.js';
 import type { ProcessPlatform } from '../process/process-platform.js';
 import { keep, readStateFile } from '../process/state-file.js';
+import { overwrite, type Receipt, receiptPathOf } from '../proxy/instance-list.js';
 import { watchWorkers } from './workers.js';
 
 interface UpstreamsDriverOptions {
@@ -33,7 +34,7 @@ export function createUpstreamsDriver(options: UpstreamsDriverOptions): Upstream
   const memoryFile = join(directory, 'backends.json');
   return {
     read,
-    write,
+    write: (file, text, format) => (format === 'reknit' ? writeList(file, text) : write(file, text)),
     run: async ({ command, cwd, timeoutMs }) => {
       const slot = `${createHash('sha256').update(command.join('\0')).digest('hex').slice(0, 12)}.reload`;
       // The file may have been applied from a checkout that is gone by now.
@@ -45,11 +46,30 @@ export function createUpstreamsDriver(options: UpstreamsDriverOptions): Upstream
       platform === undefined
         ? watchWorkers(() => ('pid' in main ? main.pid : Number.parseInt(read(main.pidFile) ?? '', 10)))
         : undefined,
+    watchList: (file) => (platform === undefined ? watchList(file) : undefined),
     accepts: async (address, timeoutMs) =>
       (await instruments.ask({ kind: 'tcp', name: 'upstream', address }, timeoutMs)).outcome === 'good',
     recall: () => readStateFile(runtime.disk, memoryFile, v.custom<UpstreamsMemory>(isMemory)),
     remember: (memory) => void attempt(() => keep(runtime.disk, memoryFile, memory)),
     end: () => runner.end(),
+  };
+}
+
+/** The proxy keeps its list while the file is half written, and the agent writes it again after a loss of power. */
+function writeList(file: string, text: string): void {
+  createDirectory(dirname(file), 0o700);
+  overwrite(file, text);
+}
+
+const RECEIPT: v.GenericSchema<unknown, Receipt> = v.object({ list: v.string(), isDrained: v.boolean() });
+
+function watchList(file: string): () => ReloadProgress {
+  const written = read(file);
+  let progress: ReloadProgress = 'pending';
+  return () => {
+    const receipt = readJson(RECEIPT, () => read(receiptPathOf(file)) ?? '');
+    if (receipt !== undefined && receipt.list === written) progress = receipt.isDrained ? 'drained' : 'switched';
+    return progress;
   };
 }
 

@@ -1,11 +1,11 @@
 // Gives the engine what it needs to keep the upstream files of this host.
 import { join } from 'node:path';
-import { createUpstreamsDriver, type ProcessComponent } from '@reknit/drivers';
+import { createUpstreamsDriver, listsOf, type ProcessComponent } from '@reknit/drivers';
 import type { UpstreamsOptions } from '@reknit/recovery';
 import * as v from 'valibot';
 import { UPSTREAMS_MEMORY } from '../generated/reports.js';
 import type { AgentConfig } from './agent-config.js';
-import { agentDirectory } from './agent-files.js';
+import { agentDirectory, componentsDirectory } from './agent-files.js';
 import type { AgentPlatform } from './platform.js';
 
 export function upstreamsOptionsOf(
@@ -22,7 +22,10 @@ export function upstreamsOptionsOf(
       platform: processes,
       isMemory: (value) => v.is(UPSTREAMS_MEMORY, value),
     }),
-    declared: () => components().flatMap(({ upstreams = [] }) => upstreams),
+    declared: () => [
+      ...components().flatMap(({ upstreams = [] }) => upstreams),
+      ...listsOf(components(), componentsDirectory(dataDir)),
+    ],
     address: gossip?.listen.replace(/:\d+$/, ''),
   };
 }

@@ -81,7 +81,7 @@ export const asBoundOn = (host: FleetHost | undefined, node: LayoutNode): Layout
 export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly string[] =>
   possibleClientUrls(nodes, host?.spares ?? []);
 
-/** Returns the components that may run on the host, and the proxies and sentinels of all databases. @param host undefined without a fleet */
+/** Returns the components that may run on the host, and the proxies and sentinels of all components. @param host undefined without a fleet */
 export function componentsOn(
   host: FleetHost | undefined,
   { components, fleet, instanceNames }: NamedFile,

@@ -29,19 +29,19 @@ export function portUsesIn(file: ReknitFile): readonly PortUse[] {
     ...components.flatMap(({ name, ports, policy: { hosts = [] } }) =>
       ports.map((port): PortUse => ({ port, purpose: 'component', component: name, hosts })),
     ),
-    ...components.flatMap((component) => usesOfDatabase(component, Object.keys(fleet?.hosts ?? {}))),
+    ...components.flatMap((component) => usesOfFronts(component, Object.keys(fleet?.hosts ?? {}))),
   ]);
 }
 
 /** Every host has a proxy and a sentinel, and each host of an instance a route. */
-function usesOfDatabase(
-  { name, replication, policy }: ReknitFile['components'][number],
+function usesOfFronts(
+  { name, replication, proxy, policy }: ReknitFile['components'][number],
   all: readonly string[],
 ): readonly PortUse[] {
   const use = (port: number | undefined, component: string, hosts: readonly string[]): readonly PortUse[] =>
     port === undefined ? [] : [{ port, purpose: 'component', component, hosts }];
   return [
-    ...frontsOf({ name, replication }).flatMap((front) => use(front.port, front.name, all)),
+    ...frontsOf({ name, replication, proxy }).flatMap((front) => use(front.port, front.name, all)),
     ...use(replication?.routePort, name, policy.hosts ?? []),
   ];
 }

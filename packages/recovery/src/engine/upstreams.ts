@@ -1,8 +1,8 @@
 // The engine's ties to the upstream files: how its instances stand, and how a proxy that it supervises is reloaded.
 import type { Millis } from '@reknit/base';
-import { sleep } from '@reknit/runtime';
+import { type ProcessIdentity, sleep } from '@reknit/runtime';
 import { confirmReload } from '../fleet/upstreams/confirm-reload.js';
-import type { UpstreamFile, UpstreamsDriver } from '../fleet/upstreams/contract.js';
+import type { ReloadProgress, UpstreamFile, UpstreamsDriver } from '../fleet/upstreams/contract.js';
 import type { OwnInstance } from '../fleet/upstreams/own-backends.js';
 import { Upstreams } from '../fleet/upstreams/upstreams.js';
 import { isFailingProbe } from '../model/signal.js';
@@ -72,7 +72,8 @@ function instanceOf(host: HostContext, executor: Executor, { subject, state }: S
 async function reloadProxy(host: HostContext, driver: UpstreamsDriver, file: UpstreamFile): Promise<string | undefined> {
   const { proxy, reload, pidFile, settleMs } = file;
   if (reload === undefined) {
-    const reloads = supervisorsOf(host, new Set(proxy)).map((each) => reloadInstance(host, driver, each, file));
+    const follow = file.format === 'reknit' ? awaitOwnProxy : reloadInstance;
+    const reloads = supervisorsOf(host, new Set(proxy)).map((each) => follow(host, driver, each, file));
     return (await Promise.all(reloads)).find((failure) => failure !== undefined);
   }
   const progress = pidFile === undefined ? undefined : driver.watchWorkers({ pidFile });
@@ -81,6 +82,25 @@ async function reloadProxy(host: HostContext, driver: UpstreamsDriver, file: Ups
     return `${pidFile} names no running nginx or HAProxy; start the proxy, or correct  pidFile:`;
   const failure = await driver.run(reload);
   return failure === undefined ? await confirmReload(host.runtime.clock, progress, settleMs) : `its reload failed: ${failure}`;
+}
+
+const runningProcessOf = ({ state }: Supervisor): ProcessIdentity | undefined =>
+  state.kind === 'living' || state.kind === 'starting' ? processOf(state) : undefined;
+
+/** Reknit's own proxy watches its file, so it gets no signal. */
+async function awaitOwnProxy(
+  { runtime: { clock } }: HostContext,
+  driver: UpstreamsDriver,
+  supervisor: Supervisor,
+  { file, settleMs }: UpstreamFile,
+): Promise<string | undefined> {
+  while (isUnseen(supervisor.state)) await sleep(clock, PROXY_POLL_MS);
+  if (runningProcessOf(supervisor) === undefined) return undefined;
+  const used = driver.watchList?.(file);
+  const progress = used && ((): ReloadProgress => (runningProcessOf(supervisor) === undefined ? 'drained' : used()));
+  const { subject } = supervisor;
+  const failure = await confirmReload(clock, progress, settleMs);
+  return failure && `${subject} has not taken up the new one; restart it with  reknit restart ${subject}`;
 }
 
 /** An instance that does not run reads the file when it starts. This reload is routine, so it is no incident. */
@@ -92,12 +112,11 @@ async function reloadInstance(
 ): Promise<string | undefined> {
   const { clock, random } = host.runtime;
   const { subject } = supervisor;
-  const runningProcess = () => (['living', 'starting'].includes(supervisor.state.kind) ? processOf(supervisor.state) : undefined);
   while (isTooYoung(host, supervisor)) await sleep(clock, PROXY_POLL_MS);
-  const process = runningProcess();
+  const process = runningProcessOf(supervisor);
   if (process === undefined) return undefined;
   const check = await host.driver.hook(subject, 'check', undefined);
-  if (runningProcess()?.pid !== process.pid) return undefined;
+  if (runningProcessOf(supervisor)?.pid !== process.pid) return undefined;
   if (!check.ok) return `the check of ${subject} failed: ${check.detail}`;
   const progress = driver.watchWorkers(process);
   const order = { step: 0, attempt: 1, epoch: undefined, expiresAt: clock.wall() + ORDER_MS, process };

@@ -104,7 +104,7 @@ export interface ExaminationRequest {
 export interface Traffic {
   readonly listens: readonly string[];
   readonly calls: readonly string[];
-  /** The database to which it leads, if it is one of Reknit's proxies. */
+  /** The component to which it leads, if it is one of Reknit's proxies. */
   readonly standsFor?: string | undefined;
 }
 

@@ -56,6 +56,9 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
   const [declaring] = withDatabases(next).filter((name) => !withDatabases(present).includes(name));
   if (declaring !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'declared-databases'))
     return `${declaring} declares databases, which an older agent would not create; upgrade every host, and run  reknit upgrade finish`;
+  const [proxied] = withProxy(next).filter((name) => !withProxy(present).includes(name));
+  if (proxied !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'program-proxies'))
+    return `${proxied} has a  proxy: , which an older agent cannot run; upgrade every host, and run  reknit upgrade finish`;
   const isNew = (backup: object): boolean => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup));
   const missing = backupsOf(next)
     .filter(isNew)
@@ -79,6 +82,9 @@ const withDatabases = ({ components }: Declaration): readonly string[] =>
   components.flatMap(({ name, driver, kind, policy }) =>
     driver === 'postgres' && policy.hosts !== undefined && Object(kind?.settings).databases !== undefined ? name : [],
   );
+
+const withProxy = ({ components }: Declaration): readonly string[] =>
+  components.flatMap(({ name, proxy }) => (proxy === undefined ? [] : name));
 
 const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['backup']>[] =>
   [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);

@@ -21,6 +21,8 @@ export interface Component {
   readonly reload?: unknown;
   readonly rollout?: RolloutSettings | undefined;
   readonly upstreams?: readonly UpstreamFile[] | undefined;
+  /** This is present if Reknit's own proxy leads to its instances. */
+  readonly proxy?: unknown;
   readonly replication?: Pick<ReplicationSettings, 'peers' | 'neverPromote'> | undefined;
 }
 

@@ -18,8 +18,10 @@ const PROXY_PAUSE_MS: Millis = 12_000;
 const BAD_ROUNDS_MAX = 3;
 
 /** The least time from the return of one instance to the stop of the next. A proxy that is told of each change needs none. */
-export const pauseOf = ({ rollout, policy, upstreams = [] }: Component, port: number | undefined): Millis =>
-  rollout?.pauseMs ?? (port !== undefined && policy.soakMs === undefined && !upstreams.some(routesRequests) ? PROXY_PAUSE_MS : 0);
+export function pauseOf({ rollout, policy, proxy, upstreams = [] }: Component, port: number | undefined): Millis {
+  const isTold = proxy !== undefined || upstreams.some(routesRequests);
+  return rollout?.pauseMs ?? (port !== undefined && policy.soakMs === undefined && !isTold ? PROXY_PAUSE_MS : 0);
+}
 
 export interface TrafficContext extends RolloutRecord {
   readonly rollout: Rollout;
@@ -63,8 +65,8 @@ export class Traffic {
         each.outcome === undefined && ['restart', 'remove'].includes(each.action) && this.#siblings.includes(each.subject),
     );
     // Only the files of the declaration in force are kept, also on the way back.
-    const { upstreams } = declaration.components.find((each) => each.name === name) ?? own[0] ?? {};
-    this.#pauseMs = own[0] === undefined ? 0 : pauseOf({ ...own[0], upstreams }, port?.port ?? port?.nextPort);
+    const { proxy, upstreams } = declaration.components.find((each) => each.name === name) ?? own[0] ?? {};
+    this.#pauseMs = own[0] === undefined ? 0 : pauseOf({ ...own[0], proxy, upstreams }, port?.port ?? port?.nextPort);
   }
 
   /** The instance must serve for this long, so that the proxy uses it again before another one stops, or before the proxy is judged. */

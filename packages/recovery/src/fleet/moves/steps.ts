@@ -109,7 +109,7 @@ function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: Fle
   return { state: 'failed', detail: `it may run on no other host; add one to its  hosts: , or run  reknit stop ${subject}` };
 }
 
-/** Whether this is the proxy or the sentinel of a database. Only those have no digest, and so are not among the declared components. */
+/** Whether this is a proxy or a sentinel that Reknit adds. Only those have no digest, and so are not among the declared components. */
 const isFront = (name: string | undefined, { hosts }: FleetView): boolean =>
   /-(proxy|sentinel)$/.test(name ?? '') &&
   !hosts.some(({ report }) => report?.declaration?.components.some((each) => each.name === name));

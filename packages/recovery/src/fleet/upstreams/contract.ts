@@ -20,6 +20,8 @@ export interface UpstreamFile {
   readonly reload?: ReloadCommand;
   readonly pidFile?: string;
   readonly settleMs?: Millis;
+  /** How long Reknit's own proxy holds a connection. */
+  readonly holdMs?: Millis;
 }
 
 export interface ReloadCommand {
@@ -41,12 +43,14 @@ export type ReloadProgress = 'pending' | 'switched' | 'drained';
 export interface UpstreamsDriver {
   /** Returns undefined if the file cannot be read. */
   read(file: string): string | undefined;
-  /** Replaces the file atomically and durably. @throws if it cannot */
-  write(file: string, text: string): void;
+  /** Replaces the file so that the reader of this format never uses a part of it. @throws if it cannot */
+  write(file: string, text: string, format?: UpstreamFormat): void;
   /** Resolves with the failure, if any. */
   run(command: ReloadCommand): Promise<string | undefined>;
   /** Call it before a reload. It returns undefined if the workers of this proxy cannot be watched. */
   watchWorkers(main: ProcessIdentity | { readonly pidFile: string }): (() => ReloadProgress) | undefined;
+  /** Tells how far Reknit's own proxy has taken up the file as it is now. It returns undefined if that cannot be watched. */
+  watchList?(file: string): (() => ReloadProgress) | undefined;
   accepts(address: string, timeoutMs: Millis): Promise<boolean>;
   recall(): UpstreamsMemory | undefined;
   /** Never throws. */

@@ -121,7 +121,7 @@ export class ProxyFiles {
     for (const kept of all) {
       const { declared, wanted } = kept;
       try {
-        if (driver.read(declared.file) !== wanted.text) driver.write(declared.file, wanted.text);
+        if (driver.read(declared.file) !== wanted.text) driver.write(declared.file, wanted.text, declared.format);
         kept.written = new Set([...kept.written, ...addressesOf(wanted)]);
       } catch (error) {
         failure ??= `${declared.file} cannot be written: ${messageOf(error)}`;
