@@ -128,7 +128,7 @@ const colourOf = (paint: Paint, { outcome, wasKilled }: Step): ((text: string) =
   outcome === 'failed' ? paint.red : wasKilled ? paint.yellow : paint.green;
 
 /** Returns the warning for instances that have outlasted their grace, if there are any. */
-export function warningOfKills(subjects: readonly string[]): readonly string[] {
+function warningOfKills(subjects: readonly string[]): readonly string[] {
   if (subjects.length === 0) return [];
   const names = [...new Set(subjects)].join(', ');
   return [

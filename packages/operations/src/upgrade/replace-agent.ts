@@ -47,7 +47,7 @@ export function ownerOf(dataDir: string, { process: { pid } }: AgentProcess): Ow
 }
 
 /** Returns the innermost unit of systemd in the text of /proc/PID/cgroup. */
-export const unitIn = (cgroups: string): string | undefined =>
+const unitIn = (cgroups: string): string | undefined =>
   /^(?:0:|\d+:name=systemd):(.*\.(?:service|scope))(?:\/|$)/m.exec(cgroups)?.[1];
 
 /** Whether it runs the code and the Node.js of this command. @throws OperationError if it is newer */
