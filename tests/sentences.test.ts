@@ -8,7 +8,7 @@ const packages = join(import.meta.dirname, '../packages');
 
 /** These hold the texts of older versions, read the output of other programs, or are checkers. */
 const EXEMPT =
-  /codes\/old-texts|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|stored-files)\.ts|^(simulator|drill|lab|etcd-api)\//;
+  /codes\/old-texts|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^(simulator|drill|lab|etcd-api)\//;
 /** The words of etcd and of other programs, which Reknit also writes or quotes. */
 const FOREIGN: readonly string[] = [
   ...[
