@@ -39,12 +39,13 @@ test('behind the one port, deploys fail no request, and a dead agent takes nothi
   expect([alone.failures, seen(alone, 'pid')]).toEqual([[], [second!.pid]]);
 
   site.declare(web('v2'));
-  const proxies = site.processes('balancer');
+  const proxies = site.proxies();
+  expect(proxies).toHaveLength(1);
   const adopted = await load(site, async () => {
     await site.begin();
     await expect.poll(async () => (await request(frontOf(site))).pid).not.toBe(second!.pid);
   });
-  expect([adopted.failures, site.processes('balancer')]).toEqual([[], proxies]);
+  expect([adopted.failures, site.proxies()]).toEqual([[], proxies]);
 });
 
 test('a proxy is added, holds connections while an only instance restarts, and is removed', async ({ site }) => {

@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { attempt } from '@reknit/base';
 import { commandLineOf, directoryOf, type Ended, findProcesses, killQuietly, Running } from '@reknit/drill/rig';
 import type { HealthCondition, Incident } from '@reknit/recovery';
 import { beforeEach, expect } from 'vitest';
@@ -139,11 +140,19 @@ export class Workbench {
     return findProcesses((pid) => isOurs(commandLineOf(pid)));
   }
 
+  /** The proxies of programs, which name this directory only in their environment. */
+  proxies(): readonly number[] {
+    const isOurs = (pid: number): boolean =>
+      attempt(() => readFileSync(`/proc/${pid}/environ`, 'utf8'))?.includes(`REKNIT_INSTANCE_LIST=${this.directory}/`) === true;
+    return findProcesses(isOurs);
+  }
+
   async close(): Promise<void> {
     for (const running of this.#running) await running.kill();
     countOrphans(this.processes());
     // The agent first: it would start its nodes again.
     for (const pid of [...this.processes(' agent --config '), ...this.processes()]) killQuietly(pid);
+    for (const pid of this.proxies()) killQuietly(pid);
     // Redis and the workers of nginx overwrite their command lines.
     for (const pid of findProcesses((each) => `${directoryOf(each)}/`.startsWith(`${this.directory}/`))) killQuietly(pid);
     rmSync(this.directory, { recursive: true, force: true });
