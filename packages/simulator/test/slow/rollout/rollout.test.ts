@@ -38,7 +38,8 @@ function inputLine(input: Input): string {
   if (input.kind === 'exit') return `exit ${input.subject} ${JSON.stringify(input.exit)}`;
   if (input.kind !== 'answer' || input.result === undefined) return input.kind;
   const { result } = input;
-  if (Array.isArray(result)) return `answer ${result.length === 0 ? 'it may stop' : `wait for ${result}`}`;
+  if (typeof result === 'object' && 'awaited' in result)
+    return `answer ${result.awaited.length === 0 ? 'it may stop' : `wait for ${result.awaited}`}`;
   return `answer ${typeof result === 'string' ? result : 'failure' in result ? result.failure : 'accepted'}`;
 }
 
