@@ -160,6 +160,6 @@ test('a digest that is not built in is refused with the way out', () => {
 test('it can be imported by default, by name, and required', () => {
   expect(Default).toBe(HashRing);
   const require = createRequire(import.meta.url);
-  const Required = require('../dist/ketama/index.js') as typeof HashRing;
+  const Required = require('../../dist/ketama/index.js') as typeof HashRing;
   expect(new Required(['a:1', 'b:2']).get('key')).toBe(new HashRing(['a:1', 'b:2']).get('key'));
 });
