@@ -15,7 +15,7 @@ export interface LoadResult {
 }
 
 /** Resolves with the body of an answer with the status 200. @param agent by default, it has a connection of its own */
-export const send = (url: string, method: string = 'GET', agent: Agent | false = false): Promise<string> =>
+const send = (url: string, method: string = 'GET', agent: Agent | false = false): Promise<string> =>
   new Promise((resolve, reject) => {
     const sent = request(url, { method, agent }, (response) => {
       const settle = (chunks: readonly Buffer[]): void =>
