@@ -6,7 +6,7 @@ import { Code, detailed, EtcdError } from './errors.js';
 
 export interface Timeout {
   readonly message: string;
-  readonly detailCode: MessageCode;
+  readonly detailCode?: MessageCode;
 }
 
 export class Wait implements Disposable {

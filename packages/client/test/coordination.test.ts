@@ -121,6 +121,14 @@ describe('a lock', () => {
     expect(scene.transport.timers).toBe(0);
   });
 
+  test('with a time limit that is too short for an answer does not say that the store is away', async () => {
+    const scene = new Scene();
+    const failed = scene.client.lock('name', { timeoutMs: 5 }).catch((error) => error);
+    await scene.transport.pass(5);
+    expect(await failed).toMatchObject({ reason: 'timeout', message: expect.stringContaining('use tryLock') });
+    expect((await failed).detailCode).toBeUndefined();
+  });
+
   test.each([
     ['error.lock-held', 'serves'],
     ['error.store-unavailable', 'goes away'],

@@ -14,7 +14,8 @@ export interface LockOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * The wait ends after this time, with the reason `timeout`. The error's `detailCode` is `error.lock-held` if others hold the name,
-   * and `error.store-unavailable` if no member answers. By default the wait has no limit.
+   * and `error.store-unavailable` if no member answers. A limit that is too short to tell gives neither. By default
+   * the wait has no limit.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -40,7 +41,7 @@ async function join(
 ): Promise<QueueEntry | undefined> {
   const { caller } = outer;
   let entry: QueueEntry | undefined;
-  using wait = new Wait(caller, timeoutMs, () => timeoutOf(`${claim.name} was not acquired within ${timeoutMs} ms`, entry));
+  using wait = new Wait(caller, timeoutMs, () => timeoutOf(claim, timeoutMs!, entry?.context.caller ?? caller, entry));
   const { signal } = wait.endOn(given);
   let lease: KeepAliveLease | undefined;
   // Without a limit of its own, a claim that reaches no member fails like any other call.
@@ -65,11 +66,18 @@ async function join(
   }
 }
 
+/** A healthy store may take this long for a connection, a lease and a write, so a shorter silence does not show that it is away. */
+const ANSWER_MS_MAX = 500;
+
 /** An entry that has lost touch with the store no longer knows who holds the name. */
-const timeoutOf = (lead: string, entry: QueueEntry | undefined): Timeout =>
-  entry === undefined || entry.context.caller.isUnserved
+function timeoutOf({ name }: Claim, timeoutMs: number, caller: Caller, entry: QueueEntry | undefined): Timeout {
+  const lead = `${name} was not acquired within ${timeoutMs} ms`;
+  if (entry !== undefined && !caller.isUnserved)
+    return { message: `${lead}: it is held by others`, detailCode: 'error.lock-held' };
+  return caller.isUnserved || timeoutMs >= ANSWER_MS_MAX
     ? { message: `${lead}: no member has answered`, detailCode: 'error.store-unavailable' }
-    : { message: `${lead}: it is held by others`, detailCode: 'error.lock-held' };
+    : { message: `${lead}: no member has answered in so short a time; to ask without waiting, use tryLock` };
+}
 
 async function leave(caller: Caller, lease: KeepAliveLease): Promise<undefined> {
   const revoked = new AbortController();

@@ -41,7 +41,7 @@ export interface Values<Value, Input = Value> {
   delete(key: Bytes, options?: WriteOptions): Promise<boolean>;
   /**
    * Replaces a value atomically, and resolves to the new one. If somebody else writes in between, `change` is called again with
-   * that value, until the call's time is up. The key keeps its lease unless another is given.
+   * that value, until the call's time is up. `change` must not be asynchronous. The key keeps its lease unless another is given.
    */
   update(key: Bytes, change: (current: Value | undefined) => Value & Input, options?: PutOptions): Promise<Value>;
   /** Yields the present value and then each new one, or undefined while the key is absent. It outlasts failures and restores. */
