@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { directoryToStart } from '@reknit/operations/cluster';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { capture } from '../../../tests/support/output.js';
-import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { rememberUp } from '../../operations/src/cluster/last-up.js';
-import { runProgram } from '../src/program.js';
-import { scriptedAgent, writeDeployment } from './scripted-agent.js';
+import { capture } from '../../../../tests/support/output.js';
+import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import { rememberUp } from '../../../operations/src/cluster/last-up.js';
+import { runProgram } from '../../src/program.js';
+import { scriptedAgent, writeDeployment } from '../scripted-agent.js';
 
 const before = process.cwd();
 let home: string;

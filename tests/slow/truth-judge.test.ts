@@ -1,12 +1,12 @@
 import { COMMANDS } from '@reknit/host/commands';
 import { describe, expect, test } from 'vitest';
-import { describeCoverage } from './truth/coverage.js';
-import { SENT_FOR_DATABASE_BACKUPS } from './truth/database-backup.js';
-import { type Faults, faultsAfter, mendsOf, NO_FAULTS } from './truth/faults.js';
-import { judge } from './truth/judge.js';
-import { drawPlan, planOf } from './truth/plan.js';
-import { OPERATIONS } from './truth/rounds.js';
-import { drawWalk } from './truth/walk.js';
+import { describeCoverage } from '../truth/coverage.js';
+import { SENT_FOR_DATABASE_BACKUPS } from '../truth/database-backup.js';
+import { type Faults, faultsAfter, mendsOf, NO_FAULTS } from '../truth/faults.js';
+import { judge } from '../truth/judge.js';
+import { drawPlan, planOf } from '../truth/plan.js';
+import { OPERATIONS } from '../truth/rounds.js';
+import { drawWalk } from '../truth/walk.js';
 import {
   fleetOn,
   type History,
@@ -18,7 +18,7 @@ import {
   type Status,
   type Step,
   UNMIGRATED,
-} from './truth/world.js';
+} from '../truth/world.js';
 
 // The histories are written in seconds. The write with number N is acknowledged at second N.
 type Seconds = readonly [from: number, to: number];
