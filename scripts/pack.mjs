@@ -5,6 +5,7 @@ import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { isCurrent } from '../packages/cli/dist/packed.js';
+import { lazyHttp } from './package/lazy-http.mjs';
 
 const PROGRAMS = {
   member: 'host/dist/member/index.js',
@@ -58,7 +59,7 @@ if (!isCurrent(home)) {
       platform: 'node',
       // The first two have a binary beside them. The others are loaded only when a certificate is issued.
       external: ['lmdb', '@node-rs/crc32', '@peculiar/x509', 'reflect-metadata'],
-      plugins: [ownPlaces],
+      plugins: [ownPlaces, lazyHttp],
       // A dynamic import gets a file of its own, as in the installed package. A command then parses only what it uses.
       output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii' },
       write: false,

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { ENTRY_POINTS } from './entry-points.mjs';
+import { lazyHttp } from './lazy-http.mjs';
 import { relativePath } from './paths.mjs';
 
 /** This is how a module names a worker thread, a program, a data file or a site's directory. */
@@ -24,7 +25,7 @@ export async function bundleCode(root, output, plugins = [], home = root) {
     platform: 'node',
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),
-    plugins: [...plugins, filesByUrl(root, relativePath(output, join(home, 'package.json')))],
+    plugins: [...plugins, lazyHttp, filesByUrl(root, relativePath(output, join(home, 'package.json')))],
     // V8 keeps the source in memory, with two bytes a character if a single one needs them.
     output: { dir: output, format: 'esm', charset: 'ascii', comments: { jsdoc: false } },
     logLevel: 'warn',
