@@ -1,13 +1,13 @@
 // What the gate may cost, in the weights of tests/weights.json, and what it runs every time. tests/weights.test.ts holds the tests to it.
 import { REFERENCE } from './weights.mjs';
 
-/** All that the gate runs, the quick tier included. It takes about 40 minutes on the slowest machine that has run it. */
-export const BUDGET = 61_000;
+/** All that the gate runs, the quick tier included. It is meant to take 40 minutes on a slow machine with two processors. */
+export const BUDGET = 44_000;
 
-export const QUICK_MAX = 8500;
+export const QUICK_MAX = 4400;
 /** This is about 4 s. A heavier file goes into a folder `slow`; only the smoke tests are exempt. */
-export const QUICK_FILE_MAX = 80;
-export const CORE_MAX = 9000;
+export const QUICK_FILE_MAX = 55;
+export const CORE_MAX = 4500;
 
 /** One real proof of each promise, and the checks of the documents, which nearly any change can break. */
 export const CORE = [
