@@ -5,10 +5,10 @@ import type { PrimaryAddress, ProcessComponent } from '@reknit/drivers';
 import type { Notice, ReadableReplica } from '@reknit/recovery';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../../tests/support/ports.js';
-import { startProxy } from '../../../drivers/src/proxy/proxy.js';
-import { startSentinel } from '../../../drivers/src/proxy/sentinel/sentinel.js';
-import { PrimaryRoutes } from '../../src/agent/primary-route.js';
+import { freePorts } from '../../../../../tests/support/ports.js';
+import { startProxy } from '../../../../drivers/src/proxy/proxy.js';
+import { startSentinel } from '../../../../drivers/src/proxy/sentinel/sentinel.js';
+import { PrimaryRoutes } from '../../../src/agent/primary-route.js';
 
 const PATIENCE = { timeout: 10_000, interval: 5 };
 const ADDRESSES = ['127.0.0.1', '127.0.0.2'] as const;

@@ -7,12 +7,12 @@ import type { ProcessEnd } from '@reknit/recovery';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { freePorts } from '../../../tests/support/ports.js';
-import { scratchDirectory } from '../../../tests/support/scratch.js';
-import type { ProcessComponent, ProcessDriver } from '../src/index.js';
-import { cgroupOf } from '../src/process/cgroups.js';
-import { isLiving, readText } from '../src/process/proc-table.js';
-import { defaultComponent, processDriver } from './support/driver-bench.js';
+import { freePorts } from '../../../../tests/support/ports.js';
+import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import type { ProcessComponent, ProcessDriver } from '../../src/index.js';
+import { cgroupOf } from '../../src/process/cgroups.js';
+import { isLiving, readText } from '../../src/process/proc-table.js';
+import { defaultComponent, processDriver } from '../support/driver-bench.js';
 
 const runtime = createNodeRuntime({ log: { log: () => undefined } });
 /** Of an agent that dies before it hears of any exit. */
