@@ -18,10 +18,14 @@ const { quick, chosen, leftOut } = planGate({
 
 const count = (reason) => [...chosen.values()].filter((each) => each === reason).length;
 const weight = weightOfAll([...quick, ...chosen.keys()], weights);
+const limit = flag === '--all' ? '--all has no budget' : `the budget is ${BUDGET}`;
 const summary =
   `${quick.length} quick, ${count('core')} core, ${count('changed')} recently changed and ${count('drawn')} drawn files weigh ` +
-  `${weight} (the budget is ${BUDGET}); ${leftOut.length} files were not drawn`;
+  `${weight} (the quick ones ${weightOfAll(quick, weights)}; ${limit}); ${leftOut.length} files were not drawn`;
 
+const unweighed = [...quick, ...chosen.keys()].filter((path) => !(path in weights));
+if (form === 'list' && unweighed.length > 0)
+  console.error(`These files have no weight, and count as 0: ${unweighed.join(', ')}. Run  npm run test:weights`);
 if (form === 'list')
   for (const [path, reason] of chosen) console.log(`${reason.padEnd(8)}${String(weights[path] ?? '?').padStart(6)}  ${path}`);
 console.log(form === 'paths' ? [...chosen.keys()].join('\n') : summary);

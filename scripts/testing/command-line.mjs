@@ -12,7 +12,7 @@ export function readCommandLine(usage, options) {
     const parsed = parseArgs({ options: { ...options, help: { type: 'boolean' } }, allowPositionals: true });
     if (!parsed.values.help) return parsed;
   } catch (error) {
-    refuse(`${error.message}\nSee ${usage.split(' -- ')[0]} -- --help.`);
+    refuse(`${error.message.split('. To specify')[0]}\nSee ${usage.split(' -- ')[0]} -- --help.`);
   }
   console.log(usage);
   process.exit(0);
