@@ -72,7 +72,7 @@ test('a switchover and an approved failover are made and told on the page', asyn
   expect(await card(page, 'Time line').innerText()).toMatch(/Detect.*db-3.*Election.*Approved by.*promote.*Verify.*canary/s);
 
   // Each incident has its own estimate of the onset, so either may come first.
-  const story = bench.run('why', 'db').output;
+  const story = bench.run('why', 'db', '--verbose').output;
   expect(story).toMatch(/db-3 +incident \S+ crash/);
   expect(story).toMatch(new RegExp(`db +incident ${id}: failover, resolved`));
   expect(bench.run('incident', id).output).toMatch(/db · failover · resolved.*May lose.*db-[12] is the primary/s);

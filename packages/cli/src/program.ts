@@ -269,10 +269,11 @@ function addQueries(program: ReknitCommand): void {
   program
     .command('why')
     .summary('Explain what is wrong, and why it is or is not being repaired')
-    .description('Shows the root cause, what the agent has done, and what blocks a repair. A named program is examined anew.')
+    .description('Shows the root cause, its evidence, the next step, and what blocks a repair. A named program is examined anew.')
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
+    .option('--verbose', 'also show the recent decisions and incidents, the votes of other hosts, and what was not checked')
     .queries('why')
-    .examples('why', 'why n2 --json')
+    .examples('why', 'why web --verbose', 'why n2 --json')
     .routes()
     .asksAnyHost()
     .runs(async (component, options) => (await import('./commands/why.js')).why(component, options));

@@ -335,7 +335,7 @@ describe.concurrent('a declaration', () => {
     expect(site.read('proxy')).toBe(`out ${site.port}\nin ${site.port}\n`);
     expect(site.read('probed')).not.toBe('');
     expect((await site.command('incidents')).output).toMatch(/No incidents.*planned change.*web-1 +restart by /s);
-    expect((await site.command('why', 'web-1')).output).toMatch(/change web-1-\S+: restart by \S+, resolved/);
+    expect((await site.command('why', 'web-1', '--verbose')).output).toMatch(/change web-1-\S+: restart by \S+, resolved/);
   });
 
   test('is changed behind nginx with default settings, and no request fails', async ({ site, expect }) => {

@@ -7,6 +7,7 @@ import { BACKUP_SUBJECT, type Incident } from '../model/incident.js';
 import type { RootCause, SubjectNotice } from '../model/root-cause.js';
 import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
+import { describeBriefly } from '../report/brief.js';
 import {
   causeChain,
   conditionsNamed,
@@ -33,6 +34,8 @@ export interface Why {
   readonly subject?: string;
   /** The situation in one sentence for each subject, or for the whole. */
   readonly now: readonly string[];
+  /** The same for people, without what the root causes say. An agent of an earlier version sends none. */
+  readonly brief?: readonly string[];
   /** The decisions, oldest first. */
   readonly decisions: readonly Decision[];
   readonly incidents: readonly Incident[];
@@ -81,14 +84,16 @@ export function whyOf(known: Known, subject?: string): Why {
     (subject !== undefined &&
       concerns(name) &&
       known.status.subjects.some((each) => each.subject === name && each.state !== 'elsewhere'));
-  const now = situation({ ...known, conditions }, concerns, at - lastNews).map((sentence) =>
-    sentence.replace(/; next: {2}reknit why(?: (\S+))?$/, (advice, name?: string) => (isCovered(name) ? '' : advice)),
-  );
+  const describe = (form: Form): readonly string[] =>
+    situation({ ...known, conditions }, concerns, at - lastNews, form).map((sentence) =>
+      sentence.replace(/; next: {2}reknit why(?: (\S+))?$/, (advice, name?: string) => (isCovered(name) ? '' : advice)),
+    );
   const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
   return {
     at: at + (known.skewMs ?? 0),
     ...(subject === undefined ? {} : { subject }),
-    now,
+    now: describe('full'),
+    brief: describe('brief'),
     decisions: decisions.map(decisionOnWallClock),
     incidents: incidents.map((incident) => onWallClock(incident)),
     conditions,
@@ -100,21 +105,29 @@ export function whyOf(known: Known, subject?: string): Why {
 const restraintsOf = ({ subject, heldBy = [], coded }: SubjectStatus): NonNullable<Why['restraints']> =>
   heldBy.map((text, at) => ({ subject, text, ...coded?.heldBy?.[at] }));
 
-function situation(known: Known, concerns: (subject: string) => boolean, quietMs: number): string[] {
+type Form = 'full' | 'brief';
+
+function situation(known: Known, concerns: (subject: string) => boolean, quietMs: number, form: Form): string[] {
   const { status, hasStore, conditions } = known;
   const subjects = status.subjects.filter(({ subject }) => concerns(subject));
   const isQuiet = ({ state, incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
     (incident ?? escalated ?? heldBy ?? slow) === undefined &&
     (state === 'living' || state === 'finished' || (state === 'elsewhere' && subjects.length > 1));
   const unquiet = subjects.filter((each) => !isQuiet(each));
-  const told = unquiet.map(standing);
   const restraints = restraintsOn(known, concerns);
   const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
-  const problems = problemsAmong(conditions)
-    .filter(({ id }) => id !== BACKUP_SUBJECT || ofBackup.length === 0)
-    .map(describeCondition);
-  if (unquiet.length + ofBackup.length + problems.length > 0)
-    return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup, ...problems];
+  const problems = problemsAmong(conditions).filter(({ id }) => id !== BACKUP_SUBJECT || ofBackup.length === 0);
+  if (unquiet.length + ofBackup.length + problems.length > 0) {
+    const unwell = unquiet.map((each) => ({
+      ...each,
+      record: known.memory.incidents.get(each.incident ?? each.escalated ?? ''),
+    }));
+    const told =
+      form === 'brief'
+        ? [...describeBriefly(problems, unwell), ...ofBackup]
+        : [...unquiet.map(standing), ...ofBackup, ...problems.map(describeCondition)];
+    return [...restraints, ...(hasStore ? alone(status) : []), ...told];
+  }
   if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
   const databases = conditions.filter(({ roles, backup }) => (roles ?? backup) !== undefined).map(describeCondition);

@@ -118,6 +118,7 @@ export const WHY = objectOf<Why>()({
   at: number(),
   subject: v.optional(text()),
   now: texts(),
+  brief: v.optional(list(text(), 'the same as `now` for people, without what the root causes say')),
   restraints: v.optional(list(v.object({ subject: text(), text: text(), ...CODED }), 'what holds back the repairs on this host')),
   conditions: v.optional(list(CONDITION)),
   notices: v.optional(NOTICES),

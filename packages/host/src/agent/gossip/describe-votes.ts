@@ -8,7 +8,8 @@ export function withVotes(why: Why, gossip: Gossip, subjects: readonly string[])
   const { subject } = why;
   const concerned = subject === undefined ? subjects.filter((each) => gossip.votesOn(each).verdict !== 'up') : [subject];
   const told = concerned.map((each) => describeVotes(gossip, each)).filter((text) => text !== undefined);
-  return { ...why, now: [...describeIsolation(gossip), ...why.now, ...told] };
+  const isolation = describeIsolation(gossip);
+  return { ...why, now: [...isolation, ...why.now, ...told], brief: [...isolation, ...(why.brief ?? why.now)] };
 }
 
 /**

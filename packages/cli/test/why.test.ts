@@ -1,0 +1,40 @@
+// What `reknit why` prints for the answers of an engine in virtual time.
+import { expect, it } from 'vitest';
+import { DISK, LEAK, site } from '../../recovery/test/support/examined-programs.js';
+import { showWhy, showWhyInFull } from '../src/output/why.js';
+import { recordingTerminal } from './support.js';
+
+function printed(answer: Parameters<typeof showWhy>[1], show = showWhy): string {
+  const terminal = recordingTerminal();
+  show(terminal, answer);
+  return terminal.lines.join('\n');
+}
+
+it('prints the cause, its evidence, the next step, and one line for instances that are handled alike', async () => {
+  const { fail, pass, agent } = await site({ policy: (subject) => ({ group: subject === 'n3' ? 'other' : 'web' }) });
+  for (const subject of ['n1', 'n2']) fail(subject, DISK);
+  await pass(20);
+  expect(printed(agent.engine.why())).toMatchInlineSnapshot(`
+    "  web is down: the disk of /srv is full (confirmed)
+        system  0 of 40 GB free
+        to fix  free space on /srv
+
+      n1, n2: a restart would not remove the cause, so it is left running"
+  `);
+  expect(printed(agent.engine.why(), showWhyInFull)).toContain('a page was sent');
+});
+
+it('names what blocks a repair, and the command that lifts it', async () => {
+  const { fail, pass, agent } = await site({ policy: () => ({ mode: 'passive' }) });
+  fail('n1', LEAK);
+  await pass(20);
+  const { brief: _, ...ofOlderAgent } = agent.engine.why('n1');
+  for (const answer of [agent.engine.why('n1'), ofOlderAgent]) expect(printed(answer)).toMatch(/n1: .*reknit approve n1-/);
+});
+
+it('tells the last failure of a program that is healthy again', async () => {
+  const { fail, pass, agent } = await site();
+  fail('n1', LEAK);
+  await pass(40);
+  expect(printed(agent.engine.why('n1'))).toMatch(/all quiet.*\n\n {2}n1 last failed at .*: it leaks descriptors/);
+});

@@ -1,0 +1,45 @@
+// The short form of `why`: what a person needs to know beside the root causes, without ids and the names of inner states.
+import { type Incident, verdictOf } from '../model/incident.js';
+import { conditionsNamed, describeCondition, type HealthCondition } from './health/condition.js';
+import type { SubjectStatus } from './status.js';
+
+export interface Unwell extends SubjectStatus {
+  readonly record: Incident | undefined;
+}
+
+/** Describes the problems that no root cause explains, and then what is done about each subject. Alike subjects share a line. */
+export function describeBriefly(problems: readonly HealthCondition[], subjects: readonly Unwell[]): readonly string[] {
+  const unexplained = problems.filter((each) => !isExplained(each, subjects));
+  const names = new Map<string, readonly string[]>();
+  for (const each of subjects) {
+    const told = conditionsNamed(unexplained, each.subject).map(describeCondition).join();
+    const text = describeHandling(each, told);
+    if (text !== '') names.set(text, [...(names.get(text) ?? []), each.subject]);
+  }
+  return [...unexplained.map(describeCondition), ...[...names].map(([text, alike]) => `${alike.join(', ')}: ${text}`)];
+}
+
+const onlyLooks = (command: string): boolean => /^reknit (?:why|incident)\b/.test(command);
+
+/** The condition may know more than its cause: a database's roles, a series of crashes, or a command for another host. */
+const isExplained = ({ rootCause, roles, keepsCrashing, next }: HealthCondition, subjects: readonly Unwell[]): boolean =>
+  rootCause !== undefined &&
+  (roles ?? keepsCrashing) === undefined &&
+  (next === null || onlyLooks(next) || subjects.some((each) => each.next === next));
+
+function describeHandling({ reason, heldBy = [], slow, record, rootCause, next }: Unwell, told: string): string {
+  const progress = record && (heldBy.length === 0 || 'reason' in record.phase) ? describeProgress(record) : undefined;
+  const parts = [...new Set([reason, ...heldBy, progress, slow && `slow: ${slow}`].filter((part) => part !== undefined))];
+  const news = parts.filter((part) => !told.includes(part) && !parts.some((other) => other !== part && other.includes(part)));
+  const verdict = rootCause === undefined && record !== undefined ? verdictOf(record) : undefined;
+  const command = next === undefined || onlyLooks(next) || [told, ...news].join().includes(next) ? [] : [`next:  ${next}`];
+  return [...(verdict === undefined ? [] : [`diagnosed as ${verdict}`]), ...news, ...command].join('; ');
+}
+
+function describeProgress({ phase, runs }: Incident): string {
+  if (phase.kind === 'rejected') return `its repair was rejected by ${phase.by}: ${phase.reason}`;
+  if ('reason' in phase) return phase.reason;
+  if (phase.kind === 'recovering') return `its repair is under way (${runs.at(-1)?.action}, attempt ${phase.attempt})`;
+  if (phase.kind === 'verifying') return 'Reknit is checking whether it has recovered';
+  return phase.kind === 'awaiting-approval' ? 'its repair waits for an approval' : 'it is being examined';
+}
