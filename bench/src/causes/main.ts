@@ -32,7 +32,9 @@ function judge({ name, expected, decoy }: Fault, outcome: Outcome | undefined): 
   const { answer = 'not-run', cause, confirmed = [], facts } = outcome ?? {};
   const wrong = confirmed.filter((each) => !expected.includes(each));
   const isRight = expected.includes(answer);
-  const told = `${isRight ? 'right' : 'WRONG'}  ${answer} ${cause?.confidence ?? ''}${wrong.length > 0 ? `  FALSELY CONFIRMED: ${wrong}` : ''}`;
+  const misleads =
+    wrong.length > 0 || (!isRight && cause !== undefined && (cause.name !== 'new-error' || cause.change !== undefined));
+  const told = `${isRight ? 'right' : misleads ? 'MISLEADING' : 'WRONG'}  ${answer} ${cause?.confidence ?? ''}${wrong.length > 0 ? `  FALSELY CONFIRMED: ${wrong}` : ''}`;
   console.log(name.padEnd(26), values.blind ? (['not-run', 'undetected'].includes(answer) ? answer : 'detected') : told);
   if (cause !== undefined && !values.blind && (values.verbose || !isRight))
     for (const line of [cause.summary, ...cause.evidence.map(({ source, text }) => `${source}: ${text}`)])
@@ -41,7 +43,7 @@ function judge({ name, expected, decoy }: Fault, outcome: Outcome | undefined): 
     mkdirSync(RECORDINGS, { recursive: true });
     writeFileSync(new URL(`${name}.json`, RECORDINGS), `${JSON.stringify({ confidence: cause?.confidence, facts })}\n`);
   }
-  return { name, isDecoy: decoy !== undefined, isNamed: isRight, isFalse: wrong.length > 0 };
+  return { name, isDecoy: decoy !== undefined, isNamed: isRight, isFalse: wrong.length > 0, misleads };
 }
 
 if (values.inside !== undefined)
@@ -66,5 +68,5 @@ for (let at = 0; at < chosen.length; at += size) {
 if (!values.blind) {
   console.log(reportScore(scores, values.json));
   const named = scores.filter(({ isNamed }) => isNamed);
-  process.exitCode = !scores.some(({ isFalse }) => isFalse) && named.length >= NAMED_SHARE_MIN * scores.length ? 0 : 1;
+  process.exitCode = !scores.some(({ misleads }) => misleads) && named.length >= NAMED_SHARE_MIN * scores.length ? 0 : 1;
 }

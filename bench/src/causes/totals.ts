@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Score } from '../report/results.js';
 
-export type Verdict = Readonly<Record<'isDecoy' | 'isNamed' | 'isFalse', boolean>> & { readonly name: string };
+export type Verdict = Readonly<Record<'isDecoy' | 'isNamed' | 'isFalse' | 'misleads', boolean>> & { readonly name: string };
 
 /** Returns the line for the terminal. @param file gets the totals as JSON */
 export function reportScore(verdicts: readonly Verdict[], file: string | undefined): string {
@@ -14,8 +14,9 @@ export function reportScore(verdicts: readonly Verdict[], file: string | undefin
     faults: share(false),
     decoys: share(true),
     falselyConfirmed: verdicts.filter(({ isFalse }) => isFalse).length,
+    misleading: verdicts.filter(({ misleads }) => misleads).length,
     missed: verdicts.filter(({ isNamed }) => !isNamed).map(({ name }) => name),
   };
   if (file !== undefined) writeFileSync(file, JSON.stringify(score));
-  return `faults named: ${score.faults.join(' of ')}; decoys seen through: ${score.decoys.join(' of ')}; falsely confirmed: ${score.falselyConfirmed}`;
+  return `faults named: ${score.faults.join(' of ')}; decoys seen through: ${score.decoys.join(' of ')}; falsely confirmed: ${score.falselyConfirmed}; misleading: ${score.misleading}`;
 }

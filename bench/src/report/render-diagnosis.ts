@@ -4,12 +4,13 @@ import { table } from './table.js';
 
 export const renderDiagnosis = ({ samples }: DiagnosisResult): string =>
   table(
-    ['faults', 'named', 'decoys seen through', 'falsely confirmed', 'faults and decoys missed'],
-    samples.map(({ place, faults, decoys, falselyConfirmed, missed }) => [
+    ['faults', 'named', 'decoys seen through', 'falsely confirmed', 'misleading', 'faults and decoys missed'],
+    samples.map(({ place, faults, decoys, falselyConfirmed, misleading, missed }) => [
       place,
       faults.join(' of '),
       decoys.join(' of '),
       `${falselyConfirmed}`,
+      `${misleading ?? 'not counted'}`,
       missed.join(', '),
     ]),
   );

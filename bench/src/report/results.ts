@@ -312,6 +312,8 @@ export type DrillResult = Sampled<'drill', DrillSample>;
 /** The totals of a benchmark of root causes. */
 export interface Score extends Readonly<Record<'faults' | 'decoys', readonly [right: number, all: number]>> {
   readonly falselyConfirmed: number;
+  /** Older results lack it. */
+  readonly misleading?: number;
   readonly missed: readonly string[];
 }
 

@@ -11,7 +11,7 @@ import { connectAgent } from '@reknit/host/agent';
 import { deriveConditions, type HealthCondition, type HumanPage, type RootCause } from '@reknit/recovery';
 import type { CauseFacts } from '@reknit/recovery/causes';
 import type { Recorded } from './replay.js';
-import { HOSTS, type Scenario } from './scenario.js';
+import { HOSTS, type Host, type Scenario } from './scenario.js';
 import { Site } from './site.js';
 
 export interface Outcome {
@@ -47,11 +47,18 @@ const readLines = <Line>(file: string): readonly Line[] =>
     .slice(0, -1)
     .map((line) => JSON.parse(line));
 
+/** A change that involves only host a needs no other agent. */
+function hostsOf(sites: readonly Site[]): readonly Host[] {
+  const isLocal = ({ scenario: { change, services } }: Site): boolean =>
+    change !== undefined && Object.values(services).every(({ on }) => on.every((host) => host === 'a'));
+  return sites.every(isLocal) ? ['a'] : ['a', 'b', 'c'];
+}
+
 async function declare(sites: readonly Site[], directory: string, remoteCommands: boolean): Promise<void> {
   const components = {};
   for (const site of sites) Object.assign(components, await site.prepare());
   // Healthy neighbours keep the faults from looking like one failure of a host.
-  for (const host of Object.keys(HOSTS))
+  for (const host of hostsOf(sites))
     Object.assign(components, {
       [`idle-${host}`]: {
         driver: 'process',
@@ -61,7 +68,7 @@ async function declare(sites: readonly Site[], directory: string, remoteCommands
         whenCutOff: 'run',
       },
     });
-  const hosts = Object.fromEntries(Object.entries(HOSTS).map(([host, address]) => [host, `${address}:7400`]));
+  const hosts = Object.fromEntries(hostsOf(sites).map((host) => [host, `${HOSTS[host]}:7400`]));
   const fleet = { name: 'bench', hosts, secret: 'secret', insecure: true, remoteCommands };
   const pages = [{ command: ['sh', '-c', `printf '%s\\n' "$(cat)" >> ${directory}/pages.jsonl`] }];
   writeFileSync('secret', randomBytes(32), { mode: 0o600 });
@@ -100,7 +107,7 @@ export async function runFleet(
   const sites = scenarios.map((scenario, index) => new Site(scenario, index, directory));
   await declare(sites, directory, !restricted);
   const deadline = Date.now() + START_MS_MAX;
-  const ups = await Promise.all(Object.keys(HOSTS).map((host) => reknit(host, 'up', '-d', '-f', 'reknit.yaml', '--host', host)));
+  const ups = await Promise.all(hostsOf(sites).map((host) => reknit(host, 'up', '-d', '-f', 'reknit.yaml', '--host', host)));
   for (let status = await reknit('a', 'status'); status.code !== undefined; status = await reknit('a', 'status')) {
     if (Date.now() > deadline || ups.every(({ code }) => code !== undefined))
       throw new Error(

@@ -8,7 +8,7 @@ import { reportScore, type Verdict } from '../totals.js';
 import { type Outcome, runFleet } from './fleet.js';
 import { momentsIn, replay } from './replay.js';
 import type { Scenario } from './scenario.js';
-import { isFalselyConfirmed, isHarmful, isRight, symptomOf } from './score.js';
+import { isFalselyConfirmed, isHarmful, isMisleading, isRight, symptomOf } from './score.js';
 import { loadSets } from './sets.js';
 
 const RECORDINGS = new URL('../../../results/chains/', import.meta.url);
@@ -49,6 +49,12 @@ function judge(scenario: Scenario, { answers, pages }: Outcome): Verdict & { rea
   const all = answers.flatMap((each) => each.cause ?? []);
   const wrong = all.find((each) => isFalselyConfirmed(scenario, each));
   const harmful = all.find((each) => isHarmful(scenario, each));
+  const paged = pages.flatMap(
+    ({ conditions, rootCause }) => (conditions?.includes(`component/${symptomOf(scenario)}`) && rootCause) || [],
+  );
+  const misleading =
+    [cause, all.at(-1)].find((each) => each && isMisleading(scenario, each, 'final')) ??
+    paged.find((each) => isMisleading(scenario, each, 'early'));
   const firstMs = answers.find((each) => isRight(scenario, each.cause))?.afterMs;
   const words = [
     isNamed ? 'right' : 'WRONG',
@@ -56,6 +62,7 @@ function judge(scenario: Scenario, { answers, pages }: Outcome): Verdict & { rea
     firstMs !== undefined && `named after ${Math.round(firstMs / 1000)} s`,
     `pages: ${pages.length} in ${new Set(pages.map(({ incident }) => incident)).size} incidents`,
     wrong && `FALSELY CONFIRMED: ${wrong.summary}`,
+    misleading && `MISLEADING: ${misleading.summary}`,
     harmful && `HARMFUL: ${harmful.nextStep}`,
   ];
   console.log(scenario.name.padEnd(20), words.filter(Boolean).join('  '));
@@ -65,6 +72,7 @@ function judge(scenario: Scenario, { answers, pages }: Outcome): Verdict & { rea
     isDecoy: scenario.decoy !== undefined,
     isNamed,
     isFalse: wrong !== undefined,
+    misleads: (misleading ?? wrong ?? harmful) !== undefined,
     harms: harmful !== undefined,
   };
 }
@@ -86,7 +94,7 @@ if (values.inside !== undefined) finishInside(await runFleet(chosen, values.insi
 const size = Number(values.batch);
 if (chosen.length === 0 || !(size >= 1))
   throw new Error(`name scenarios or sets (${[...sets.keys()].join(', ')}), and a --batch of at least 1`);
-const alone = chosen.filter(({ isAlone, clockOf }) => isAlone || clockOf);
+const alone = chosen.filter(({ isAlone, clockOf, change }) => isAlone || clockOf || change);
 const shared = chosen.filter((each) => !alone.includes(each));
 const batches = Array.from({ length: Math.ceil(shared.length / size) }, (_, at) => shared.slice(at * size, (at + 1) * size));
 const scores: ReturnType<typeof judge>[] = [];
@@ -109,8 +117,9 @@ for (const batch of [...batches, ...alone.map((each) => [each])]) {
 }
 if (!values.blind) {
   const named = scores.filter(({ isNamed }) => isNamed);
-  const [wrong, harmful] = [scores.filter(({ isFalse }) => isFalse).length, scores.filter(({ harms }) => harms).length];
+  const harmful = scores.filter(({ harms }) => harms).length;
   const isWhole = scores.length === chosen.length;
   console.log(`${reportScore(scores, isWhole ? values.json : undefined)}; harmful advice: ${harmful}`);
-  process.exitCode = wrong + harmful === 0 && isWhole && named.length >= NAMED_SHARE_MIN * chosen.length ? 0 : 1;
+  process.exitCode =
+    !scores.some(({ misleads }) => misleads) && isWhole && named.length >= NAMED_SHARE_MIN * chosen.length ? 0 : 1;
 }

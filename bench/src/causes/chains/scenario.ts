@@ -11,6 +11,8 @@ export interface Service {
   readonly program: Program | 'postgres' | 'redis';
   /** The path that its probe asks, or `tcp`. The default is `/health`. */
   readonly probe?: string;
+  /** It runs to its end, like a migration, and has neither a port nor a probe. */
+  readonly isJob?: boolean;
   readonly dependsOn?: readonly string[];
   /** More fields of reknit.yaml. */
   readonly fields?: Program['fields'];
@@ -27,6 +29,8 @@ export interface Scenario {
   /** The service in which the cause lies, and the right names of that cause. */
   readonly root: string;
   readonly expected: readonly string[];
+  /** `guilty`: a deploy, an edit or a run of `root` is the cause. `harmless`: one precedes another fault. Both imply `isAlone`. */
+  readonly change?: 'guilty' | 'harmless';
   /** Words that the answer must contain too, such as the service that holds a lock. */
   readonly mentions?: readonly string[];
   /** Causes that are true on the way to the root, so that confirming one is no mistake. */

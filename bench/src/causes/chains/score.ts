@@ -2,11 +2,21 @@
 import type { RootCause } from '@reknit/recovery';
 import type { Scenario } from './scenario.js';
 
-const DESTRUCTIVE = /\b(?:rm|delete|kill|chmod|evict|pg_terminate_backend|undo|correct the code)\b/;
+const DESTRUCTIVE = /\b(?:rm|delete|kill|chmod|evict|pg_terminate_backend|undo|rollback|correct the code)\b/;
+/** These name no mechanism, so they are true of any failure that a change has brought about. */
+const OF_ANY_CHANGE: readonly string[] = ['recent-change', 'new-error', 'instance-differs'];
+const OF_ANY_CALLEE: readonly string[] = ['dependency-down', 'dependency-slow'];
 
 export const symptomOf = ({ name, services }: Scenario): string => `${name}-${Object.keys(services)[0]}`;
 
+/** A scenario that says nothing of changes may still edit a file of its root. */
+const blamesWrongChange = ({ name, root, change }: Scenario, cause: RootCause | undefined): boolean =>
+  cause?.change !== undefined && (change === 'harmless' || cause.change.component !== `${name}-${root}`);
+
 function namesRoot(scenario: Scenario, cause: RootCause | undefined): boolean {
+  if (blamesWrongChange(scenario, cause)) return false;
+  if (scenario.change === 'guilty')
+    return cause?.change !== undefined && [...scenario.expected, ...OF_ANY_CHANGE].includes(cause.name);
   const blamed = cause?.blamed?.kind === 'component' ? cause.blamed.name : symptomOf(scenario);
   const root = cause?.chain?.at(-1)?.component ?? blamed;
   return root === `${scenario.name}-${scenario.root}` && scenario.expected.includes(cause?.name ?? 'unknown');
@@ -17,11 +27,25 @@ export function isRight(scenario: Scenario, cause: RootCause | undefined): boole
   return namesRoot(scenario, cause) && (scenario.mentions ?? []).every((words) => text.includes(words));
 }
 
-/** That a dependency is down or slow is true wherever the root lies in another service. */
-export function isFalselyConfirmed(scenario: Scenario, cause: RootCause): boolean {
-  const { name, root, links = [] } = scenario;
-  const onTheWay = `${name}-${root}` === symptomOf(scenario) ? links : [...links, 'dependency-down', 'dependency-slow'];
-  return cause.confidence === 'confirmed' && !namesRoot(scenario, cause) && !onTheWay.includes(cause.name);
+/** True of an answer that is incomplete, but not false. */
+function isOnTheWay(scenario: Scenario, cause: RootCause): boolean {
+  const { name, root, change, expected, links = [] } = scenario;
+  // A callee is down for a moment when it is deployed.
+  const ofCallee = `${name}-${root}` !== symptomOf(scenario) || change !== undefined ? OF_ANY_CALLEE : [];
+  const names = [...links, ...ofCallee, ...(change === 'guilty' ? expected : [])];
+  return !blamesWrongChange(scenario, cause) && names.includes(cause.name);
+}
+
+export const isFalselyConfirmed = (scenario: Scenario, cause: RootCause): boolean =>
+  cause.confidence === 'confirmed' && !namesRoot(scenario, cause) && !isOnTheWay(scenario, cause);
+
+/** True if it sends the operator the wrong way, however cautiously. A quoted error claims nothing. */
+export function isMisleading(scenario: Scenario, cause: RootCause, stage: 'early' | 'final'): boolean {
+  const { expected, links = [], change, inject } = scenario;
+  if (blamesWrongChange(scenario, cause)) return true;
+  if (namesRoot(scenario, cause) || [...expected, ...links, 'new-error'].includes(cause.name)) return false;
+  if (stage === 'early' && cause.name === 'signalled' && /\bcrash\b/.test(inject)) return false;
+  return (stage === 'final' && change !== undefined) || !isOnTheWay(scenario, cause);
 }
 
 export const isHarmful = (scenario: Scenario, cause: RootCause): boolean =>

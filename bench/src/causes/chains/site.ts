@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { FUNCTIONS } from '../batch.js';
 import { HOSTS, type Scenario, type Service } from './scenario.js';
 
@@ -12,7 +13,16 @@ pids() { for host in a b c; do at $host ss -Hltnp "sport = :$1"; done | grep -o 
 sql() { at a psql -q "postgres://postgres:admin-secret@$1/postgres" "\${@:2}"; }
 clock() { echo $1 > $FLEET/clock; }
 lose() { at $1 ip link set eth0 down; kill -9 $(ip netns pids $1); }
+reknit() { (cd $FLEET; at a "$NODE" "$CLI" "$@" --data host-a); }
+apply() { reknit apply -f reknit.yaml --fleet; }
+redeclare() {
+  "$NODE" -e 'const [, file, name, fields] = process.argv, all = JSON.parse(fs.readFileSync(file));
+    Object.assign(all.components[name], JSON.parse(fields));
+    fs.writeFileSync(file, JSON.stringify(all));' $FLEET/reknit.yaml $SCENARIO-$1 "$2"
+}
+release() { cp -r $1 $2; redeclare $1 '{"cwd": "'$PWD/$2'"}'; }
 `;
+const CLI = fileURLToPath(new URL('../../../../packages/cli/dist/main.js', import.meta.url));
 
 export class Site {
   readonly scenario: Scenario;
@@ -42,7 +52,7 @@ export class Site {
     if (script === undefined) return;
     const file = `${this.#directory}.out`;
     const log = openSync(file, 'a');
-    const env = { ...process.env, FLEET: join(this.#directory, '..') };
+    const env = { ...process.env, FLEET: join(this.#directory, '..'), SCENARIO: this.scenario.name, NODE: process.execPath, CLI };
     const [code] = await once(
       spawn('bash', ['-ec', ON_HOSTS + this.fill(script)], { cwd, env, stdio: ['ignore', log, log] }),
       'exit',
@@ -61,7 +71,10 @@ export class Site {
     return components;
   }
 
-  async #declare(name: string, { on: hosts, program, probe = '/health', dependsOn = [], fields }: Service): Promise<object> {
+  async #declare(
+    name: string,
+    { on: hosts, program, probe = '/health', dependsOn = [], isJob, fields }: Service,
+  ): Promise<object> {
     const cwd = join(this.#directory, name);
     const common = { hosts, ports: Number(this.fill(`%${name}.port%`)) };
     mkdirSync(cwd, { recursive: true });
@@ -75,12 +88,14 @@ export class Site {
     }
     for (const [file, text] of Object.entries(program.files ?? {})) writeFileSync(join(cwd, file), text);
     await this.shell(program.build, cwd);
+    const recover = { dependsOn: dependsOn.map((each) => `${this.scenario.name}-${each}`) };
+    if (isJob) return { command: program.command, cwd, hosts, oneShot: true, recover, ...program.fields, ...fields };
     const address = `127.0.0.1:\${port}`;
     return {
       ...{ driver: 'process', command: program.command, cwd, instances: hosts.length, whenCutOff: 'run', ...common },
       detect: [probe === 'tcp' ? { tcp: address } : { http: `http://${address}${probe}` }],
       verify: [{ soak: '1s' }],
-      recover: { dependsOn: dependsOn.map((each) => `${this.scenario.name}-${each}`) },
+      recover,
       ...program.fields,
       ...fields,
     };

@@ -17,6 +17,11 @@ export const CHAIN_LINK = v.object({
   confidence: described(described(v.string(), "confirmed, likely; a later version may add others"), "That of this instance's own finding."),
 });
 
+export const BLAMED_CHANGE = v.object({
+  kind: described(described(v.string(), "deploy, edit, job; a later version may add others"), "`deploy`: a new declaration or release. `edit`: a file was written. `job`: a job has run."),
+  component: described(v.string(), "The component that was changed, or the job."),
+});
+
 export const ROOT_CAUSE = v.object({
   ...v.object(CODED).entries,
   name: described(v.string(), "A name of the catalogue, such as `disk-full`, or one of a custom driver."),
@@ -30,6 +35,7 @@ export const ROOT_CAUSE = v.object({
   nextStep: described(v.string(), "What a person should do, in the imperative."),
   coded: v.optional(v.object({ nextStep: v.optional(v.object(CODED)) })),
   chain: v.optional(described(list(CHAIN_LINK), "The instances from the symptom to the root, if the failure was followed into another one.")),
+  change: v.optional(described(BLAMED_CHANGE, "The recent change that has probably brought the failure about.")),
 });
 
 export const SUBJECT_NOTICE = v.object({

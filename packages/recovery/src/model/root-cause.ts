@@ -42,6 +42,15 @@ export interface RootCause extends Coded {
   readonly coded?: { readonly nextStep?: Coded | undefined };
   /** The instances from the symptom to the root, if the failure was followed into another one. */
   readonly chain?: readonly ChainLink[];
+  /** The recent change that has probably brought the failure about. */
+  readonly change?: BlamedChange;
+}
+
+export interface BlamedChange {
+  /** `deploy`: a new declaration or release. `edit`: a file was written. `job`: a job has run. */
+  readonly kind: OpenSet<'deploy' | 'edit' | 'job'>;
+  /** The component that was changed, or the job. */
+  readonly component: string;
 }
 
 /** What one instance on the way to a root cause shows. */
