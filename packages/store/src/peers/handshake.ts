@@ -53,6 +53,7 @@ export type RefusalReason =
   | 'secret'
   | 'incarnation'
   | 'removed'
+  | 'duplicate'
   | 'not-ready';
 
 /** The first frame says what the session is for. */

@@ -42,6 +42,8 @@ export interface IncomingHandlers {
   onNews(news: News): void;
   /** That peer has proved that it knows the secret, and does not take this member for who it says it is. */
   onObjection(peer: NodeId, reason: RefusalReason, detail: string): void;
+  /** Tells whether that process is the peer itself. An `undecided` one is disconnected, and dials again. */
+  screen(peer: NodeId, bootId: string, from: string): 'peer' | 'undecided' | { readonly duplicate: string };
   onOpen(link: IncomingLink, peer: NodeId): void;
   /** A part of a frame has arrived. */
   onProgress(link: IncomingLink, peer: NodeId): void;
@@ -67,7 +69,7 @@ type State =
   | Challenged
   /** It knows the secret, and this member does not know it. */
   | { readonly kind: 'stranger' }
-  | { readonly kind: 'open'; readonly peer: NodeId };
+  | { readonly kind: 'open'; readonly peer: NodeId; readonly bootId: string };
 
 export class IncomingLink implements SessionHandlers {
   readonly #session: Session;
@@ -91,6 +93,11 @@ export class IncomingLink implements SessionHandlers {
   /** The session carries only the pieces of snapshots. */
   get isForCopies(): boolean {
     return this.#isForCopies;
+  }
+
+  /** The dialer's boot id, once the session is open. */
+  get bootId(): string | undefined {
+    return this.#state.kind === 'open' ? this.#state.bootId : undefined;
   }
 
   onProgress(): void {
@@ -180,7 +187,10 @@ export class IncomingLink implements SessionHandlers {
     }
     const objection = this.#directory.objection(peer, hello.incarnation);
     if (objection !== undefined) return this.#refuse(objection.reason, objection.detail);
-    this.#state = { kind: 'open', peer };
+    const verdict = this.#handlers.screen(peer, hello.bootId, this.#session.remoteAddress);
+    if (verdict === 'undecided') return this.#session.close();
+    if (verdict !== 'peer') return this.#refuse('duplicate', verdict.duplicate);
+    this.#state = { kind: 'open', peer, bootId: hello.bootId };
     this.#session.lendsFrames = this.#isForCopies;
     this.#greetingTimer.cancel();
     this.#send({ kind: 'welcome', sendsReceipts: true });

@@ -7,6 +7,7 @@
 import type { ByteWriter, Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { Dialer, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
+import type { Addressee } from './duplicates.js';
 import { FrameWriter } from './frame-writer.js';
 import { PEER_PROTOCOL_VERSION } from './frames.js';
 import {
@@ -25,6 +26,8 @@ import type { PeerDirectory } from './peer-directory.js';
 
 /** Without a receipt for this long the peer is dialled anew. TCP mends a shorter cut as quickly by itself. */
 const SILENT_AFTER: Millis = 2 * RECEIPT_EVERY;
+/** After this long without a receipt, another process may act as the peer, which may have moved without this member's knowledge. */
+const GONE_AFTER: Millis = 10_000;
 /** A peer that wakes from a stall answers on both sessions at once. The old one, which loses nothing, may be this much later. */
 const HEAD_START: Millis = 50;
 /** A turn's parts are split over frames of about this size: far below what the network refuses. */
@@ -48,6 +51,8 @@ interface Greeting {
   readonly session: Session;
   readonly hello: Introduction;
   challenged: boolean;
+  /** The acceptor's, from its challenge. */
+  bootId: string;
   /** Holds the proof back during the old session's head start. */
   headStart?: Timer;
 }
@@ -56,6 +61,8 @@ interface Established {
   readonly session: Session;
   /** It is false for a peer of an older version, whose silence therefore means nothing. */
   readonly sendsReceipts: boolean;
+  readonly bootId: string;
+  receipts: number;
   frameSequence: number;
   /** The member's own time when the first frame after the last receipt was sent. */
   unconfirmedSince: Millis | undefined;
@@ -85,6 +92,17 @@ export class OutgoingLink {
 
   get open(): boolean {
     return this.#established !== undefined;
+  }
+
+  get address(): string {
+    return this.#dialer.address;
+  }
+
+  /** It is undefined without a session, and if nothing shows that its process still runs. */
+  get addressee(): Addressee | undefined {
+    if (this.#established?.sendsReceipts !== true) return undefined;
+    const { bootId, receipts, unconfirmedSince = this.#lastTick } = this.#established;
+    return this.#lastTick - unconfirmedSince < GONE_AFTER ? { bootId, receipts } : undefined;
   }
 
   /** Changes the address for future dials. An open session stays. */
@@ -156,7 +174,7 @@ export class OutgoingLink {
     const nonce = this.#runtime.random.bytes(NONCE_BYTES);
     const { clusterId, self, incarnation, bootId } = this.#directory;
     const hello: Introduction = { clusterId, from: self, to: this.peer, incarnation, bootId, nonce };
-    const greeting: Greeting = { session, hello, challenged: false };
+    const greeting: Greeting = { session, hello, challenged: false, bootId: '' };
     const kind = this.#handlers.greeting ?? 'hello';
     return {
       onOpen: () => session.send([encodeHandshake({ kind, version: PEER_PROTOCOL_VERSION, introduction: hello })]),
@@ -175,11 +193,12 @@ export class OutgoingLink {
 
   #onReceipt(established: Established): void {
     established.unconfirmedSince = undefined;
+    established.receipts++;
     this.#dialer.stop();
   }
 
   #onGreetingFrame(greeting: Greeting, bytes: Uint8Array): void {
-    const { session } = greeting;
+    const { session, bootId } = greeting;
     const frame = tryDecode(bytes);
     switch (frame?.kind) {
       case 'challenge':
@@ -188,7 +207,14 @@ export class OutgoingLink {
       case 'welcome':
         if (!greeting.challenged || this.open) break;
         this.#dialer.keep(session);
-        this.#established = { session, sendsReceipts: frame.sendsReceipts, frameSequence: 0, unconfirmedSince: undefined };
+        this.#established = {
+          session,
+          bootId,
+          receipts: 0,
+          sendsReceipts: frame.sendsReceipts,
+          frameSequence: 0,
+          unconfirmedSince: undefined,
+        };
         this.#lastRefusal = '';
         this.#handlers.onOpen();
         return;
@@ -230,6 +256,7 @@ export class OutgoingLink {
     // The peer replaces its session by whichever brings a proof, so only one may.
     this.#dialer.closeOthers(greeting.session);
     greeting.challenged = true;
+    greeting.bootId = challenge.bootId;
     const replace = (): void => {
       if (!this.#dialer.dialling) return;
       this.#endEstablished();

@@ -8,9 +8,10 @@ import type { NodeId } from '@reknit/consensus';
 import type { CloseReason, Listener, Runtime, Session, SessionHandlers } from '@reknit/runtime';
 import { StartError } from '../start-error.js';
 import { type CopyChannel, CopyLink } from './copy-link.js';
+import { DUPLICATE_SEEN, Duplicates, whyDuplicate } from './duplicates.js';
 import { PartKind, readParts } from './frames.js';
 import type { News, RefusalReason } from './handshake.js';
-import { type AdmissionAnswer, type Applicant, IncomingLink } from './incoming-link.js';
+import { type AdmissionAnswer, type Applicant, type IncomingHandlers, IncomingLink } from './incoming-link.js';
 import { OutgoingLink } from './outgoing-link.js';
 import type { PeerDirectory } from './peer-directory.js';
 
@@ -33,6 +34,7 @@ interface Peer {
   readonly outgoing: OutgoingLink;
   incoming: IncomingLink | undefined;
   readonly copies: CopyLink;
+  readonly duplicates: Duplicates;
   /** The highest sequence number seen on the incoming session. */
   lastFrame: number;
   up: boolean;
@@ -179,7 +181,7 @@ export class PeerLinks {
 
   #add(id: NodeId, address: string): void {
     const outgoing = new OutgoingLink(id, address, this.#runtime, this.#directory, {
-      onOpen: () => this.#changed(id),
+      onOpen: () => this.#onOutgoingOpen(id),
       onClose: () => this.#changed(id),
       onRefused: (reason, detail) => this.#handlers.onRefused(id, reason, detail),
     });
@@ -187,6 +189,7 @@ export class PeerLinks {
       outgoing,
       incoming: undefined,
       copies: new CopyLink(id, address, this.#runtime, this.#directory),
+      duplicates: new Duplicates(),
       lastFrame: 0,
       up: false,
       receivedBytes: 0,
@@ -210,6 +213,7 @@ export class PeerLinks {
       onApplicant: (applicant, answer) => this.#handlers.onApplicant(applicant, answer),
       onNews: (news) => this.#handlers.onNews(news),
       onObjection: (id, reason, detail) => this.#onObjection(id, reason, detail),
+      screen: this.#screen,
       onOpen: (link, id) => {
         const peer = this.#peer(id);
         if (link.isForCopies) return peer.copies.accept(link);
@@ -236,6 +240,23 @@ export class PeerLinks {
         else peer?.copies.onClose(link);
       },
     });
+  }
+
+  readonly #screen: IncomingHandlers['screen'] = (id, bootId, from) => {
+    const { outgoing, duplicates } = this.#peer(id);
+    const verdict = duplicates.judge(bootId, outgoing.addressee);
+    if (verdict === 'peer' || verdict === 'undecided') return verdict;
+    if (verdict === 'new-duplicate') this.#runtime.log.log('warn', DUPLICATE_SEEN, { peer: id, address: outgoing.address, from });
+    return { duplicate: whyDuplicate(id, outgoing.address) };
+  };
+
+  /** Both sessions of a link lead to the same process. Another one may have dialled in while the peer's address did not answer. */
+  #onOutgoingOpen(id: NodeId): void {
+    const { incoming, outgoing } = this.#peer(id);
+    const { addressee } = outgoing;
+    if (incoming === undefined || addressee === undefined || incoming.bootId === addressee.bootId) return this.#changed(id);
+    incoming.close();
+    this.#onIncomingClosed(id, 'closed-here');
   }
 
   /** An objecting peer keeps dialling, so a repeated objection is reported only once. */
