@@ -20,6 +20,7 @@ export type { InitialMember } from './cluster/identity.js';
 export { joinCluster, mustJoin } from './cluster/join.js';
 export { PROTOCOL_NAMES, type ProtocolName } from './cluster/protocol.js';
 export { mayHeal } from './cluster/self-heal/decide.js';
+export { forceUnlessMajorityAnswers } from './cluster/self-heal/forced-start.js';
 export { prepareDirectory } from './cluster/self-heal/prepare.js';
 export type { Change, Request as ChangeRequest } from './configuration/changes.js';
 export type { Configuration, MemberRecord, Plan } from './configuration/record.js';

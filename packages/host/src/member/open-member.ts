@@ -9,6 +9,7 @@ import {
   carryOutRecovery,
   finishSwap,
   forceNewCluster,
+  forceUnlessMajorityAnswers,
   httpHandler,
   joinCluster,
   type MemberOptions,
@@ -91,14 +92,23 @@ export async function openMember(given: MemberSettings, warnings: FlagWarning[],
   const plain = { ...node, disk, network: moveToTls ? dialBothWays(node.network) : node.network };
   const { runtime, http }: Wrapped = host.wrap?.(plain, options) ?? { runtime: plain, http: (handler) => handler };
   const { healing } = host;
-  if (healing?.followsFailure !== true) {
-    if (settings.membership.forceNewCluster) forceNewCluster(runtime, options);
+  const isFirstAttempt = healing?.followsFailure !== true;
+  const isForced = isFirstAttempt && settings.membership.forceNewCluster;
+  if (isFirstAttempt) {
+    if (isForced && healing === undefined) forceNewCluster(runtime, options);
     await completion((done) => carryOutRecovery(runtime, options, done));
   }
   if (healing !== undefined)
     options = await healing.prepare(runtime, { ...options, selfHeals: true, supervised: true }, settings, tls.client?.secure);
   else if (mustJoin(runtime, options)) await completion((done) => joinCluster(runtime, options, done));
   opened = new OpenMember(settings, host, { runtime, http, options, bootstrap, tls });
+  if (isForced && healing !== undefined) {
+    const { listening, member } = opened;
+    listening.then(
+      () => forceUnlessMajorityAnswers(member),
+      () => undefined,
+    );
+  }
   return opened;
 }
 

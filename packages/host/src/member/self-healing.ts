@@ -75,9 +75,19 @@ export class SelfHealing {
       });
       waiting(cause);
     }
+    const { backup } = settings;
+    const checkFounding =
+      backup &&
+      ((checked: (whyNot: string | undefined) => void): void => {
+        // Most starts do without the code of the backup.
+        import('./founding-check.js')
+          .then(({ whyBackupForbidsFounding }) => whyBackupForbidsFounding(backup))
+          .then(checked)
+          .catch(prepared.reject);
+      });
     let giveUp: (() => void) | undefined;
     const timer = clock.after(pause, () => {
-      giveUp = prepareDirectory(runtime, options, { members, failure, waiting, done });
+      giveUp = prepareDirectory(runtime, options, { members, failure, checkFounding, waiting, done });
     });
     this.#cancel = () => {
       timer.cancel();

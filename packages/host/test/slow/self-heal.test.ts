@@ -1,4 +1,4 @@
-import { readdirSync, rmSync, truncateSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { createClient } from '@reknit/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../../tests/support/ports.js';
@@ -51,3 +51,25 @@ test('embedded members with the same options begin, return after lost and damage
   await third.stop();
   expect(await third.ended).toEqual({ reason: 'stopped' });
 });
+
+test('an empty member founds no cluster beside a backup or an unreadable one, but does once the destination is empty', async () => {
+  const [directory, [peer, metrics]] = [scratchDirectory(), await freePorts(2)];
+  const [backup, probes] = [`${directory}/backup`, `http://127.0.0.1:${metrics}`];
+  const why = async (): Promise<string> => (await fetch(`${probes}/readyz`)).text();
+  writeFileSync(backup, 'not a folder');
+  const member = await startEmbeddedMember({
+    ...{ name: 'a', cluster: { a: `127.0.0.1:${peer}` }, clientAddress: '127.0.0.1:0', secret: 'shared' },
+    ...{ storage: directoryStorage(`${directory}/a`), flags: [`--listen-metrics-urls=${probes}`], backup, selfHeal: true },
+  });
+  onTestFinished(() => member.stop('at-once'));
+  await expect.poll(why, { timeout: 60_000 }).toMatch(/their backup cannot be read .*ENOTDIR/);
+
+  const branch = `${backup}/1-0123456789abcdef-01234567`;
+  rmSync(backup);
+  mkdirSync(branch, { recursive: true });
+  writeFileSync(`${branch}/snapshot-0000000000000007-20260101T000000000Z.rkb`, 'damaged, or under another key');
+  await expect.poll(why, { timeout: 60_000 }).toMatch(/holds a backup: .*reknit restore --from .*begin anew/);
+
+  renameSync(backup, `${backup}-earlier`);
+  await member.ready;
+}, 180_000);

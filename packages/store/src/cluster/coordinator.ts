@@ -8,6 +8,7 @@ import { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { MemberOptions } from '../options.js';
+import { DUPLICATE_SEEN } from '../peers/duplicates.js';
 import { beginPart, endPart, PartKind } from '../peers/frames.js';
 import type { News, RefusalReason } from '../peers/handshake.js';
 import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
@@ -132,6 +133,8 @@ export class ClusterCoordinator {
   onApplicant(applicant: Applicant, answer: (answer: AdmissionAnswer) => void): void {
     const { groups, membership, directory, runtime, member, links, self } = this.#host;
     if (member.closed) return answer({ kind: 'refused', reason: 'not-ready', detail: 'it has stopped' });
+    if (applicant.inquires && applicant.incarnation === directory.identity.incarnation)
+      runtime.log.log('warn', DUPLICATE_SEEN, { peer: self.nodeId, from: applicant.peerUrls.join() });
     if (applicant.inquires) return answer({ kind: 'report', report: encodeReport(this.#report()) });
     const randomId = (): string => toHex(runtime.random.bytes(8));
     const context: AdmissionContext = {

@@ -2,7 +2,7 @@
 // order.ts. Nothing verifies that the other members are gone. If they still have a quorum, there are two clusters afterwards.
 import { toHex } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
-import { deriveCluster, findSelf } from '../cluster/identity.js';
+import { type Cluster, type ClusterMember, deriveCluster, findSelf } from '../cluster/identity.js';
 import { Membership } from '../cluster/membership.js';
 import type { MemberOptions } from '../options.js';
 import { UNSAFE_RECOVERY_CURE, whyNoUnsafeRecovery } from '../shards/table-changes.js';
@@ -20,8 +20,17 @@ export function forceNewCluster(runtime: Runtime, options: MemberOptions): void 
   const directory = DataDirectory.open(runtime, options.dataDirectory, described, self);
   if (directory.genesis?.started !== true || directory.unsafeRecovery !== undefined) return;
   const membership = new Membership(directory, described);
-  const { nodeId } = membership.self(self);
-  const abandoned = membership.cluster.members.map((member) => member.nodeId).filter((id) => id !== nodeId);
+  orderForcedRecovery(runtime, directory, membership.cluster, membership.self(self));
+}
+
+/** Throws StartError. */
+export function orderForcedRecovery(
+  runtime: Runtime,
+  directory: DataDirectory,
+  cluster: Cluster,
+  { nodeId }: ClusterMember,
+): void {
+  const abandoned = cluster.members.map((member) => member.nodeId).filter((id) => id !== nodeId);
   if (abandoned.length === 0) return;
   const uncovered = whyNoUnsafeRecovery(directory.configuration);
   if (uncovered !== undefined)

@@ -80,17 +80,12 @@ export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder):
     branch,
     abandoned: order.abandon.join(),
   });
-  member.runtime.clock.after(ANSWER_MS, () =>
-    member.fail(
-      new StartError(
-        'unsafe-recovery',
-        'this member was ordered to continue alone',
-        'start it again: the order is carried out then',
-      ),
-    ),
-  );
+  member.runtime.clock.after(ANSWER_MS, () => member.fail(orderedToContinueAlone()));
   return { accepted: true, branch };
 }
+
+export const orderedToContinueAlone = (): StartError =>
+  new StartError('unsafe-recovery', 'this member was ordered to continue alone', 'start it again: the order is carried out then');
 
 /** The answer has left after this many ms. */
 const ANSWER_MS = 50;

@@ -7,10 +7,11 @@ import type { Heard } from './inquiry.js';
 
 const NEEDS_NEW_DATA: readonly StartErrorCode[] = ['log-damaged', 'lost-write', 'data-directory-damaged', 'member-removed'];
 const FAILED_GENESIS: readonly StartErrorCode[] = ['cluster-already-initialised', 'genesis-incomplete'];
+const KEEPS_DATA: readonly StartErrorCode[] = ['state-rebuild', 'unsafe-recovery'];
 
 /** Any other failure needs a person, and ends the member as it does without self-healing. */
 export const mayHeal = ({ code }: StartError): boolean =>
-  code === 'state-rebuild' || NEEDS_NEW_DATA.includes(code) || FAILED_GENESIS.includes(code);
+  KEEPS_DATA.includes(code) || NEEDS_NEW_DATA.includes(code) || FAILED_GENESIS.includes(code);
 
 /** @param failure what ended the last attempt in this process */
 export function firstStep(
@@ -20,7 +21,7 @@ export function firstStep(
 ): 'resume' | 'ask' | 'fail' {
   if (held === undefined) return 'ask';
   const hasLostIdentity = identity === undefined && genesis !== undefined;
-  if (failure === undefined || failure.code === 'state-rebuild' || failure.code === 'genesis-incomplete')
+  if (failure === undefined || KEEPS_DATA.includes(failure.code) || failure.code === 'genesis-incomplete')
     return hasLostIdentity && peers > 0 ? 'ask' : 'resume';
   return NEEDS_NEW_DATA.includes(failure.code) && peers > 0 ? 'ask' : 'fail';
 }

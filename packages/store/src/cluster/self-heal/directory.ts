@@ -23,6 +23,8 @@ export interface Contents {
   readonly genesis: Genesis | undefined;
   /** It is undefined if the directory has never taken part in a cluster. */
   readonly held: HeldData | undefined;
+  /** The member's own, in the stored configuration. */
+  readonly peerUrls?: readonly string[] | undefined;
 }
 
 export function readContents(disk: Disk, path: string): Contents {
@@ -43,7 +45,8 @@ export function readContents(disk: Disk, path: string): Contents {
     allReplicas(shard).some(({ member }) => member === self),
   );
   const shards = identity && configuration && own.map(({ shard }) => shard.id);
-  return { identity, genesis, held: { branch: genesis?.branch, shards } };
+  const peerUrls = configuration?.members.find(({ id }) => id === self)?.peerUrls;
+  return { identity, genesis, peerUrls, held: { branch: genesis?.branch, shards } };
 }
 
 /**

@@ -4,10 +4,12 @@
 import { backOffMs, MalformedBytesError, type Millis, toHex } from '@reknit/base';
 import { addressOfUrl, DiskError, type Runtime, type Session, type Timer } from '@reknit/runtime';
 import type { MemberOptions } from '../../options.js';
+import { whyDuplicate } from '../../peers/duplicates.js';
 import { PeerLinks } from '../../peers/peer-links.js';
 import { finishSwap, stagingOf } from '../../restore/swap.js';
 import { StartError } from '../../start-error.js';
 import { refuseForeign, unusable } from '../../storage/data-directory.js';
+import { carryOutRecovery } from '../../unsafe-recovery/carry-out.js';
 import { decodeAdmission } from '../admission.js';
 import { type Cluster, type ClusterMember, deriveCluster, findSelf, type InitialMember } from '../identity.js';
 import { type Answer, type Application, askToJoin, storeAdmission } from '../join.js';
@@ -20,12 +22,16 @@ import { encodeClaim, encodeReport, NO_REPORT } from './messages.js';
 const BETWEEN_ROUNDS = { first: 100, max: 2000 };
 /** A member without configured peers listens this long before it founds, in case members that joined later dial it. */
 const LONE_FOUNDER_WAIT: Millis = 3000;
+/** The check before a founding may list a bucket, which costs money. */
+const BETWEEN_FOUNDING_CHECKS: Millis = 10_000;
 
 export interface Healing {
   /** The members that are configured now, whatever the directory remembers. */
   readonly members: readonly InitialMember[];
   /** What ended the last attempt; `mayHeal` holds for it. */
   readonly failure?: StartError | undefined;
+  /** It is asked when all members are empty, and answers with a reason if they must found no cluster. */
+  readonly checkFounding?: ((done: (whyNot: string | undefined) => void) => void) | undefined;
   /** It is called when the member listens, and after each round. */
   waiting(why: string): void;
   /** It is called once, with the options for the member. */
@@ -75,7 +81,7 @@ class Preparation {
       finishSwap(disk, path);
       this.#contents = readContents(disk, path);
       const step = firstStep(this.#contents, failure, members.length - 1);
-      if (step !== 'ask') return step === 'resume' ? this.#options : failure;
+      if (step !== 'ask') return step === 'resume' ? this.#resume() : failure;
       if (this.#contents.held === undefined && !disk.exists(`${path}/identity.json`)) refuseForeign(disk, path);
       return void this.#listen();
     });
@@ -103,6 +109,24 @@ class Preparation {
     if (outcome === undefined) return;
     this.close();
     this.#healing.done(outcome);
+  }
+
+  /**
+   * Data that record another address than the flags have moved, or are a copy. A copy would dial the original's peers, so it opens no
+   * store. It stays out even if the original stops, because it lacks what that has acknowledged since.
+   */
+  #resume(): MemberOptions | undefined {
+    const [options, { name, peerUrls }] = [this.#options, this.#self];
+    if (this.#healing.failure?.code === 'unsafe-recovery')
+      return void carryOutRecovery(this.#runtime, options, (error) => this.#step(() => error ?? options));
+    const [recorded] = this.#contents.peerUrls ?? options.initialCluster.find((each) => each.name === name)?.peerUrls ?? [];
+    const incarnation = this.#contents.identity?.incarnation;
+    if (recorded === undefined || incarnation === undefined || peerUrls.includes(recorded)) return options;
+    return void this.#ask(addressOfUrl(recorded), { ...inquiryOf(name), incarnation, peerUrls }, (answer) =>
+      answer.kind === 'lost' || answer.sender.incarnation !== incarnation
+        ? options
+        : this.#waitForGood(whyDuplicate(name, recorded)),
+    );
   }
 
   /** It knows no peer, so it accepts only the sessions of applicants. */
@@ -155,7 +179,7 @@ class Preparation {
   }
 
   #decide(asked: readonly AskedPeer[]): MemberOptions | undefined {
-    const [{ disk, log }, path] = [this.#runtime, this.#options.dataDirectory];
+    const [{ disk }, path, { checkFounding }] = [this.#runtime, this.#options.dataDirectory, this.#healing];
     const peers = asked.filter(({ name }) => name !== this.#self.name);
     this.#contents = withBranch(this.#contents, peers);
     const step = nextStep({ contents: this.#contents, clusterId: this.#cluster.id, peers, clusterExists: this.#clusterExists });
@@ -172,11 +196,19 @@ class Preparation {
         this.#contents = readContents(disk, path);
         return this.#wait('a founder has changed during the first start, so that begins again');
       case 'found':
-        if (disk.exists(`${path}/identity.json`) && this.#contents.identity?.clusterId !== this.#cluster.id.toString(16))
-          forgetUnused(disk, path);
-        log.log('info', 'all members are empty, so they found the cluster');
-        return { ...this.#options, initialCluster: this.#healing.members };
+        if (checkFounding === undefined) return this.#found();
+        return void checkFounding((whyNot) =>
+          this.#step(() => (whyNot === undefined ? this.#found() : this.#wait(whyNot, BETWEEN_FOUNDING_CHECKS))),
+        );
     }
+  }
+
+  #found(): MemberOptions {
+    const [{ disk, log }, path] = [this.#runtime, this.#options.dataDirectory];
+    if (disk.exists(`${path}/identity.json`) && this.#contents.identity?.clusterId !== this.#cluster.id.toString(16))
+      forgetUnused(disk, path);
+    log.log('info', 'all members are empty, so they found the cluster');
+    return { ...this.#options, initialCluster: this.#healing.members };
   }
 
   #apply(peer: AskedPeer, asked: readonly AskedPeer[]): undefined {
@@ -209,11 +241,21 @@ class Preparation {
     this.#sessions.add(session);
   }
 
-  #wait(why: string): undefined {
-    const { clock, log } = this.#runtime;
+  #wait(why: string, pause?: Millis): undefined {
+    this.#timer = this.#runtime.clock.after(pause ?? backOffMs(BETWEEN_ROUNDS, this.#rounds++), () => this.#askAll());
+    this.#tell(why);
+  }
+
+  /** The timer keeps the process alive, and lets the host warn of a long wait. */
+  #waitForGood(why: string): undefined {
+    this.#timer = this.#runtime.clock.after(BETWEEN_ROUNDS.max, () => this.#waitForGood(why));
+    this.#tell(why);
+  }
+
+  #tell(why: string): void {
+    const { log } = this.#runtime;
     if (!this.#logged.has(why)) log.log('warn', 'waiting to take part in the cluster', { why });
     this.#logged.add(why);
-    this.#timer = clock.after(backOffMs(BETWEEN_ROUNDS, this.#rounds++), () => this.#askAll());
     this.#healing.waiting(why);
   }
 }

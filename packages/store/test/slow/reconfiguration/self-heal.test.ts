@@ -1,6 +1,7 @@
 import { utf8Encode } from '@reknit/base';
 import { expect, it } from 'vitest';
 import { nextStep } from '../../../src/cluster/self-heal/decide.js';
+import { forceUnlessMajorityAnswers } from '../../../src/index.js';
 import { ShardedCluster } from '../../shards/sharded-cluster.js';
 import { TestCluster, type TestMember } from '../../support/test-cluster.js';
 
@@ -148,4 +149,32 @@ it('two members with damaged states are replaced one after the other', () => {
 it('a single member with damaged files fails as it does without self-healing', () => {
   const member = damage(new TestCluster(1, HEALS).started().members[0]!, 'identity.json');
   expect([member.failures.at(-1), member.waitsFor]).toEqual([expect.stringContaining('identity.json is damaged'), '']);
+});
+
+const restartForced = (member: TestMember): void => forceUnlessMajorityAnswers(member.restart().member);
+
+it('--force-new-cluster does nothing on members that restart together and find each other late, nor at a later outage', () => {
+  const cluster = new TestCluster(3, HEALS).started();
+  const ids = cluster.members.map(idsOf);
+  for (const member of cluster.members) cluster.isolate(member);
+  for (const member of cluster.members) restartForced(member);
+  cluster.run(30_000);
+  cluster.world.heal();
+  cluster.run(10_000);
+  cluster.isolate(cluster.members[0]!);
+  cluster.run(45_000);
+  expect(cluster.members.map(idsOf)).toEqual(ids);
+});
+
+it.each([
+  ['silent', (member: TestMember) => member.machine.kill(), 45_000],
+  ['empty', (member: TestMember) => emptied(member).start(), 5000],
+  ['damaged', (member: TestMember) => damage(member), 5000],
+])('--force-new-cluster lets the survivor of %s members go on alone', (_, lose, within) => {
+  const cluster = new ShardedCluster(3, HEALS);
+  const survivor = cluster.named('n1');
+  for (const member of cluster.others(survivor)) lose(member);
+  restartForced(survivor);
+  cluster.until(() => survivor.ready, 'it serves', within);
+  expect(idsOf(survivor)).toBe(survivor.member.self.nodeId);
 });
