@@ -24,8 +24,14 @@ export async function replay(recording: readonly Recorded[]): Promise<RootCause 
       component,
       host,
       listens: facts.traffic?.listens ?? [],
-      calls: facts.dependencies.flatMap(({ name, relation }) => (relation === 'declared' ? name : [])),
-      isServing: facts.probe?.outcome === 'good',
+      calls:
+        facts.about === 'changes'
+          ? recording.flatMap((each) =>
+              each.facts.traffic?.listens.some((at) => facts.traffic?.declared.includes(at)) ? each.component : [],
+            )
+          : facts.dependencies.flatMap(({ name, relation }) => (relation === 'declared' ? name : [])),
+      isServing: facts.probe?.outcome === 'good' || facts.about === 'changes',
+      job: facts.isJob ? 'sound' : undefined,
     }),
   );
   const testify = (place: Place): Testimony => {
@@ -41,7 +47,7 @@ export async function replay(recording: readonly Recorded[]): Promise<RootCause 
 /** Returns each examination of the component together with the nearest ones of the other instances. */
 export function momentsIn(all: readonly Recorded[], component: string): readonly (readonly Recorded[])[] {
   return all
-    .filter((each) => each.component === component && each.facts.caller === undefined)
+    .filter((each) => each.component === component && (each.facts.caller ?? each.facts.about) === undefined)
     .map((origin) => {
       const distanceOf = ({ facts }: Recorded): number => Math.abs(facts.at - origin.facts.at);
       const others = all

@@ -15,6 +15,7 @@ import {
   PARSING,
   portOf,
   portsIn,
+  SUSPECTED_MS,
   says,
   variablesIn,
   wasKilled,
@@ -26,13 +27,13 @@ import type { ProcessComponent } from '../process/component.js';
 import { probedPort } from '../process/heartbeat.js';
 import { startObstacle } from '../process/start-obstacle.js';
 import { machineId, resolveNames } from './addresses.js';
-import { addressesInFiles, CONFIG_FILE, declaredAddresses, readDeclaredFiles, settingsOf } from './declared.js';
+import { addressesInFiles, CONFIG_FILE, declaredAddresses, declaredPaths, readDeclaredFiles, settingsOf } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
 import { collectHost } from './host-facts.js';
 import { LOCAL, REMOTE, within } from './lanes.js';
-import { type Mount, readMounts } from './mounts.js';
+import { isBelow, type Mount, readMounts } from './mounts.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
 import { hasServed, type Recorder, type Run, suspectSince } from './recorder.js';
@@ -45,9 +46,9 @@ const AFTER_EXIT_MS: Millis = 150;
 /** On a busy host the sockets must not wait for the files, which the next examination then finds read. */
 const FILES_MS_MAX: Millis = 1000;
 const FILES_FRESH_MS: Millis = 30_000;
+/** The comparison of its sockets takes as long. */
+const EDITS_MS_MAX: Millis = 250;
 const ERRORS_MAX = 24;
-/** A change is suspected for this long after the start that took it up. */
-const CHANGE_MS: Millis = 15 * 60_000;
 
 export interface Examined {
   readonly view: SubjectView;
@@ -76,6 +77,7 @@ export class FactCollection {
     const { exit, onset, startError } = request;
     const living = view.pids();
     const probe = recorder.checkProbes(view, living.length > 0);
+    recorder.noteProgress(living);
     this.#of = examined;
     this.#request = request;
     this.run = exit !== undefined && living.length > 0 ? (recorder.previous ?? recorder.run) : recorder.run;
@@ -89,6 +91,9 @@ export class FactCollection {
       exit: startError === undefined ? exit : undefined,
       hasDaemonised: exit?.code === 0 && view.managed.hasDaemonised === true,
       isService: isService(view.managed.component),
+      isJob: view.managed.component.policy.oneShot,
+      isDatabase: view.managed.component.replication !== undefined,
+      about: request.about,
       caller: request.caller,
       onset,
       clockOffsetMs: request.clockOffsetMs,
@@ -103,6 +108,7 @@ export class FactCollection {
 
   async collect(): Promise<CauseFacts> {
     const { view, recorder } = this.#of;
+    if (this.#request.about === 'changes') return await this.#collectOnlyChanges(readMounts());
     if (wasKilled(this.#facts) && !this.run.isEndedByAgent) await this.#step('its host', this.#collectHost());
     if (wasKilled(this.#facts) || (this.#facts.state === 'well' && this.#pids.length === 0)) return this.#facts;
     if (this.#request.exit !== undefined) await sleep(AFTER_EXIT_MS);
@@ -117,7 +123,7 @@ export class FactCollection {
     await this.#step('its log', this.#collectErrors(mounts));
     await Promise.all([
       process,
-      this.#step('its files and disks', this.#collectFiles(mounts)),
+      this.#step('its files and disks', this.#collectFiles(mounts)).then(() => this.#collectTimeline(mounts)),
       this.#step('its connections', this.#collectNetwork(descriptors, mounts)),
     ]);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
@@ -260,12 +266,46 @@ export class FactCollection {
     recorder.lastFiles = { at, paths, disks: this.#facts.disks };
     if (errors.length === 0 && this.#facts.caller === undefined) return;
     const { startedAt, component } = this.run;
-    const lastGood = failedAtStart || at - startedAt < CHANGE_MS ? this.run.lastGood : undefined;
+    const lastGood = failedAtStart || at - startedAt < SUSPECTED_MS ? this.run.lastGood : undefined;
     const isRedeclared =
       lastGood !== undefined &&
       (digestOf(lastGood.component) !== digestOf(component) || lastGood.component.release !== component.release);
     const files = await collectChanges(lastGood?.startedAt ?? since, paths, scope);
     this.#add({ changes: [...(isRedeclared ? [{ what: 'its declaration', at: startedAt }] : []), ...files] });
+  }
+
+  /** A repair may be waiting for the examination, so a slow search goes on for the next one. */
+  async #collectTimeline(mounts: readonly Mount[]): Promise<void> {
+    const { view, recorder } = this.#of;
+    const { deploys = [] } = this.#request;
+    const { at, wellUntil, isJob } = this.#facts;
+    if (!isJob) {
+      recorder.searching ??= this.#findEdits(mounts).finally(() => (recorder.searching = undefined));
+      await within(Math.min(EDITS_MS_MAX, this.#deadline - performance.now()), recorder.searching);
+    }
+    const changes = isJob ? recorder.changes.ofJob(deploys) : recorder.changes.ofService(deploys, recorder.edits);
+    const pauses = view.managed.instance.detect.flatMap((spec) => (spec.kind === 'probe' ? spec.everyMs : []));
+    const failedAt = this.#probe === undefined ? at : this.#probe.answer.outcome === 'good' ? 0 : this.#probe.askedAt;
+    this.#add({ timeline: { now: at, changes, wellUntil, probeEveryMs: Math.max(0, ...pauses), failedAt } });
+  }
+
+  async #findEdits(mounts: readonly Mount[]): Promise<void> {
+    const { view, recorder, neighbours, stamp } = this.#of;
+    const own = [view.managed.instance.cwd, ...declaredPaths(view.managed)];
+    const others = new Map(neighbours().map(({ view: { managed } }) => [managed.component.name, managed]));
+    const theirs = [...others.values()]
+      .flatMap((managed) => [managed.instance.cwd, ...declaredPaths(managed)])
+      .filter((path) => !own.some((each) => isBelow(each, path)));
+    const known = { included: [...(await this.#declaredFiles(mounts)).keys()], foreign: [...recorder.habits.written, ...theirs] };
+    recorder.edits = await recorder.files.find({ view, mounts, skewMs: Date.now() - stamp() }, known);
+  }
+
+  async #collectOnlyChanges(mounts: readonly Mount[]): Promise<CauseFacts> {
+    const { view, recorder } = this.#of;
+    const [files] = await Promise.all([within(FILES_MS_MAX, this.#declaredFiles(mounts)), this.#collectTimeline(mounts)]);
+    const { peers, listens } = recorder.habits;
+    const declared = [...peers, ...declaredAddresses(view.managed, view.secrets()), ...addressesInFiles(files?.values() ?? [])];
+    return { ...this.#facts, traffic: { machine: machineId(), listens, isLoopbackOnly: false, declared, resolved: {} } };
   }
 
   async #collectNetwork(descriptors: readonly Descriptor[], mounts: readonly Mount[]): Promise<void> {

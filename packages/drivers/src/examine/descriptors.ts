@@ -181,3 +181,20 @@ const locksIn = (table: string): readonly FileLock[] =>
     inode: Number(inode),
     isAwaited: arrow !== undefined,
   }));
+
+/**
+ * On btrfs and overlays, the table of locks has another device number than `stat`. So a lock on the same inode number counts
+ * unless its holder is seen not to have the file open. A holder that cannot be inspected is not named.
+ */
+export function lockOn(
+  file: Readonly<{ ino: number; dev: number; path: string }>,
+  locks: readonly FileLock[],
+): FileLock | undefined {
+  const alike = locks.filter(({ isAwaited, inode }) => !isAwaited && inode === file.ino);
+  const unrefuted = (lock: FileLock): readonly FileLock[] => {
+    const open = descriptorsOf([lock.pid]);
+    if (open.length === 0) return [{ ...lock, pid: 0 }];
+    return open.some(({ target }) => target === file.path) ? [lock] : [];
+  };
+  return alike.find(({ minorDevice }) => minorDevice % 256 === file.dev % 256) ?? alike.flatMap(unrefuted)[0];
+}

@@ -76,6 +76,12 @@ function withSharedKey(cause: RootCause): RootCause {
   };
 }
 
+function withPresentableChanges({ timeline, ...facts }: CauseFacts, redact: (text: string) => string): CauseFacts {
+  if (timeline === undefined) return facts;
+  const changes = timeline.changes.map((each) => ({ ...each, what: each.what.map((text) => presentableLine(text, redact)) }));
+  return { ...facts, timeline: { ...timeline, changes } };
+}
+
 const isRelieved = ({ disks, earlier }: CauseFacts): boolean =>
   disks.some(
     ({ mount, state, bytes, inodes }) =>
@@ -139,6 +145,8 @@ export class Examiner {
   }
 
   async examine(subject: string, request: ExaminationRequest): Promise<Examination> {
+    // One that has never run under this agent has no changes.
+    if (request.about === 'changes' && !this.#recorders.has(subject)) return { at: this.#stamp(), unavailable: [], history: [] };
     try {
       const view = this.#viewOf(subject);
       const neighbours = (): readonly Neighbour[] =>
@@ -157,19 +165,21 @@ export class Examiner {
       const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
       const recording = process.env.REKNIT_RECORD_FACTS;
       if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, known), { mode: 0o600 }));
+      const redact = createRedactor(known);
+      const outlook = outlookOf(withPresentableChanges(facts, redact));
+      if (request.about === 'changes') return { at: facts.at, outlook, unavailable: [], history: [] };
       const { run } = collection;
       const isOwnEnd = facts.exit !== undefined && run.isEndedByAgent;
       const cause = isOwnEnd ? run.lastCause : findRootCause(facts);
       if (request.caller === undefined) run.lastCause = cause;
       recorder.standing = inDisk(cause) ?? (isRelieved(facts) ? 'none' : recorder.standing);
       const ruledOut = cause === undefined && facts.state !== 'well' ? ruledOutIn(facts)?.text : undefined;
-      const redact = createRedactor(known);
       const unavailable = collection.unavailable.map((text) => redact(text));
       const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors() : [];
       return {
         at: facts.at,
         ...(cause && { rootCause: presentable(withSharedKey(cause), redact) }),
-        ...(!isOwnEnd && { outlook: outlookOf(facts) }),
+        ...(!isOwnEnd && { outlook }),
         ...(ruledOut && { ruledOut }),
         ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
         ...(facts.hidesCrash && { hidesCrash: true }),

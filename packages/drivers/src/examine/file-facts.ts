@@ -21,7 +21,7 @@ import { withPinned } from '../files/pinned-path.js';
 import { entryOf } from '../process/proc-table.js';
 import { withAncestors } from '../process/start-obstacle.js';
 import { declaredPaths } from './declared.js';
-import { boundAs, type FileLock, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
+import { boundAs, type FileLock, lockOn, otherProcess, readLocks, searchDescriptors } from './descriptors.js';
 import { largestOn } from './disk-usage.js';
 import type { Habits } from './habits.js';
 import { isBelow, isKernelPath, type Mount, measure, mountOf, onMountOf } from './mounts.js';
@@ -103,7 +103,7 @@ async function useOf(
 ): Promise<Partial<PathFacts>> {
   if (!exists) return {};
   const { stats } = entries.at(-1)!;
-  const locker = locks.find((lock) => !lock.isAwaited && lock.inode === stats.ino && lock.minorDevice % 256 === stats.dev % 256);
+  const locker = lockOn({ ...stats, path: realPath }, locks);
   const holder = locker !== undefined && locker.pid > 0 ? locker.pid : pid && entryOf(pid)?.pid;
   return {
     holder: holder === undefined || scope.view.pids().includes(holder) ? undefined : otherProcess(holder),

@@ -15,8 +15,10 @@ import {
 import type { ProcessComponent } from '../process/component.js';
 import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
+import { ChangeLog, type Edit } from './change-log.js';
 import { addressesInFiles, readDeclaredFiles } from './declared.js';
 import { countDescriptors } from './descriptors.js';
+import { EditedFiles } from './edited-files.js';
 import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { type Mount, readMounts } from './mounts.js';
@@ -59,6 +61,11 @@ export interface Run {
 export class Recorder {
   readonly logs: LogWatch = new LogWatch();
   readonly habits: Habits = new Habits();
+  readonly changes: ChangeLog = new ChangeLog();
+  readonly files: EditedFiles = new EditedFiles();
+  /** The result of the last search for its files, and the search that is under way. */
+  edits: readonly Edit[] = [];
+  searching: Promise<void> | undefined;
   run: Run;
   previous: Run | undefined;
   history: readonly HistorySample[] = [];
@@ -82,6 +89,7 @@ export class Recorder {
     this.#instruments = instruments;
     this.#stamp = stamp;
     this.run = { startedAt: stamp(), component: managed.component, from: ownOutputFrom(managed), lastGood: undefined };
+    this.changes.noteStart(this.run.startedAt, managed.component.release ?? managed.instance.cwd);
   }
 
   /** It does no I/O, because it is part of the start after a crash. */
@@ -93,6 +101,7 @@ export class Recorder {
     ended.to = view.managed.outputFrom;
     this.previous = ended;
     this.run = { startedAt: this.#stamp(), component, from, lastGood };
+    this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd);
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
     this.logs.rhythms = new Rhythms();
     this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
@@ -127,12 +136,15 @@ export class Recorder {
     const pids = view.pids();
     const probe = this.checkProbes(view, pids.length > 0);
     const at = this.#stamp();
+    this.noteProgress(pids);
     const isWell = pids.length > 0 && this.run.well !== undefined && (probe?.answer.outcome ?? 'good') === 'good';
     if (isWell && probe !== undefined) this.#noteLatency(probe.tookMs);
     if (isWell && at >= this.#surveyAt) {
       this.#surveyAt = at + Math.min(at - (this.#firstWellAt ?? at), SURVEY_EVERY_MS_MAX);
       const mounts = mountsNow();
       this.habits.survey(view, mounts, at);
+      const scope = { view, mounts, skewMs: Date.now() - at };
+      void this.files.survey(this.run.startedAt, scope);
       if (this.run.files === undefined) this.#learnCalls(view, mounts, at);
       this.logs.follow(this.habits.logFiles(view), mounts);
     }
@@ -145,6 +157,12 @@ export class Recorder {
       this.notices = (await this.#noticesAt(view, disks, isWell)).map((notice) =>
         presentable(notice, createRedactor(this.secretsOf(view))),
       );
+  }
+
+  /** Dates the end of its start, or of a job's run. */
+  noteProgress(pids: readonly number[]): void {
+    if (this.run.component.policy.oneShot) this.changes.noteJob(this.#stamp(), pids);
+    else this.changes.noteService(this.#stamp(), pids, this.run.readyAt);
   }
 
   secretsOf(view: SubjectView): readonly KnownSecret[] {

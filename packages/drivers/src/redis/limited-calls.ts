@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
 import type { Command, Connection } from './connection.js';
-import { isComputing } from './main-thread.js';
+import type { SlowLog } from './slow-log.js';
 
 /** The only way in which a call changes anything. Both throw once the call was cancelled or has timed out. */
 export interface Changes {
@@ -14,14 +14,14 @@ export interface Changes {
 export class LimitedCalls {
   readonly #subject: string;
   readonly #server: Connection;
-  readonly #pid: () => number;
+  readonly #slowLog: SlowLog;
   /** A change of files cannot be cancelled halfway, so the next call waits for it. */
   #writing: Promise<unknown> = Promise.resolve();
 
-  constructor(subject: string, server: Connection, pid: () => number) {
+  constructor(subject: string, server: Connection, slowLog: SlowLog) {
     this.#subject = subject;
     this.#server = server;
-    this.#pid = pid;
+    this.#slowLog = slowLog;
   }
 
   within<Result>(limitMs: Millis, { signal }: Call, work: (changes: Changes) => Promise<Result>): Promise<Result> {
@@ -44,12 +44,9 @@ export class LimitedCalls {
       const cancel = (): void => end(`the call to ${subject} was cancelled`);
       if (signal.aborted) return cancel();
       signal.addEventListener('abort', cancel);
-      const timer = answerTimeout(limitMs, () => {
-        const cause = isComputing(this.#pid())
-          ? `: it is busy with a long command or script; wait, or kill -9 ${this.#pid()}`
-          : '';
-        end(`${subject} did not answer within ${limitMs} ms${cause}`);
-      });
+      const timer = answerTimeout(limitMs, () =>
+        end(`${subject} did not answer within ${limitMs} ms${this.#slowLog.explainSilence()}`),
+      );
       this.#writing
         .then(() => work(changes))
         .finally(() => timer.cancel())

@@ -52,6 +52,7 @@ import { serversIn } from './other-server.js';
 import { planReload, planUpgrade } from './reload.js';
 import { admitReplicas, loginOfReplica } from './replica-logins.js';
 import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
+import { SlowLog } from './slow-log.js';
 import { DISCONNECT_CLIENTS, StrayClients } from './stray-clients.js';
 
 const OBSERVE_MS_MAX: Millis = 2000;
@@ -72,6 +73,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   readonly #instance: ReplicatedInstance<RedisSettings>;
   readonly #server: Connection;
   readonly #calls: LimitedCalls;
+  readonly #slowLog: SlowLog;
   readonly #strays: StrayClients | undefined;
   #knownData: InstanceData | undefined;
   #lastInfo: Info = {};
@@ -84,7 +86,9 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   constructor(instance: ReplicatedInstance<RedisSettings>) {
     this.#instance = instance;
     this.#server = new Connection(instance.self, () => this.#logins(), 'reknit-agent');
-    this.#calls = new LimitedCalls(instance.self.subject, this.#server, () => Number(this.#lastInfo.process_id ?? 0));
+    const pid = (): number => Number(this.#lastInfo.process_id ?? 0);
+    this.#slowLog = new SlowLog(() => new Connection(instance.self, () => this.#logins()), pid);
+    this.#calls = new LimitedCalls(instance.self.subject, this.#server, this.#slowLog);
     this.#strays = instance.hasSentinel ? new StrayClients() : undefined;
   }
 
@@ -287,7 +291,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   /** The server is observed all the time, so this sends nothing that could get between the commands of a failover. */
   async activity(): Promise<DatabaseActivity> {
-    return activityOf(this.#lastInfo);
+    return { ...activityOf(this.#lastInfo), slowCommand: this.#slowLog.slowest() };
   }
 
   inspect(call: Call): Promise<Inspection> {
@@ -338,6 +342,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   close(): void {
     this.#server.close();
+    this.#slowLog.close();
   }
 
   // The data.

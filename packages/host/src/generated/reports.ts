@@ -405,10 +405,29 @@ export const LEAD = v.object({
   subject: text,
 });
 
+export const RECENT_CHANGE = v.object({
+  kind: text,
+  what: list(v.string()),
+  from: time,
+  until: v.optional(time),
+  writtenAt: v.optional(time),
+  revision: v.optional(time),
+  rollback: v.optional(text),
+});
+
+export const TIMELINE = v.object({
+  now: time,
+  changes: list(RECENT_CHANGE),
+  wellUntil: v.optional(time),
+  probeEveryMs: v.optional(time),
+  failedAt: v.optional(time),
+});
+
 export const TESTIMONY = schemaOf<Testimony>()({
   signs: SIGNS,
   cause: v.optional(ROOT_CAUSE),
   leads: list(LEAD),
+  timeline: v.optional(TIMELINE),
   suspectsOutside: v.optional(v.boolean()),
   callsOutside: v.optional(v.boolean()),
   absence: v.optional(v.object({ text: v.string(), ...CODED })),

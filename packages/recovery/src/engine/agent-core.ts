@@ -48,6 +48,7 @@ export function createAgentCore({ rollouts: rolloutOptions, ...options }: AgentC
       const ofFleet = fleet?.declaration.components.map(({ policy }) => policy.digest) ?? [];
       return declaration.components.every(({ policy }) => ofFleet.includes(policy.digest)) ? (fleet?.digests ?? []) : [];
     },
+    rollout: () => rolloutOptions.journal.record.rollout,
     driver: reportingExits(driver, (subject, exit) => rollouts?.noteExit(subject, exit)),
     stopGuard: { coverOf: (stop) => rollouts!.coverOf(stop), stopOf: (subject) => rollouts!.stopOf(subject) },
     ...(health && { health: { ...health, isDrained: (subject) => rollouts?.leftDrained(subject) === true } }),

@@ -91,6 +91,7 @@ export class Engine {
       name,
       inquiries: options.health?.inquiries,
       hosts: () => this.evidence()?.hosts ?? [],
+      rollout: options.rollout,
       examine: (question) => executor.examiner.forCaller(question),
     });
     host.tracing = this.#tracer;

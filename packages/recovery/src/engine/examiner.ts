@@ -140,7 +140,8 @@ export class Examiner implements Examinations {
   }
 
   /** Examines an instance for a caller that fails. One that fails too is examined every few seconds anyway. */
-  async forCaller({ subject, agoMs, caller }: Question): Promise<Examination | undefined> {
+  async forCaller({ subject, agoMs, caller, about }: Question): Promise<Examination | undefined> {
+    if (about === 'changes') return await this.#ask(subject, { about });
     const supervisor = this.#host.supervisors.get(subject);
     if (supervisor === undefined || supervisor.state.kind === 'parked') return undefined;
     const now = this.#host.stamp();
@@ -225,7 +226,7 @@ function askDriver(host: HostContext, subject: string, request: ExaminationReque
     const earlier = host.incidents().findLast((each) => each.subject === subject && each.rootCause)?.rootCause;
     return host.driver.examine(subject, {
       ...request,
-      ...host.tracing?.context(),
+      ...host.tracing?.context(subject),
       earlier,
       failingDependencies: failingDependencies(host, subject),
     });

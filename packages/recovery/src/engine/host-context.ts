@@ -67,7 +67,7 @@ export interface Tracing {
   review(): void;
   edgesOf(subject: string): Partial<Traffic> | undefined;
   /** What an examination needs to know of the fleet. */
-  context(): Pick<ExaminationRequest, 'clockOffsetMs' | 'fleetPorts'>;
+  context(subject: string): Pick<ExaminationRequest, 'clockOffsetMs' | 'fleetPorts' | 'deploys'>;
   trace(subject: string, examination: Examination, onset: number): Promise<Traced>;
 }
 

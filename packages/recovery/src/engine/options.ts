@@ -1,5 +1,6 @@
 import type { Runtime } from '@reknit/runtime';
 import type { VersionOfJob } from '../deploy/jobs/job-runs.js';
+import type { Rollout } from '../deploy/rollout/record.js';
 import type { MoveOptions } from '../fleet/moves/options.js';
 import type { StopGuardOptions } from '../fleet/stop-guard.js';
 import type { UpstreamsOptions } from '../fleet/upstreams/contract.js';
@@ -44,6 +45,8 @@ export interface EngineOptions {
   readonly leash?: FencingWatchdog;
   /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
   readonly supersededDigests?: () => readonly string[];
+  /** The latest rollout, whose changes the diagnosis suspects. */
+  readonly rollout?: () => Rollout | undefined;
   /** Without this the engine cannot tell the versions of a job apart, and runs whichever is declared. */
   readonly versionOfJob?: VersionOfJob;
   /** Names the release of a subject's last start, or of its next, in its incidents. */

@@ -2,6 +2,7 @@
 // What it finds only explains. No supervisor waits for it, and no repair reads it.
 import type { Millis } from '@reknit/base';
 import { type Said, said, say } from '@reknit/base/codes';
+import type { Rollout } from '../deploy/rollout/record.js';
 import {
   type Inquiries,
   LEADS_MAX,
@@ -14,8 +15,10 @@ import {
 } from '../diagnose/chain/testimony.js';
 import { traceFailure } from '../diagnose/chain/trace.js';
 import { withoutText } from '../diagnose/chain/withhold.js';
-import type { Examination, ExaminationRequest } from '../model/root-cause.js';
+import { receivedAt } from '../model/changes.js';
+import type { Examination } from '../model/root-cause.js';
 import { type HostEvidence, isReporting, type SubjectReport } from '../report/health/evidence.js';
+import { DeployLog } from './deploy-log.js';
 import type { HostContext, Tracing } from './host-context.js';
 
 /** Callers that fail together share one examination, which also limits the rate of questions. */
@@ -35,6 +38,7 @@ interface TracerOptions {
   readonly name: string;
   readonly inquiries: Inquiries | undefined;
   readonly hosts: () => readonly HostEvidence[];
+  readonly rollout: (() => Rollout | undefined) | undefined;
   readonly examine: (question: Question) => Promise<Examination | undefined>;
 }
 
@@ -48,6 +52,7 @@ type Edges = ReturnType<Tracing['edgesOf']>;
 export class Tracer implements Tracing {
   readonly #options: TracerOptions;
   readonly #answers: Map<string, { readonly until: Millis; readonly testimony: Promise<Testimony> }> = new Map();
+  readonly #deploys: DeployLog = new DeployLog();
   #edges: ReadonlyMap<string, Edges> = new Map();
   #edgesAt = 0;
   #known: { readonly at: Millis; readonly places: readonly ReportedPlace[] } | undefined;
@@ -64,6 +69,7 @@ export class Tracer implements Tracing {
   review(): void {
     const { host, name } = this.#options;
     const now = host.stamp();
+    this.#deploys.review(this.#options.rollout?.(), now);
     const newest = Math.max(0, ...[...host.supervisors.values()].map(({ state }) => ('since' in state ? (state.since ?? 0) : 0)));
     if (now - this.#edgesAt < Math.min(EDGES_FRESH_MS, Math.max(2 * PLACES_FRESH_MS, this.#edgesAt - newest))) return;
     this.#edgesAt = now;
@@ -84,10 +90,10 @@ export class Tracer implements Tracing {
     this.#edges = edges;
   }
 
-  context(): Pick<ExaminationRequest, 'clockOffsetMs' | 'fleetPorts'> {
+  context(subject: string): ReturnType<Tracing['context']> {
     const addresses = this.#known?.places.flatMap(({ listens }) => listens) ?? [];
     const fleetPorts = addresses.map((address) => Number.parseInt(address.slice(address.lastIndexOf(':') + 1), 10));
-    return { clockOffsetMs: this.#options.inquiries?.clockOffsetMs(), fleetPorts };
+    return { clockOffsetMs: this.#options.inquiries?.clockOffsetMs(), fleetPorts, deploys: this.#deploys.of(subject) };
   }
 
   async trace(subject: string, examination: Examination, onset: number): ReturnType<Tracing['trace']> {
@@ -101,7 +107,7 @@ export class Tracer implements Tracing {
     const ask = async (other: ReportedPlace, question: Question): Promise<Testimony> => {
       const answer =
         host.stamp() > deadline || host.hasEnded ? fromReport(other, say('term.no-time')) : await this.#ask(other, question);
-      isPartial ||= answer.signs.isPartial === true;
+      isPartial ||= question.about === undefined && answer.signs.isPartial === true;
       return answer;
     };
     const usersOf = async (used: ReportedPlace): Promise<readonly Lead[]> => {
@@ -111,7 +117,11 @@ export class Tracer implements Tracing {
       const answers = await Promise.all(hosts.map((each) => this.#ask({ ...used, host: each }, question)));
       return answers.flatMap(({ leads }) => leads);
     };
-    const cause = await traceFailure({ ...own, place }, Math.max(0, host.stamp() - onset), { places, ask, usersOf });
+    const cause = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
+      places,
+      ask,
+      usersOf,
+    });
     return { cause, isPartial };
   }
 
@@ -122,7 +132,7 @@ export class Tracer implements Tracing {
     if (place !== undefined && question.about === 'users')
       return withoutText(await this.#ask({ ...place, host: name }, question), place);
     if (place?.host !== name) throw new Error(`${name} does not run that instance`);
-    const testimony = await this.#ask(place, question);
+    const testimony = await this.#ask(place, question).then((shared) => toldAt(host.stamp(), shared));
     const { incident, handedOver } = host.supervisors.get(place.subject) ?? {};
     const isOpen = (incident ?? handedOver ?? place.report.rootCause) !== undefined;
     return detail === 'full' || isOpen ? testimony : withoutText(testimony, place);
@@ -150,8 +160,11 @@ export class Tracer implements Tracing {
   }
 
   async #fetch(place: ReportedPlace, question: Question): Promise<Testimony | undefined> {
-    const { name, inquiries, examine } = this.#options;
-    if (place.host !== name) return place.isHeard ? await inquiries?.ask(place.host, question) : undefined;
+    const { host, name, inquiries, examine } = this.#options;
+    if (place.host !== name) {
+      const told = place.isHeard ? await inquiries?.ask(place.host, question) : undefined;
+      return told?.timeline ? { ...told, timeline: receivedAt(host.stamp(), told.timeline) } : told;
+    }
     if (question.about === 'users')
       return { signs: { state: 'passing', clues: [], isWaiting: false }, leads: await this.#usersOf(place) };
     const examination = await examine(question);
@@ -189,15 +202,19 @@ export class Tracer implements Tracing {
   }
 }
 
+const toldAt = (now: number, testimony: Testimony): Testimony =>
+  testimony.timeline ? { ...testimony, timeline: { ...testimony.timeline, now } } : testimony;
+
 function placesOn(host: HostEvidence): readonly ReportedPlace[] {
   const { subjects = [], replicas = [] } = host.report ?? {};
   const isHeard = isReporting(host);
   return subjects.flatMap((report) => {
-    const { subject, component, activity, isUnplaced, listens = [], calls = [], standsFor } = report;
-    if (component === undefined || activity === 'elsewhere' || activity === 'finished' || isUnplaced) return [];
+    const { subject, component, activity, isUnplaced, isJob, listens = [], calls = [], standsFor } = report;
+    if (component === undefined || activity === 'elsewhere' || (activity === 'finished' && !isJob) || isUnplaced) return [];
     const isReplica = replicas.some((each) => each.subject === subject && each.term === undefined);
     const isServing = isHeard && activity === 'serving';
-    return { subject, component, host: host.name, listens, calls, standsFor, isServing, isReplica, isHeard, report };
+    const job = isJob ? (activity === 'failing' ? 'failed' : 'sound') : undefined;
+    return { subject, component, host: host.name, listens, calls, standsFor, job, isServing, isReplica, isHeard, report };
   });
 }
 

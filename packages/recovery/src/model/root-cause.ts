@@ -2,6 +2,7 @@
 // All texts are single lines without secrets, and all times are the agent's stamps.
 // The comments on the fields of causes, notices and samples become the descriptions in the schemas of `--json`.
 import type { Coded } from '@reknit/base/codes';
+import type { RecentChange, Timeline } from './changes.js';
 import type { ExitStatus } from './facts.js';
 import type { Name, OpenSet } from './report-fields.js';
 
@@ -105,6 +106,10 @@ export interface ExaminationRequest {
   readonly earlier?: RootCause | undefined;
   /** The ports of all supervised instances. A declared name with another port is not worth resolving. */
   readonly fleetPorts?: readonly number[] | undefined;
+  /** The steps of recent rollouts that were about this subject. */
+  readonly deploys?: readonly RecentChange[] | undefined;
+  /** Only its changes, and the addresses that it declares, are asked for. */
+  readonly about?: 'changes' | undefined;
   /** This host's clock minus that of the other hosts. */
   readonly clockOffsetMs?: number | undefined;
 }
@@ -168,6 +173,7 @@ export interface Outlook {
   readonly calls: readonly (CallSigns & { readonly address: string })[];
   /** The words of its new errors, among which may be the name of a component. */
   readonly words: readonly string[];
+  readonly timeline?: Timeline | undefined;
 }
 
 export interface Examination {

@@ -187,3 +187,34 @@ test('a dead peer is not confirmed for a callee that passes its probe without it
   const errors = logged('Error: connect ECONNREFUSED 127.0.0.1:8125');
   expect(causeOf({ peers, errors, caller: 'fails', probe: { outcome: 'good', detail: '' } })?.confidence).toBe('likely');
 });
+
+test.each([
+  '12:00:01 UTC [7] HINT:  If this has occurred more than once some data might be corrupted',
+  "12:00:01 UTC [7] STATEMENT:  select 'error: no such table'",
+  '# WARNING without overcommit a save may fail: out of memory',
+])('a comment is no evidence: %s', (line) => {
+  expect(causeOf({ errors: logged(line) })).toBeUndefined();
+});
+
+test('an unknown kind of database is no missing migration', () => {
+  expect(causeOf({ errors: logged('error: unknown database type: postgre') })?.name).toBe('new-error');
+  expect(causeOf({ errors: logged("error: Unknown database 'shop'") })?.name).toBe('schema-mismatch');
+});
+
+test('a database that Reknit has left without an upstream has no dependency that is down', () => {
+  const errors = logged('# Error condition on socket for SYNC: Connection refused');
+  expect(causeOf({ errors, isDatabase: true })).toBeUndefined();
+  expect(causeOf({ errors })?.name).toBe('dependency-down');
+});
+
+test('an error that the program has survived is not confirmed', () => {
+  const at = (lastAt: number) => causeOf({ disks: [{ ...FULL, isWritten: true }], errors: logged('Error: ENOSPC', lastAt) });
+  expect(at(NOW)?.confidence).toBe('confirmed');
+  expect(at(NOW - 10_000)?.confidence).toBe('likely');
+  expect(causeOf({ errors: logged('error: the upload is corrupt', NOW - 10_000) })?.name).toBe('new-error');
+});
+
+test('a refused connection that has given way to another error is not the cause', () => {
+  const errors = [...logged('error: no route /v1'), ...logged('error: Connection refused', NOW - 2500)];
+  expect(causeOf({ errors })?.summary).toContain('no route /v1');
+});

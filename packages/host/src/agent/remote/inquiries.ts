@@ -16,7 +16,7 @@ const QUESTION = v.object({
   subject: text,
   agoMs: v.pipe(time, v.minValue(0)),
   caller: v.picklist(['fails', 'waits']),
-  about: v.optional(v.literal('users')),
+  about: v.optional(v.picklist(['users', 'changes'])),
 });
 
 const ANSWER = v.pipe(

@@ -28,6 +28,14 @@ export interface CauseEntry {
   /** These two are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */
   readonly meaning: string;
   readonly confirmedBy?: string;
+  /**
+   * Which changes can bring it about; without this, none is blamed.
+   * - `own`: one of the program itself, even minutes later.
+   * - `abrupt`: it also happens by itself, so only a change that it names, or after which the program was never well.
+   * - `load`: as `abrupt`, or one of the client that uses the resource up.
+   * - `any`: also one of a job or a neighbour.
+   */
+  readonly afterChange?: 'own' | 'abrupt' | 'load' | 'any';
   /** The words of the operating system, a protocol or a runtime that suggest it. */
   readonly clue?: RegExp;
   /** Judges a new error that has the clue. It returns undefined if the facts refute it. */

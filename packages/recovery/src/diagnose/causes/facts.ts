@@ -1,5 +1,6 @@
 // All that the catalogue of causes may rest on, as JSON, so that an examination can be recorded and replayed.
 import type { Millis } from '@reknit/base';
+import type { Timeline } from '../../model/changes.js';
 import type { ExitStatus } from '../../model/facts.js';
 import type { HistorySample, ReportedCause } from '../../model/root-cause.js';
 import type { ProbeOutcome } from '../../model/signal.js';
@@ -171,12 +172,21 @@ export interface DatabaseSession {
   readonly statement: string;
 }
 
+/** The command, without its arguments, that has lately taken most of the time of a server with one thread. */
+export interface SlowCommand {
+  readonly command: string;
+  readonly client: string;
+  readonly count: number;
+  readonly totalMs: Millis;
+}
+
 /** What the driver of a database sees of its clients. */
 export interface DatabaseActivity {
   readonly connections: UsedOfLimit & { readonly setting: string };
   /** This is present if it refuses writes at the limit. */
   readonly memory?: UsedOfLimit | undefined;
   readonly sessions: readonly DatabaseSession[];
+  readonly slowCommand?: SlowCommand | undefined;
   /** The replication slot that holds back most of its log. */
   readonly slot?: { readonly name: string; readonly bytes: number } | undefined;
 }
@@ -242,6 +252,14 @@ export interface CauseFacts {
   readonly setVariables: readonly string[];
   /** Its declaration and its files, if they were changed shortly before. The latest comes first. */
   readonly changes: readonly { readonly what: string; readonly at: number }[];
+  /** What a trace needs to weigh its changes against those of its neighbours. */
+  readonly timeline?: Timeline;
+  /** Nothing else was collected. */
+  readonly about?: 'changes' | undefined;
+  /** It is a database whose role Reknit sets. */
+  readonly isDatabase?: boolean;
+  /** It runs to its end instead of serving. */
+  readonly isJob?: boolean | undefined;
   /** An env or config file was changed after its living process had started. */
   readonly hasNewSettings?: boolean;
   /** It is examined for a caller that gets errors, or that waits. */

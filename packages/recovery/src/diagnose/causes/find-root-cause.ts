@@ -17,6 +17,7 @@ import {
   newError,
   notListening,
   portInUse,
+  recentChange,
   wrongRuntime,
 } from './catalogue/deployment.js';
 import { blockedCall, busyLoop, cpuStarved, deadlock, nativeCrash, signalled, wasKilled } from './catalogue/execution.js';
@@ -54,6 +55,7 @@ import {
   system,
 } from './cause-entry.js';
 import type { CauseFacts, LoggedError } from './facts.js';
+import { wasSurvived, withRelevantErrors } from './log/relevance.js';
 import { ruledOutIn } from './ruled-out.js';
 
 /** Of two findings with equal support the earlier one wins, so a cause stands before those that it brings about. */
@@ -104,6 +106,7 @@ const ENTRIES: readonly CauseEntry[] = [
   notListening,
   earlyExit,
   instanceDiffers,
+  recentChange,
 ];
 
 export const CAUSES: readonly (CauseEntry & { readonly nextStep: string })[] = ENTRIES.map((entry) => ({
@@ -131,7 +134,8 @@ export interface Candidate {
   readonly error?: LoggedError;
 }
 
-export function findBest(facts: CauseFacts): Candidate | undefined {
+export function findBest(collected: CauseFacts): Candidate | undefined {
+  const facts = withRelevantErrors(collected);
   const all = ENTRIES.flatMap((entry) => candidatesOf(entry, facts));
   return all.map((each) => inViewOf(all, each, facts)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
 }
@@ -168,6 +172,7 @@ function candidatesOf(entry: CauseEntry, facts: CauseFacts): readonly Candidate[
 function isRelevant({ entry, finding: { support }, error }: Candidate, facts: CauseFacts): boolean {
   const isAboutPeer = entry.location === 'dependency' && !REFUSALS.includes(entry);
   if (error !== undefined && isAboutPeer && isIncidental(error, facts)) return false;
+  if (error !== undefined && support !== 'confirmed' && entry !== newError && wasSurvived(error, facts)) return false;
   if (facts.state === 'well') return support === 'confirmed';
   if (facts.caller === undefined || support === 'confirmed' || (facts.probe?.outcome ?? 'good') !== 'good') return true;
   // The caller was still well when this error ceased.
@@ -200,9 +205,17 @@ function hasRival(error: LoggedError, { errors, wellUntil = 0 }: CauseFacts): bo
   );
 }
 
+/** The advice for a confirmed cause may remove or change something. */
+const doubted = (finding: Finding, { name }: CauseEntry): Finding => ({
+  ...finding,
+  support: 'guessed',
+  nextStep: say(`fix.${name}`),
+});
+
 /** That something outside is broken does not prove that the program fails because of it. */
 function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
   const { entry, finding, error } = candidate;
+  if (error !== undefined && wasSurvived(error, facts)) return { ...candidate, finding: doubted(finding, entry) };
   if (finding.support !== 'confirmed' || (finding.location ?? entry.location) === 'process') return candidate;
   const hangs = all.some((each) => (each.entry === busyLoop || each.entry === deadlock) && each.finding.support === 'observed');
   // A dependency that merely fails at the same time proves nothing if the program gives another reason.
@@ -223,7 +236,7 @@ function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number
   const { errors, state } = facts;
   const rank = RANKS[finding.support];
   if (error === undefined || finding.support === 'confirmed') return rank;
-  if (wasTolerated(error, facts)) return RANKS.guessed - (entry === newError ? 2 : 1);
+  if (wasTolerated(error, facts) || wasSurvived(error, facts)) return RANKS.guessed - (entry === newError ? 2 : 1);
   const isOutlived = errors.some((other) =>
     state === 'exited'
       ? other.severity === 'trace' && other.linesAfter < error.linesAfter

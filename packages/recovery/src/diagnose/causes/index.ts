@@ -1,5 +1,6 @@
 // What the collectors of a driver need to find a root cause.
 
+export { type RecentChange, SUSPECTED_MS } from '../../model/changes.js';
 export type { OutgoingConnection } from '../../model/root-cause.js';
 export {
   type Inquiries,

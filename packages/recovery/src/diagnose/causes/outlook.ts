@@ -4,7 +4,8 @@ import { isSlowerThanUsual, TIMEOUT } from './catalogue/network.js';
 import { isIncidental, isSilent, says } from './cause-entry.js';
 import type { CauseFacts, DatabaseSession, LoggedError } from './facts.js';
 import { CAUSES, type Candidate, findBest, wasTolerated } from './find-root-cause.js';
-import { addressesIn, socketsIn } from './log/mentions.js';
+import { addressesIn, portOf, socketsIn } from './log/mentions.js';
+import { withRelevantErrors } from './log/relevance.js';
 
 /** These are found in the program, but often come from what it calls. */
 const PASSED_ON: ReadonlySet<string> = new Set([
@@ -21,7 +22,8 @@ export const onMachine = (address: string, machine: string): string =>
 
 const mentionsOf = (error: LoggedError): readonly string[] => [...addressesIn(error), ...socketsIn(error)];
 
-export function outlookOf(facts: CauseFacts): Outlook {
+export function outlookOf(collected: CauseFacts): Outlook {
+  const facts = withRelevantErrors(collected);
   const { at, traffic, changes, clockOffsetMs, settings, startedAt } = facts;
   const best = findBest(facts);
   const errors = facts.errors.filter((error) => !isIncidental(error, facts) && !wasTolerated(error, facts));
@@ -43,8 +45,10 @@ export function outlookOf(facts: CauseFacts): Outlook {
     sessions: sessionsOf(facts),
     settings,
   };
+  // A database calls no program, whatever its errors or a shared env file name.
+  if (facts.isDatabase) return { signs, calls: [], words: [], timeline: facts.timeline };
   const words = errors.flatMap(({ headline }) => headline.split(/[^\w-]+/));
-  return { signs, calls: callsOf(facts, errors, isWaiting), words };
+  return { signs, calls: callsOf(facts, errors, isWaiting), words, timeline: facts.timeline };
 }
 
 function stateOf({ state, caller, probe }: CauseFacts): Signs['state'] {
@@ -59,7 +63,8 @@ function ownCauseIn({ entry, finding: { support, location = entry.location } }: 
 }
 
 function sessionsOf({ dependencies }: CauseFacts): Signs['sessions'] {
-  const all = dependencies.find(({ relation }) => relation === 'self')?.database?.sessions;
+  const { sessions: all, slowCommand } = dependencies.find(({ relation }) => relation === 'self')?.database ?? {};
+  if (slowCommand !== undefined) return { blocked: [], blocking: [portOf(slowCommand.client)], all: [] };
   if (all === undefined) return undefined;
   const ports = (some: readonly DatabaseSession[]): readonly number[] =>
     some.map(({ clientPort }) => clientPort).filter((port) => port > 0);

@@ -20,6 +20,7 @@ export const OF_CALLERS: ReadonlySet<string> = new Set([
   'descriptors-exhausted',
   'overloaded',
   'pool-exhausted',
+  'slow-query',
 ]);
 
 /** The instance that rejects a time stamp need not be the one whose clock is wrong. */
@@ -34,19 +35,27 @@ export function wrongClockAmong(all: readonly Witness[]): RootCause | undefined 
   return { ...likely('clock-skew', summary, say('fix.clock-skew')), evidence: complainer.cause?.evidence.slice(0, 1) ?? [] };
 }
 
+export interface Consumer {
+  readonly component: string;
+  readonly told: Said;
+}
+
 /** Names the instance that holds the lock, or most of the connections. */
-export function consumerOf(root: Witness, { name }: RootCause, others: readonly Witness[]): Said | undefined {
+export function consumerOf(root: Witness, { name }: RootCause, others: readonly Witness[]): Consumer | undefined {
   const uses = others
     .flatMap((user) => user.leads.filter(({ subject }) => subject === root.place.subject).map((lead) => ({ user, lead })))
     .sort((a, b) => b.lead.connections - a.lead.connections);
-  if (name === 'database-lock') {
+  if (name === 'database-lock' || name === 'slow-query') {
     const holder = uses.find(({ lead }) => usesAny(lead, root.signs.sessions?.blocking));
-    return holder && say('evidence.lock-owner', { instance: nameOf(holder.user) });
+    return (
+      holder && { component: holder.user.place.component, told: say('evidence.lock-owner', { instance: nameOf(holder.user) }) }
+    );
   }
   const [most] = uses;
   const least = Math.max(CONNECTIONS_MIN, SHARE_MIN * (root.signs.clients ?? 0));
   if (most === undefined || most.lead.connections < least) return undefined;
-  return say('evidence.consumer', { instance: nameOf(most.user), count: most.lead.connections });
+  const told = say('evidence.consumer', { instance: nameOf(most.user), count: most.lead.connections });
+  return { component: most.user.place.component, told };
 }
 
 export const changeOf = (witness: Witness): readonly CauseEvidence[] =>

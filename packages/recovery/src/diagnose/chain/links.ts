@@ -17,7 +17,7 @@ const TOLERATED_MS: Millis = 8000;
 const LATER_MS: Millis = 60_000;
 
 /** These say only that something fails. */
-const VAGUE: ReadonlySet<string> = new Set(['dependency-down', 'dependency-slow', 'new-error']);
+const VAGUE: ReadonlySet<string> = new Set(['dependency-down', 'dependency-slow', 'new-error', 'recent-change']);
 /** A callee that gives these answers works as it should, whatever else it suffers from. */
 const VERDICTS: ReadonlySet<string> = new Set([
   'credentials-rejected',
@@ -38,6 +38,8 @@ const isUndecided = ({ chain }: RootCause): boolean =>
 export function explainsLess(cause: RootCause | undefined, known: RootCause): boolean {
   if (cause?.name === known.name && isUndecided(cause) !== isUndecided(known)) return isUndecided(cause);
   if (isSpecific(known) !== isSpecific(cause)) return isSpecific(known);
+  if ((cause?.change === undefined) !== (known.change === undefined) && (cause?.name === known.name || !isSpecific(known)))
+    return known.change !== undefined;
   return (cause?.chain?.length ?? 0) < (known.chain?.length ?? 0);
 }
 

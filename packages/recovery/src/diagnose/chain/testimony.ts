@@ -1,6 +1,7 @@
 // What one agent tells another about an instance, and how an examination becomes that.
 import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
+import type { Timeline } from '../../model/changes.js';
 import type { Name } from '../../model/report-fields.js';
 import type { CallSigns, Examination, RootCause, Signs } from '../../model/root-cause.js';
 
@@ -15,6 +16,8 @@ export interface Place {
   readonly standsFor?: string | undefined;
   readonly isServing: boolean;
   readonly isReplica?: boolean | undefined;
+  /** A job is not meant to serve, so only one that has failed can be the root of a chain. */
+  readonly job?: 'sound' | 'failed' | undefined;
 }
 
 /** It names no path and no address, so the agent that answers looks only at what it supervises anyway. */
@@ -23,8 +26,11 @@ export interface Question {
   /** How long ago the caller's failure began. */
   readonly agoMs: Millis;
   readonly caller: 'fails' | 'waits';
-  /** The subject may run anywhere, and is not examined. The leads of the answer are the asked host's instances that use it. */
-  readonly about?: 'users' | undefined;
+  /**
+   * With this the subject is not examined. `users`: it may run anywhere, and the leads of the answer are the asked host's
+   * instances that use it. `changes`: the answer has its timeline, and leads to what it declares.
+   */
+  readonly about?: 'users' | 'changes' | undefined;
 }
 
 /** An instance that the examined one calls. */
@@ -36,6 +42,7 @@ export interface Testimony {
   readonly signs: Signs;
   readonly cause?: RootCause | undefined;
   readonly leads: readonly Lead[];
+  readonly timeline?: Timeline | undefined;
   /** A service that Reknit does not supervise shows signs of failure. */
   readonly suspectsOutside?: boolean | undefined;
   /** It has connections to such a service, or its errors name one. */
@@ -78,7 +85,7 @@ export function testimonyOf(
   places: readonly Place[],
 ): Testimony | undefined {
   if (outlook === undefined) return undefined;
-  const { signs, calls, words } = outlook;
+  const { signs, calls, words, timeline } = outlook;
   const found = calls.map(({ address, ...call }) => ({ call, callees: placesAt(address, own.host, places) }));
   const byAddress = found.flatMap(({ call, callees }) => callees.map(({ subject }): Lead => ({ ...call, subject })));
   const named = places.flatMap(({ component }) => (words.includes(component) ? component : []));
@@ -88,15 +95,17 @@ export function testimonyOf(
     return callees.map(({ subject }): Lead => ({ ...UNSEEN, subject, isKnown: own.calls.includes(name) }));
   });
   const leads = [...byAddress, ...byName]
-    .filter(({ subject }) => places.find((each) => each.subject === subject)?.component !== own.component)
+    .filter(({ subject }) =>
+      places.some((each) => each.subject === subject && each.component !== own.component && each.job !== 'sound'),
+    )
     .sort((a, b) => SIGN_ORDER.indexOf(a.sign) - SIGN_ORDER.indexOf(b.sign) || b.connections - a.connections)
     .filter((lead, at, all) => all.findIndex(({ subject }) => subject === lead.subject) === at);
   const outside = found.flatMap(({ call, callees }) => (callees.length === 0 ? call : []));
   // An older agent does not say where its instances listen, so the unknown address may be that of a dependency which fails there.
   const mayBeInside = places.some(
-    ({ component, listens, isServing }) => own.calls.includes(component) && listens.length === 0 && !isServing,
+    ({ component, listens, isServing, job }) => !job && own.calls.includes(component) && listens.length === 0 && !isServing,
   );
   const suspectsOutside = !mayBeInside && outside.some((call) => call.isKnown && isSuspicious(call));
   const callsOutside = outside.some((call) => call.connections > 0 || isSuspicious(call));
-  return { signs, cause, leads: leads.slice(0, LEADS_MAX), suspectsOutside, callsOutside };
+  return { signs, cause, timeline, leads: leads.slice(0, LEADS_MAX), suspectsOutside, callsOutside };
 }

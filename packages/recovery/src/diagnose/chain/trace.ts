@@ -5,7 +5,8 @@ import { codeAndValues, joined, means, type Said, say } from '@reknit/base/codes
 import type { CauseEvidence, ChainLink, RootCause } from '../../model/root-cause.js';
 import { isSkewed } from '../causes/catalogue/host.js';
 import { explanationOf, system } from '../causes/cause-entry.js';
-import { changeOf, compareWithSiblings, consumerOf, OF_CALLERS, wrongClockAmong } from './comparisons.js';
+import { mechanismBeside, withBlame } from './blame.js';
+import { type Consumer, changeOf, compareWithSiblings, consumerOf, OF_CALLERS, wrongClockAmong } from './comparisons.js';
 import {
   faultBetween,
   generalFixOf,
@@ -19,6 +20,7 @@ import {
   usesAny,
   type Witness,
 } from './links.js';
+import { mayFollowChange, reachOf, type Scene, suspectsIn } from './suspects.js';
 import type { Lead, Place, Question, Testimony } from './testimony.js';
 
 /** These bound what one failure costs the fleet. */
@@ -26,6 +28,7 @@ const DEPTH_MAX = 6;
 const QUESTIONS_MAX = 20;
 const BRANCHES_MAX = 6;
 const SIBLINGS_MAX = 2;
+const NEIGHBOURS_MAX = 12;
 const NOTES_MAX = 3;
 
 export interface Fleet {
@@ -82,21 +85,51 @@ class Trace {
     const [siblings, consumer] = await Promise.all([this.#siblingsOf(root), found && this.#consumerOf(root, found)]);
     const compared = compareWithSiblings(root, siblings);
     const isUnknown = found === undefined || found.code === 'cause.new-error.unknown' || found.code === 'cause.chain.failing';
-    const cause = isUnknown && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
+    const mechanism = isUnknown && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
+    const { witnesses = [origin], teller = origin, isFirm = true } = path ?? {};
+    const failing = root.signs.state === 'failing' ? root : teller;
+    const scene: Scene = {
+      path: witnesses,
+      failing,
+      cause: mechanism,
+      heard: mayFollowChange(mechanism) ? await this.#withNeighbours(failing) : [],
+      consumer: consumer?.component,
+      agoMs: this.#agoMs,
+    };
+    const suspects = suspectsIn(scene);
+    const cause = suspects[0] ? mechanismBeside(suspects[0], scene) : mechanism;
     if (cause === undefined) return undefined;
-    const notes = [...compared.evidence, ...(isSpecific(cause) ? [] : notesOn(heard, path?.witnesses ?? [origin]))];
-    if (root === origin && cause === origin.cause && notes.length === 0 && consumer === undefined) return undefined;
+    const notes = [...compared.evidence, ...(isSpecific(cause) ? [] : notesOn(heard, witnesses))];
+    if (root === origin && cause === origin.cause && notes.length + suspects.length === 0 && consumer === undefined)
+      return undefined;
     const second = others.find((each) => isIndependent(each, root, cause));
     const more = [
-      consumer,
+      consumer?.told,
       second && say('cause.chain.second', { instance: nameOf(second.teller), cause: summaryOf(second.cause) }),
-    ];
-    const whole = { witnesses: [origin], teller: origin, isFirm: true, ...path, cause };
-    return describePath(
-      whole,
-      more.filter((each) => each !== undefined),
-      notes,
-    );
+    ].filter((each) => each !== undefined);
+    return withBlame(describePath({ witnesses, teller, isFirm, cause }, more, notes), suspects, scene, siblings);
+  }
+
+  /** Returns all who were heard, and asks the jobs and the other users of the same services for their changes. */
+  async #withNeighbours(failing: Witness): Promise<readonly Witness[]> {
+    const heard = await Promise.all(this.#asked.values());
+    if (this.#origin.timeline === undefined) return heard;
+    const reach = reachOf(failing, heard);
+    const near = this.#fleet.places
+      .filter(({ component }) => !heard.some(({ place, timeline }) => place.component === component && timeline))
+      .filter(
+        ({ job, isServing, component, calls }) => job || (isServing && [component, ...calls].some((name) => reach.has(name))),
+      )
+      .filter(
+        (place, at, all) =>
+          !place.standsFor && (place.job || all.findIndex(({ component }) => component === place.component) === at),
+      )
+      .sort((a, b) => Number(a.job === undefined) - Number(b.job === undefined));
+    const asked = near.slice(0, NEIGHBOURS_MAX).map(async (place) => ({
+      ...(await this.#fleet.ask(place, { subject: place.subject, agoMs: this.#agoMs, caller: 'fails', about: 'changes' })),
+      place,
+    }));
+    return [...heard, ...(await Promise.all(asked))];
   }
 
   /** Returns the best path first. @param trail the witnesses so far, of which the last is looked at */
@@ -161,20 +194,25 @@ class Trace {
   }
 
   /** A caller that has only just begun to call is not known as one yet, so the hosts count their connections first. */
-  async #consumerOf(root: Witness, cause: RootCause): Promise<Said | undefined> {
+  async #consumerOf(root: Witness, cause: RootCause): Promise<Consumer | undefined> {
     if (!OF_CALLERS.has(cause.name)) return undefined;
     const { component } = root.place;
     const users = (await this.#fleet.usersOf?.(root.place)) ?? [];
-    const suspicionOf = ({ subject, calls }: Place): number => {
+    const suspicionOf = ({ subject, calls, job }: Place): number => {
       const use = users.find((each) => each.subject === subject);
-      if (use === undefined) return Number(calls.includes(component));
+      if (use === undefined) return Number(job === undefined && calls.includes(component));
       return usesAny(use, root.signs.sessions?.blocking) ? Number.MAX_SAFE_INTEGER : 1 + use.connections;
     };
     const others = this.#fleet.places
       .filter((each) => each.component !== component && each.standsFor === undefined)
       .filter((each) => users.length === 0 || suspicionOf(each) > 0)
       .sort((a, b) => suspicionOf(b) - suspicionOf(a));
-    return consumerOf(root, cause, await this.#hearAll(others.slice(0, BRANCHES_MAX)));
+    // A job is not examined while it runs, so only its host's count tells of its connections.
+    const counted = (user: Witness): Witness => {
+      const use = user.absence && users.find(({ subject }) => subject === user.place.subject);
+      return use ? { ...user, leads: [{ ...use, subject: root.place.subject }] } : user;
+    };
+    return consumerOf(root, cause, (await this.#hearAll(others.slice(0, BRANCHES_MAX))).map(counted));
   }
 }
 

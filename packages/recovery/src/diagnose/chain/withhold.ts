@@ -17,7 +17,9 @@ function masked(value: Value, names: readonly string[]): Value {
   return { code: value.code, values: Object.fromEntries(values) };
 }
 
-export function withoutText({ cause, signs, ...testimony }: Testimony, { subject, component, host }: Place): Testimony {
+export function withoutText({ cause, signs, timeline, ...rest }: Testimony, { subject, component, host }: Place): Testimony {
+  const changes = timeline?.changes.map((change) => (change.kind === 'edit' ? { ...change, what: [] } : change)) ?? [];
+  const testimony = { ...rest, timeline: timeline && { ...timeline, changes } };
   const settings =
     signs.settings && Object.fromEntries(Object.entries(signs.settings).filter(([name]) => SETTING_GROUPS.includes(name)));
   const numbers = { ...signs, settings };

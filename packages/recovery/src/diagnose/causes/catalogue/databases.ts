@@ -63,6 +63,7 @@ function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undef
 export const databaseLock: CauseEntry = {
   name: 'database-lock',
   location: 'dependency',
+  afterChange: 'load',
   meaning: "The program's queries wait for a lock that another transaction holds.",
   confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
   clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
@@ -77,12 +78,27 @@ export const databaseLock: CauseEntry = {
   fromState: (facts) => facts.dependencies.flatMap((dependency) => lockIn(dependency, facts) ?? [])[0],
 };
 
+function slowCommandIn(dependency: DependencyFacts): Finding | undefined {
+  const slow = dependency.database?.slowCommand;
+  if (slow === undefined) return undefined;
+  return {
+    summary: say('cause.slow-query.command', { ...slow, database: dependency.name }),
+    support: 'observed',
+    blamed: blameComponent(dependency),
+    evidence: [seen(say('evidence.slow-command', { count: slow.count, duration: describeSpan(slow.totalMs) }))],
+    nextStep: say('fix.slow-query.command'),
+  };
+}
+
 export const slowQuery: CauseEntry = {
   name: 'slow-query',
   location: 'dependency',
-  meaning: 'The program waits for statements that run for long in a managed PostgreSQL, although no lock blocks them.',
+  afterChange: 'load',
+  meaning: 'The program waits for statements that run for long in a managed database, although no lock blocks them.',
   fromState(facts) {
     if (!isSilent(facts) && !facts.errors.some((error) => says(error, TIMEOUT))) return undefined;
+    const [command] = facts.dependencies.flatMap((each) => slowCommandIn(each) ?? []);
+    if (command !== undefined) return command;
     for (const dependency of facts.dependencies) {
       const { name, database, relation, clientPorts } = dependency;
       const slow = database?.sessions
@@ -128,6 +144,7 @@ function withoutConnections(dependency: DependencyFacts, support: Finding['suppo
 export const databaseConnections: CauseEntry = {
   name: 'database-connections',
   location: 'dependency',
+  afterChange: 'load',
   meaning: 'A database accepts no more connections.',
   confirmedBy: 'a managed database counts as many connections as it allows',
   clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
@@ -167,6 +184,7 @@ const refusals = (): readonly (readonly [clue: RegExp, reason: Message, nextStep
 export const writesRefused: CauseEntry = {
   name: 'writes-refused',
   location: 'dependency',
+  afterChange: 'abrupt',
   meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
   confirmedBy: 'a managed Redis is at `maxmemory`',
   clue: anyOf(...refusals().map(([clue]) => clue)),
@@ -192,7 +210,8 @@ export const writesRefused: CauseEntry = {
 export const schemaMismatch: CauseEntry = {
   name: 'schema-mismatch',
   location: 'deployment',
+  afterChange: 'any',
   meaning: 'A database, table or column that the program uses does not exist.',
-  clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database)|\b42P01\b/i,
+  clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database) \\?['"`]|\b42P01\b/i,
   fromError: () => ({ summary: say('cause.schema-mismatch'), support: 'said' }),
 };

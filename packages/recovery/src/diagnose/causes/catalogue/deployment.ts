@@ -34,6 +34,7 @@ const takenPort = ({ port, holder }: CauseFacts['takenPorts'][number], support: 
 export const portInUse: CauseEntry = {
   name: 'port-in-use',
   location: 'host',
+  afterChange: 'abrupt',
   meaning: "Another process listens on the program's port.",
   confirmedBy: 'the listening socket belongs to another process',
   clue: /\bEADDRINUSE\b|(?:address|port(?: \d+)?|connection) (?:is |was )?(?:already )?in use/i,
@@ -66,6 +67,7 @@ export const portInUse: CauseEntry = {
 export const notListening: CauseEntry = {
   name: 'not-listening',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program runs, but does not listen on the port that is probed.',
   fromState({ ports, probe, state }) {
     if (ports === undefined || probe?.outcome !== 'refused' || ports.listening.includes(ports.probed)) return undefined;
@@ -87,6 +89,7 @@ export const notListening: CauseEntry = {
 export const earlyExit: CauseEntry = {
   name: 'early-exit',
   location: 'deployment',
+  afterChange: 'own',
   meaning: 'The program is declared as a service, but exits with code 0 before it has served.',
   fromState: ({ exit, isService, failedAtStart }) =>
     exit?.code === 0 && isService && failedAtStart ? { summary: say('cause.early-exit'), support: 'guessed' } : undefined,
@@ -95,6 +98,7 @@ export const earlyExit: CauseEntry = {
 export const missingLibrary: CauseEntry = {
   name: 'missing-library',
   location: 'deployment',
+  afterChange: 'own',
   meaning: 'A shared library is missing, or has the wrong version.',
   confirmedBy: 'the loader has ended it with exit code 127',
   clue: /loading shared librar|cannot open shared object|UnsatisfiedLinkError|undefined symbol|version .[A-Z]{1,12}_[\d.]{1,12}. not found/i,
@@ -112,6 +116,7 @@ const MODULE = anyOf(
 export const missingModule: CauseEntry = {
   name: 'missing-module',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: 'A module, package or class cannot be loaded.',
   clue: anyOf(MODULE, /MODULE_NOT_FOUND|PACKAGE_PATH_NOT_EXPORTED/),
   fromError(error) {
@@ -132,6 +137,7 @@ const programIn = (error: LoggedError): string | undefined => (error.isFromSpawn
 export const missingProgram: CauseEntry = {
   name: 'missing-program',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: 'The command, its interpreter, or a program that it runs is not installed.',
   confirmedBy: 'Reknit does not find it either, or the exit code is 127',
   clue: anyOf(PROGRAM, /no such file/),
@@ -149,6 +155,7 @@ export const missingProgram: CauseEntry = {
 export const wrongRuntime: CauseEntry = {
   name: 'wrong-runtime',
   location: 'deployment',
+  afterChange: 'own',
   meaning: 'The program was built for another processor, runtime or version of a library.',
   clue: /exec format error|\bENOEXEC\b|UnsupportedClassVersion|NoSuchMethodError|NODE_MODULE_VERSION|wrong ELF class|invalid ELF header|ERR_REQUIRE_ESM/i,
   fromError: () => ({ summary: say('cause.wrong-runtime'), support: 'said' }),
@@ -163,6 +170,7 @@ export const variablesIn = ({ lines }: Pick<LoggedError, 'lines'>): readonly str
 export const missingVariable: CauseEntry = {
   name: 'missing-variable',
   location: 'deployment',
+  afterChange: 'own',
   meaning: 'An environment variable that the program needs is not set.',
   confirmedBy: 'it exits with an error about an environment variable that is not set',
   clue: /KeyError|key not found|unbound variable|\b(?:not (?:set|defined|provided)|unset|undefined|missing|required|must be (?:set|defined|provided)|is empty)\b|resolve placeholder|getenv/i,
@@ -196,6 +204,7 @@ function relativeFileIn(error: LoggedError, facts: CauseFacts): string | undefin
 export const missingFile: CauseEntry = {
   name: 'missing-file',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: 'A file or directory that the program needs does not exist.',
   confirmedBy: 'it exits, or fails its probe, because of one of its own paths that does not exist',
   clue: /\bENOENT\b|no such file|NoSuchFile|(?:file|directory|path)\b.{0,200}(?:not found|does not exist|is not there|is missing)|" is not found|unable to (?:access jarfile|open database file)/i,
@@ -235,6 +244,7 @@ const CONFIG_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env)$/
 export const badConfiguration: CauseEntry = {
   name: 'bad-configuration',
   location: 'deployment',
+  afterChange: 'own',
   meaning: 'The program rejects a configuration file, a setting or an argument.',
   confirmedBy: 'it exits because of a configuration file that was just changed',
   clue: anyOf(SETTING, PARSING),
@@ -247,7 +257,8 @@ export const badConfiguration: CauseEntry = {
     const changed = facts.changes.find(({ what }) => (named === undefined ? CONFIG_FILE.test(what) : what === named))?.what;
     const file = named ?? changed;
     // A running program also parses what its clients send.
-    if (!says(error, SETTING) && file === undefined && !facts.failedAtStart) return undefined;
+    const isAtStart = facts.failedAtStart && facts.probe?.outcome !== 'bad' && error.count < 3;
+    if (!says(error, SETTING) && file === undefined && !isAtStart) return undefined;
     // This entry knows least about why a file was rejected, so it must not outrank one that names the reason.
     const hasReason = says(error, /not found|no such|denied|resolve|cannot open|certificate|in use|not set/i);
     return {
@@ -277,6 +288,7 @@ export function nameOfError({ headline, place }: LoggedError): string {
 export const newError: CauseEntry = {
   name: 'new-error',
   location: 'process',
+  afterChange: 'any',
   meaning: 'No other cause fits, but the program logs an error that it did not log while it was healthy.',
   clue: /./,
   fromError(error, { changes: [change], caller }) {
@@ -295,4 +307,12 @@ export const newError: CauseEntry = {
       }),
     };
   },
+};
+
+/** Only a trace finds it, because the change may be that of a neighbour. */
+export const recentChange: CauseEntry = {
+  name: 'recent-change',
+  location: 'deployment',
+  meaning: 'No mechanism is known, but the failure followed a deploy, an edited file or a job of the program or a neighbour.',
+  confirmedBy: 'the instances that lack the deploy are healthy',
 };

@@ -30,6 +30,7 @@ export const wasKilled = (facts: Pick<CauseFacts, 'exit'>): boolean => /^SIG(?:K
 export const nativeCrash: CauseEntry = {
   name: 'native-crash',
   location: 'process',
+  afterChange: 'own',
   meaning: 'Native code has crashed, for example with a segmentation fault.',
   confirmedBy: 'the signal that ended it',
   clue: /segmentation fault|(?:exited on|crashed by|terminated by) signal:? (?:11|7|4)\b|detected by the Java Runtime|double free/i,
@@ -95,6 +96,7 @@ export const cpuStarved: CauseEntry = {
 export const busyLoop: CauseEntry = {
   name: 'busy-loop',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program computes without a pause, and does not answer.',
   fromState(facts) {
     const process = hungProcess(facts);
@@ -113,6 +115,7 @@ export const busyLoop: CauseEntry = {
 export const blockedCall: CauseEntry = {
   name: 'blocked-call',
   location: 'process',
+  afterChange: 'abrupt',
   meaning: 'The program hangs on a pipe or a child process.',
   fromState(facts) {
     const process = hungProcess(facts);
@@ -130,6 +133,7 @@ export const blockedCall: CauseEntry = {
 export const deadlock: CauseEntry = {
   name: 'deadlock',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program is idle and does not answer, because its threads wait for each other.',
   clue: /all goroutines are asleep|Java-level deadlock|\bEDEADLK\b|deadlock (?:avoided|detected)|no live threads left/i,
   fromError: () => ({ summary: say('cause.deadlock'), support: 'said' }),

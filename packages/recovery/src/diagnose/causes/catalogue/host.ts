@@ -81,6 +81,7 @@ export const memoryPressure: CauseEntry = {
 export const overloaded: CauseEntry = {
   name: 'overloaded',
   location: 'process',
+  afterChange: 'load',
   meaning: 'More connections reach the program than it accepts or answers.',
   fromState(facts) {
     const { clients, peers, process } = facts;
@@ -127,6 +128,7 @@ export const networkFault: CauseEntry = {
 export const instanceDiffers: CauseEntry = {
   name: 'instance-differs',
   location: 'deployment',
+  afterChange: 'own',
   meaning:
     'No other cause fits, but the failing instance has another release, other settings or other peers than its healthy siblings.',
 };

@@ -63,6 +63,7 @@ export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (call
 export const nameNotResolved: CauseEntry = {
   name: 'dns-failure',
   location: 'dependency',
+  afterChange: 'abrupt',
   meaning: 'A host name cannot be resolved.',
   confirmedBy: 'the name is declared for the program, and Reknit cannot resolve it either',
   clue: anyOf(
@@ -86,6 +87,7 @@ export const nameNotResolved: CauseEntry = {
 export const certificateExpired: CauseEntry = {
   name: 'certificate-expired',
   location: 'dependency',
+  afterChange: 'abrupt',
   meaning: 'A TLS certificate has expired, or is not valid yet.',
   confirmedBy: 'a known peer presents an expired certificate to Reknit too',
   clue: /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID|certificate.{0,40}(?:expired|not ?yet ?valid)|expired certificate|validity check failed/i,
@@ -125,6 +127,7 @@ const OWN_KEY =
 export const tlsFailure: CauseEntry = {
   name: 'tls-failure',
   location: 'dependency',
+  afterChange: 'abrupt',
   meaning: 'A certificate is untrusted, is for another name or does not fit its key, or the two sides share no protocol.',
   clue: anyOf(OWN_KEY, ...TLS_PROBLEMS.map(([clue]) => clue)),
   fromError(error, facts) {
@@ -148,6 +151,7 @@ const REFUSED_LOGIN = anyOf(
 export const credentialsRejected: CauseEntry = {
   name: 'credentials-rejected',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: "A service refuses the program's password, token or privileges.",
   confirmedBy: 'a managed database logs that it refuses the same user',
   clue: REFUSED_LOGIN,
@@ -223,6 +227,7 @@ const supportBeside = ({ relation }: DependencyFacts, { state, errors, probe }: 
 export const dependencyDown: CauseEntry = {
   name: 'dependency-down',
   location: 'dependency',
+  afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
   confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
   clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY),
@@ -308,6 +313,7 @@ export const TIMEOUT: RegExp = /\bE(?:SOCKET)?TIMEDOUT\b|timed out|timeout(?:err
 export const dependencySlow: CauseEntry = {
   name: 'dependency-slow',
   location: 'dependency',
+  afterChange: 'load',
   meaning: 'A service that the program calls answers too late, or never.',
   confirmedBy: "that component's own probe takes five times as long as usual, and at least 0.8 s",
   clue: TIMEOUT,

@@ -58,6 +58,7 @@ function killedWorkers(facts: CauseFacts): Finding | undefined {
 export const outOfMemory: CauseEntry = {
   name: 'out-of-memory',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program has reached the limit of its heap, its cgroup or the host.',
   confirmedBy: 'the kernel has killed it, its runtime has aborted, or its cgroup is full',
   clue: anyOf(
@@ -101,6 +102,7 @@ function descriptorFinding(facts: CauseFacts, support: Finding['support']): Find
 export const descriptorsExhausted: CauseEntry = {
   name: 'descriptors-exhausted',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program cannot open another file or socket.',
   confirmedBy: 'its open descriptors are at the limit',
   clue: /\bE[MN]FILE\b|too many open files|no file descriptors available|out of file descriptors/i,
@@ -130,6 +132,7 @@ export const descriptorsExhausted: CauseEntry = {
 export const threadsExhausted: CauseEntry = {
   name: 'threads-exhausted',
   location: 'process',
+  afterChange: 'own',
   meaning: 'The program cannot start another thread or process.',
   confirmedBy: 'its tasks are at the limit of its cgroup or user',
   clue: anyOf(
@@ -146,6 +149,7 @@ export const threadsExhausted: CauseEntry = {
 export const limitReached: CauseEntry = {
   name: 'limit-reached',
   location: 'host',
+  afterChange: 'abrupt',
   meaning: 'Another limit of the kernel is reached: file size, file watches, processor time or local ports.',
   confirmedBy: 'the kernel has ended it with SIGXFSZ or SIGXCPU',
   clue: /\bEFBIG\b|file too large|file size limit|number of file watchers|inotify.{0,30}limit|connect.{0,60}(?:EADDRNOTAVAIL|cannot assign requested)/i,
@@ -165,6 +169,7 @@ export const limitReached: CauseEntry = {
 export const poolExhausted: CauseEntry = {
   name: 'pool-exhausted',
   location: 'process',
+  afterChange: 'load',
   meaning: "All connections or workers of one of the program's own pools are in use.",
   clue: anyOf(
     /\bpool\b.{0,60}(?:exhausted|\bfull|is empty|timed? ?out|limit)|(?:timed? ?out|exhausted).{0,60}\bpool\b|QueuePool limit|Pool(?:Timeout|Error)/,

@@ -205,6 +205,7 @@ function mayBeDenied(error: LoggedError, facts: CauseFacts): boolean {
 export const permissionDenied: CauseEntry = {
   name: 'permission-denied',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: "The program's user may not use a file, a directory or a port.",
   confirmedBy: 'the mode of one of its own paths keeps its user out, and that is new or keeps it from starting',
   clue: /\bE(?:ACCES|PERM)\b|permission denied(?! for )|operation not permitted|AccessDeniedException|is not (?:executable|writable|readable)|readonly database|(?:invalid|wrong|bad) (?:permissions|ownership)/i,
@@ -260,6 +261,7 @@ const heldByUnknown = (path: string): Finding => ({
 export const lockHeld: CauseEntry = {
   name: 'lock-held',
   location: 'host',
+  afterChange: 'abrupt',
   meaning: 'Another process holds a file lock that the program needs.',
   confirmedBy:
     'the kernel lists the program as waiting for that lock, or it exits because of a file that a running process holds',
@@ -348,6 +350,7 @@ const DATA_FILE = /\/(?:data|state|var|db|cache)(?:\/(?!config|settings)[^/]+)?\
 export const corruptData: CauseEntry = {
   name: 'corrupt-data',
   location: 'deployment',
+  afterChange: 'abrupt',
   meaning: 'A data file is damaged, or has a format that this version cannot read.',
   clue: anyOf(DAMAGE, PARSING),
   fromError(error, facts) {

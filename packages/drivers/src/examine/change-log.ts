@@ -1,0 +1,113 @@
+// Dates the changes of one instance. A deploy or an edited file takes effect only when a process starts with it, so this keeps the starts.
+import { type RecentChange, SUSPECTED_MS } from '@reknit/recovery/causes';
+
+const STARTS_MAX = 24;
+const EDITS_MAX = 8;
+/** A start script writes its settings within this time. A job is looked at this often. */
+const BRIEF_MS = 1000;
+
+interface Start {
+  readonly from: number;
+  /** When it was first well. For a job, this is when it was seen to have ended. */
+  until?: number | undefined;
+  /** Its working directory, or where that link led. */
+  readonly directory: string;
+}
+
+export interface Edit {
+  readonly path: string;
+  readonly at: number;
+  /** A running process may read it at any time. */
+  readonly isLive: boolean;
+}
+
+export class ChangeLog {
+  readonly #starts: Start[] = [];
+  /** Its leader has replaced workers, as after SIGHUP. */
+  #reloads: readonly Pick<Start, 'from' | 'until'>[] = [];
+  #workers: { readonly at: number; readonly pids: readonly number[] } | undefined;
+  #aliveAt = 0;
+
+  /** Older files are no news. */
+  get since(): number {
+    return this.#starts[0]?.from ?? Number.POSITIVE_INFINITY;
+  }
+
+  noteStart(from: number, directory: string): void {
+    const starts = this.#starts;
+    starts.push({ from, directory });
+    this.#workers = undefined;
+    this.#aliveAt = from;
+    if (starts.length <= STARTS_MAX) return;
+    // A crash loop must not push out the start with which it began.
+    starts.splice(from - starts[1]!.from > SUSPECTED_MS ? 0 : -2, 1);
+  }
+
+  noteService(at: number, [, ...pids]: readonly number[], readyAt: number | undefined): void {
+    this.#starts.at(-1)!.until ??= readyAt;
+    const before = this.#workers;
+    if (pids.length === 0 || readyAt === undefined) return;
+    if (before?.pids.some((pid) => !pids.includes(pid)) && pids.some((pid) => !before.pids.includes(pid)))
+      this.#reloads = [...this.#reloads.slice(-3), { from: before.at, until: at }];
+    this.#workers = { at, pids };
+  }
+
+  noteJob(at: number, pids: readonly number[]): void {
+    if (pids.length > 0) this.#aliveAt = at;
+    else this.#starts.at(-1)!.until ??= Math.min(at, this.#aliveAt + BRIEF_MS);
+  }
+
+  /** The run at the agent's start comes before anything has worked, so it is no change. */
+  ofJob(deploys: readonly RecentChange[]): readonly RecentChange[] {
+    const run = this.#starts.at(-1)!;
+    const revision = deploys.findLast((each) => this.#startIn(each) === run)?.revision;
+    if (revision === undefined && this.#starts.length === 1) return [];
+    return [{ kind: 'job', what: [], from: run.from, until: run.until, revision }];
+  }
+
+  ofService(deploys: readonly RecentChange[], edits: readonly Edit[]): readonly RecentChange[] {
+    const moved = this.#starts.findLast(({ directory }, at) => at > 0 && directory !== this.#starts[at - 1]!.directory);
+    const isOfRelease = ({ path, at }: Edit): boolean =>
+      moved !== undefined && at < moved.from && !deploys.some(({ what }) => what.includes(path));
+    const own = edits.filter((edit) => edit.at > this.since && !isOfRelease(edit) && !this.#isGenerated(edit));
+    return [
+      ...deploys.flatMap((deploy) => this.#ofDeploy(deploy)),
+      ...own
+        .toSorted((a, b) => b.at - a.at)
+        .slice(0, EDITS_MAX)
+        .flatMap((edit) => this.#ofEdit(edit, deploys)),
+    ];
+  }
+
+  #startIn({ from, until = Number.POSITIVE_INFINITY }: RecentChange): Start | undefined {
+    return this.#starts.find((start) => start.from >= from && start.from <= until);
+  }
+
+  /** A rollback restores no file, so a deploy of nothing but files is told as their edit. */
+  #ofDeploy(deploy: RecentChange): readonly RecentChange[] {
+    const what = deploy.what.filter((name) => !name.startsWith('/'));
+    const start = this.#startIn(deploy);
+    if (what.length === 0 || (start ?? deploy.until) === undefined) return [];
+    return [{ ...deploy, what, from: (start ?? deploy).from, until: start?.until ?? deploy.until }];
+  }
+
+  #ofEdit({ path, at, isLive }: Edit, deploys: readonly RecentChange[]): readonly RecentChange[] {
+    const ordered = deploys.filter((each) => each.what.includes(path) && this.#startIn(each) === undefined);
+    const reload = [...ordered, ...this.#reloads].find(({ until = 0 }) => until > at);
+    const start = this.#starts.find(({ from }) => from > at);
+    // A process that has exited before it was ready has had its effect too.
+    const started = start && { from: start.from, until: start.until ?? this.#starts[this.#starts.indexOf(start) + 1]?.from };
+    const edit = { kind: 'edit', what: [path] } as const;
+    return [
+      ...(isLive ? [{ ...edit, from: at, until: at }] : []),
+      ...[reload, started].flatMap((read) =>
+        read ? { ...edit, from: Math.max(at, read.from), until: read.until, writtenAt: at } : [],
+      ),
+    ];
+  }
+
+  #isGenerated({ at }: Edit): boolean {
+    // The kernel dates files by a coarse clock, and a start is noted just after it.
+    return this.#starts.some(({ from, until = from }) => at >= from - 20 && at <= Math.max(until, from + BRIEF_MS));
+  }
+}

@@ -1,0 +1,95 @@
+// What the collectors take for a change, a held lock and a slow command.
+import { closeSync, mkdirSync, mkdtempSync, openSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ChangeLog } from '../src/examine/change-log.js';
+import { lockOn } from '../src/examine/descriptors.js';
+import { EditedFiles } from '../src/examine/edited-files.js';
+import type { SubjectView } from '../src/examine/subject-view.js';
+import { slowestIn } from '../src/redis/slow-log.js';
+
+function startedAt(...moments: readonly number[]): ChangeLog {
+  const log = new ChangeLog();
+  for (const at of moments) {
+    log.noteStart(at, '/srv');
+    log.noteService(at + 2000, [1, 2], at + 2000);
+  }
+  return log;
+}
+
+function temporaryDirectory(): string {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'reknit-changes-')));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+const CODE = { path: '/srv/app.py', at: 10_000, isLive: false };
+const DEPLOY = { kind: 'deploy', what: ['cwd'], revision: 2, from: 19_000, until: 30_000 } as const;
+
+test('edited code counts from the first start after it, even a day later and in a crash loop', () => {
+  const crashes = Array.from({ length: 50 }, (_, count) => 86_400_000 + 5000 * count);
+  expect(startedAt(0).ofService([], [CODE])).toEqual([]);
+  expect(startedAt(0, ...crashes).ofService([], [CODE])).toMatchObject([{ from: 86_400_000, writtenAt: 10_000 }]);
+});
+
+test('edited code counts once the workers are replaced', () => {
+  const log = startedAt(0);
+  log.noteService(12_000, [1, 3], 2000);
+  expect(log.ofService([], [CODE])).toMatchObject([{ from: 10_000, until: 12_000 }]);
+});
+
+test('what a start script writes is no edit', () => {
+  expect(startedAt(0, 9000, 20_000).ofService([], [CODE])).toEqual([]);
+});
+
+test('the files of a new release belong to its deploy, and a deploy of one file is an edit', () => {
+  const log = startedAt(0);
+  log.noteStart(20_000, '/srv/2');
+  expect(log.ofService([DEPLOY], [CODE])).toMatchObject([{ kind: 'deploy', from: 20_000 }]);
+  expect(startedAt(0, 20_000).ofService([{ ...DEPLOY, what: [CODE.path] }], [CODE])).toMatchObject([{ kind: 'edit' }]);
+});
+
+test("a job's run is a change, except at the agent's start", () => {
+  expect(startedAt(0).ofJob([])).toEqual([]);
+  expect(startedAt(20_000).ofJob([DEPLOY])).toMatchObject([{ kind: 'job', revision: 2 }]);
+  expect(startedAt(0, 50_000).ofJob([DEPLOY])).toMatchObject([{ from: 50_000, revision: undefined }]);
+});
+
+test("the search finds settings below the directory, but neither the program's data nor another's files", async () => {
+  const cwd = temporaryDirectory();
+  const write = (name: string, seconds: number): void => {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), '');
+    utimesSync(join(cwd, name), seconds, seconds);
+  };
+  for (const name of ['conf.d/a.conf', 'flags.json', 'data/a.json', 'other/app.py']) write(name, 1);
+  write('counts.json', 4e9);
+  const managed = { instance: { cwd, command: 'app', args: [], env: {} }, component: { config: [] } };
+  const scope = { view: { managed } as unknown as SubjectView, mounts: [], skewMs: 0 };
+  const files = new EditedFiles();
+  await files.survey(3e12, scope);
+  for (const name of ['counts.json', 'flags.json']) write(name, 4e9 + 1);
+  const edits = await files.find(scope, { included: [], foreign: [join(cwd, 'other')] });
+  expect(edits.map(({ path }) => relative(cwd, path))).toEqual(['flags.json', 'conf.d/a.conf']);
+});
+
+test('a lock under another device number is held, unless its holder lacks the file', () => {
+  const file = { ino: 5, dev: 40, path: join(temporaryDirectory(), 'app.lock') };
+  const lock = { pid: process.pid, inode: 5, minorDevice: 41, isAwaited: false };
+  expect(lockOn(file, [lock])).toBeUndefined();
+  expect(lockOn(file, [{ ...lock, pid: -1 }])?.pid).toBe(0);
+  const descriptor = openSync(file.path, 'w');
+  onTestFinished(() => closeSync(descriptor));
+  expect(lockOn(file, [lock])).toEqual(lock);
+});
+
+test('the slow log gives the dearest recent command and its sender, without arguments', () => {
+  const entries = [
+    [4, 99, 1.5e6, ['eval', 'secret'], '10.0.0.1:4000'],
+    [3, 98, 2e6, ['keys', '*'], '10.0.0.2:4000'],
+    [2, 97, 1.5e6, ['EVAL', 'secret'], '10.0.0.1:3999'],
+    [1, 10, 9e6, ['save'], '10.0.0.3:4000'],
+  ] as const;
+  expect(slowestIn(entries, 100_000)).toEqual({ command: 'EVAL', client: '10.0.0.1:4000', count: 2, totalMs: 3000 });
+});

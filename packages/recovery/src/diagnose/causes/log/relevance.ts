@@ -1,0 +1,43 @@
+// Decides which lines of a log are evidence at all. A word counts only in a line that reports an error of this failure.
+import type { Millis } from '@reknit/base';
+import type { CauseFacts, LoggedError } from '../facts.js';
+
+/** The first of these words is the level of a line. PostgreSQL repeats a client's text under the last four. */
+const LEVEL = /\b(?:(HINT|NOTICE|DETAIL|CONTEXT|STATEMENT|QUERY): {2}|ERROR|FATAL|PANIC|WARNING|LOG)/;
+/** It warns of what might happen. */
+const HYPOTHETICAL = /\b(?:may|might|can|could) (?:also )?(?:fail|cause|lead|result)\b|\b(?:possibly|potentially) corrupt/i;
+/** Reknit gives each instance of a database its role, and points it at no upstream meanwhile. The roles have their own diagnosis. */
+const OF_ROLES =
+  /\b(?:master|primary|replica|replication|p?sync|walreceiver|WAL stream)\b|administrator command|system is (?:starting up|shutting down)/i;
+const OF_CONNECTION = /connect|socket|reset by|hang up|closed|administrator command|system is /i;
+const REFUSED = /ECONNRE(?:FUSED|SET)|connection ?(?:refused|reset)|socket hang up|closed (?:the )?connection/i;
+/** Two readings of a log may split the errors of one request. */
+const CEASED_MS: Millis = 2000;
+
+function isCommentary({ headline, severity, source }: LoggedError): boolean {
+  if (source !== 'log' || severity === 'trace') return false;
+  return LEVEL.exec(headline.slice(0, 120))?.[1] !== undefined || (severity === 'remark' && HYPOTHETICAL.test(headline));
+}
+
+const isOwnDoing = ({ headline }: LoggedError, { isDatabase = false }: CauseFacts): boolean =>
+  isDatabase && OF_ROLES.test(headline) && OF_CONNECTION.test(headline);
+
+/** A callee was away for a moment, as for a deploy, and the program has been failing with another error since. */
+function isOvertaken(error: LoggedError, { errors, peers, dependencies }: CauseFacts): boolean {
+  const isRefusal = ({ lines }: LoggedError): boolean => lines.some((line) => REFUSED.test(line));
+  if (error.source !== 'log' || !isRefusal(error)) return false;
+  if (peers.some(({ reach = 'accepted' }) => reach !== 'accepted')) return false;
+  if (dependencies.some(({ state }) => state === 'down' || state === 'failing')) return false;
+  return errors.some(
+    (each) => each.source === 'log' && each.severity !== 'remark' && !isRefusal(each) && each.lastAt > error.lastAt + CEASED_MS,
+  );
+}
+
+export const withRelevantErrors = (facts: CauseFacts): CauseFacts => ({
+  ...facts,
+  errors: facts.errors.filter((error) => !isCommentary(error) && !isOwnDoing(error, facts) && !isOvertaken(error, facts)),
+});
+
+/** The program passed its probes after the last of these errors, and has not repeated it while it fails. */
+export const wasSurvived = ({ source, lastAt }: LoggedError, { state, probe, wellUntil = 0 }: CauseFacts): boolean =>
+  source === 'log' && state !== 'exited' && probe !== undefined && probe.outcome !== 'good' && wellUntil > lastAt + CEASED_MS;

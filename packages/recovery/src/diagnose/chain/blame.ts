@@ -1,0 +1,93 @@
+// Adds a suspected change to a cause: what it was, when it came, and the way back.
+import { codeAndValues, joined, type Message, type Said, say } from '@reknit/base/codes';
+import type { CauseEvidence, RootCause } from '../../model/root-cause.js';
+import { describeSpan, explanationOf, system } from '../causes/cause-entry.js';
+import { isSpecific, likely, nameOf, type Witness } from './links.js';
+import { overrules, type Scene, type Suspect } from './suspects.js';
+
+const RIVALS_MAX = 2;
+
+const fileOf = ({ change }: Suspect): string | Message => change.what[0] ?? say('term.some-file');
+
+function describe(suspect: Suspect): Message {
+  const { kind, what, revision } = suspect.change;
+  const { component } = suspect.witness.place;
+  if (kind === 'job') return say('term.change-job', { component });
+  if (kind === 'deploy') return say('term.change-deploy', { component, revision, what });
+  return say('term.change-edit', { component, file: fileOf(suspect) });
+}
+
+/** Returns what is left to say of the mechanism beside this change. */
+export function mechanismBeside(suspect: Suspect, scene: Scene): RootCause {
+  const { cause } = scene;
+  if (cause === undefined || overrules(suspect, scene)) {
+    const summary = say('cause.recent-change', { change: describe(suspect) });
+    const evidence = cause?.evidence.filter(({ source }) => source === 'log' || source === 'probe') ?? [];
+    return { ...likely('recent-change', summary, say('fix.recent-change')), location: 'deployment', evidence };
+  }
+  const error = cause.name === 'new-error' ? cause.values?.error : undefined;
+  if (typeof error !== 'string') return cause;
+  const told = explanationOf({ summary: say('cause.new-error', { error }), nextStep: say('fix.new-error') });
+  return { ...cause, ...told, location: 'deployment', restartCures: false };
+}
+
+function wayBack(suspect: Suspect, { heard }: Scene): readonly Said[] {
+  const { kind, revision, rollback, from } = suspect.change;
+  const { component, host } = suspect.witness.place;
+  if (kind === 'job') return [say('fix.recent-change.job', { component })];
+  if (kind !== 'deploy') return [say('fix.recent-change.edit', { file: fileOf(suspect), component, host })];
+  const jobs = heard.filter(({ timeline }) =>
+    timeline?.changes.some((each) => each.kind === 'job' && (each.from >= from || each.revision === revision)),
+  );
+  const undo =
+    rollback === undefined
+      ? say('fix.recent-change.earlier', { revision })
+      : rollback === 'fleet'
+        ? say('fix.recent-change.fleet', { revision })
+        : say('fix.recent-change.deploy', { revision, host });
+  const names = [...new Set(jobs.map(({ place }) => place.component))];
+  return names.length === 0 ? [undo] : [say('fix.recent-change.migrated', { jobs: names }), undo];
+}
+
+function historyOf(suspect: Suspect, now: number): CauseEvidence {
+  const { from, writtenAt } = suspect.change;
+  const values = { change: describe(suspect), age: describeSpan(now - (writtenAt ?? from)) };
+  if (writtenAt === undefined) return { source: 'history', ...say('evidence.change', values) };
+  return { source: 'history', ...say('evidence.change-read', { ...values, read: describeSpan(now - from) }) };
+}
+
+/** Returns the healthy siblings, if the deploy has reached none of them. Probes that miss the failure prove nothing. */
+function sparedBy({ relation, change, witness }: Suspect, siblings: readonly Witness[]): readonly Witness[] {
+  const lacksIt = ({ timeline }: Witness): boolean =>
+    timeline?.changes.every(({ revision }) => revision !== change.revision) === true;
+  const isReplaced = change.kind === 'deploy' && !change.what.includes('instances');
+  return relation === 'own' && isReplaced && witness.signs.state === 'failing' && siblings.every(lacksIt) ? siblings : [];
+}
+
+/** @param suspects the likeliest first */
+export function withBlame(cause: RootCause, suspects: readonly Suspect[], scene: Scene, siblings: readonly Witness[]): RootCause {
+  const [suspect] = suspects;
+  if (suspect === undefined) return cause;
+  const { kind } = suspect.change;
+  const { component } = suspect.witness.place;
+  const distinct = suspects.filter((each, at) => suspects.findIndex((one) => describe(one).text === describe(each).text) === at);
+  const spared = sparedBy(suspect, siblings);
+  const since = cause.name === 'recent-change' ? [] : [say('cause.recent-change.since', { change: describe(suspect) })];
+  // The usual advice for a schema is to run a migration, which is wrong if one has broken it.
+  const isUseful = isSpecific(cause) && !(kind === 'job' && cause.name === 'schema-mismatch');
+  const fix = isUseful ? [say('fix.recent-change.or', { step: { text: cause.nextStep, ...cause.coded?.nextStep } })] : [];
+  return {
+    ...cause,
+    ...explanationOf({
+      summary: joined([{ text: cause.summary, ...codeAndValues(cause) }, ...since]),
+      nextStep: joined([...wayBack(suspect, scene), ...fix]),
+    }),
+    ...(spared.length > 0 && scene.path.length === 1 && !isSpecific(cause) && { confidence: 'confirmed' }),
+    change: { kind, component },
+    evidence: [
+      ...cause.evidence.filter(({ code }) => code !== 'evidence.changed' && code !== 'evidence.examined'),
+      ...distinct.slice(0, 1 + RIVALS_MAX).map((each) => historyOf(each, scene.path[0]!.timeline!.now)),
+      ...(spared.length > 0 ? [system(say('evidence.spared', { healthy: spared.map(nameOf) }))] : []),
+    ],
+  };
+}

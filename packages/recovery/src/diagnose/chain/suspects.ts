@@ -1,0 +1,155 @@
+// Decides which recent change, if any, has brought a failure about. A change must fit in time, lie near the failure, and be able to
+// cause what was found. The strongest sign is that the program has never been well since.
+import type { Millis } from '@reknit/base';
+import { type RecentChange, SUSPECTED_MS } from '../../model/changes.js';
+import type { RootCause } from '../../model/root-cause.js';
+import type { CauseEntry } from '../causes/cause-entry.js';
+import { CAUSES } from '../causes/find-root-cause.js';
+import { isSpecific, type Witness } from './links.js';
+
+/** A probe that was under way at a change may still pass. */
+const OVERLAP_MS: Millis = 500;
+/** Every restart fails a few calls, so a failure counts only if it outlasts the change by this. */
+const SETTLING_MS: Millis = 2000;
+/** A neighbour's change that the program has survived is suspected for this long, and so is a file that it may not have read. */
+const SOON_MS: Millis = 60_000;
+
+/** From the nearest to the farthest. A `user` calls the failing program or one of its callees. */
+const RELATIONS = ['own', 'job', 'callee', 'user'] as const;
+type Relation = (typeof RELATIONS)[number];
+
+export interface Scene {
+  /** From the symptom to the root. */
+  readonly path: readonly Witness[];
+  /** The one that shows the cause. */
+  readonly failing: Witness;
+  readonly cause: RootCause | undefined;
+  /** All who have testified, and the neighbours that were asked for their changes. */
+  readonly heard: readonly Witness[];
+  /** The component that holds the lock, or most of the connections. */
+  readonly consumer: string | undefined;
+  readonly agoMs: Millis;
+}
+
+export interface Suspect {
+  readonly witness: Witness;
+  readonly change: RecentChange;
+  readonly relation: Relation;
+  /** For how long the symptom's probes went on passing after it. */
+  readonly survivedMs: Millis;
+  /** The cause speaks of the file or variable that was changed. */
+  readonly isNamed: boolean;
+}
+
+const isAbrupt = ({ survivedMs }: Suspect): boolean => survivedMs <= OVERLAP_MS;
+
+/** Returns the likeliest first. */
+export function suspectsIn(scene: Scene): readonly Suspect[] {
+  const weightOf = (each: Suspect): number =>
+    4 * Number(each.witness.place.component === scene.consumer) + 2 * Number(isAbrupt(each)) + Number(each.isNamed);
+  const distanceOf = (each: Suspect): number => (isAbrupt(each) ? RELATIONS.indexOf(each.relation) : each.survivedMs);
+  return scene.heard
+    .flatMap((witness) => changesOf(witness, scene))
+    .filter((each) => canExplain(each, scene) || overrules(each, scene))
+    .sort((a, b) => weightOf(b) - weightOf(a) || distanceOf(a) - distanceOf(b) || b.change.from - a.change.from);
+}
+
+function changesOf(witness: Witness, scene: Scene): readonly Suspect[] {
+  const { path, cause, agoMs } = scene;
+  const { timeline } = path[0]!;
+  const relation = relationOf(witness, scene);
+  if (timeline === undefined || relation === undefined) return [];
+  const onset = timeline.now - agoMs;
+  const { wellUntil = onset, probeEveryMs = 0, failedAt = timeline.now } = timeline;
+  // A program may be well for a moment after each restart. What an operator tries meanwhile is not the cause.
+  const lastWell = wellUntil - onset > SOON_MS ? onset : wellUntil;
+  const told = [cause?.summary, ...(cause?.evidence ?? []).flatMap(({ source, text }) => (source === 'history' ? [] : text))];
+  const words = new Set(told.join(' ').split(/[^\w.-]+/));
+  const hasOwnFault = witness.signs.state === 'failing' && witness.cause !== undefined;
+  return (witness.timeline?.changes ?? []).flatMap((change) => {
+    const { kind, what, from, until = Number.POSITIVE_INFINITY } = change;
+    const isSettled = kind === 'job' || hasOwnFault || failedAt >= until + SETTLING_MS;
+    if (!isSettled || from > lastWell + probeEveryMs + SETTLING_MS || lastWell - until > SUSPECTED_MS) return [];
+    const isNamed = what.some((name) => /^env\.|^\//.test(name) && words.has(name.replace(/^env\.|^.*\//, '')));
+    return { witness, change, relation, isNamed, survivedMs: Math.max(0, lastWell - until) };
+  });
+}
+
+function calleesOf({ place, leads }: Witness, heard: readonly Witness[]): readonly string[] {
+  const reached = heard.filter((each) => leads.some(({ subject, isKnown }) => isKnown && subject === each.place.subject));
+  const optional = reached.filter((each) =>
+    leads.some(({ subject, sign }) => sign === 'tolerated' && subject === each.place.subject),
+  );
+  return [...place.calls, ...reached.map((each) => each.place.component)].filter((name) =>
+    optional.every((each) => each.place.component !== name),
+  );
+}
+
+/** Returns its component, and all that this calls directly or through others. */
+export function reachOf(failing: Witness, heard: readonly Witness[]): ReadonlySet<string> {
+  const reach = new Set([failing.place.component]);
+  for (const name of reach)
+    for (const each of heard.filter(({ place }) => place.component === name))
+      for (const callee of calleesOf(each, heard)) reach.add(callee);
+  return reach;
+}
+
+function relationOf(witness: Witness, { path, failing, cause, heard, consumer }: Scene): Relation | undefined {
+  const { subject, component, job } = witness.place;
+  if (component === failing.place.component) return subject === failing.place.subject ? 'own' : undefined;
+  const [reach, callees] = [reachOf(failing, heard), calleesOf(witness, heard)];
+  const isUser = component === consumer || path.includes(witness) || callees.some((name) => reach.has(name));
+  if (job === undefined) return reach.has(component) ? 'callee' : isUser ? 'user' : undefined;
+  // The database of a migration may be a file, or a server that Reknit does not supervise.
+  const mayMigrate = cause?.name === 'schema-mismatch' && callees.length + witness.leads.length === 0;
+  return isUser || mayMigrate || path.some(({ place }) => place.calls.includes(component)) ? 'job' : undefined;
+}
+
+/** These say no more than that something fails. */
+const SYMPTOMS: ReadonlySet<string | undefined> = new Set([
+  'cause.chain.failing',
+  'cause.chain.slow',
+  'cause.dependency-down.errors',
+  'cause.dependency-down.drops',
+]);
+
+function ruleFor(cause: RootCause | undefined): CauseEntry['afterChange'] {
+  if (cause === undefined || (SYMPTOMS.has(cause.code) && cause.blamed?.kind !== 'address')) return 'any';
+  return CAUSES.find(({ name }) => name === cause.name)?.afterChange;
+}
+
+export const mayFollowChange = (cause: RootCause | undefined): boolean => ruleFor(cause) !== undefined;
+
+function canExplain(suspect: Suspect, { cause, consumer, failing, path }: Scene): boolean {
+  const { witness, change, relation, survivedMs, isNamed } = suspect;
+  const rule = ruleFor(cause);
+  if (rule === undefined || failing.absence !== undefined) return false;
+  if (witness.place.component === consumer || (isNamed && relation === 'own')) return true;
+  // An examination that ran out of time may have missed the real cause.
+  if (failing.signs.isPartial && !isSpecific(cause) && !isAbrupt(suspect)) return false;
+  const isInForce = change.kind !== 'edit' || change.writtenAt !== undefined;
+  const isRecent = survivedMs <= SOON_MS || (isInForce && (relation === 'own' || cause?.name === 'schema-mismatch'));
+  if (rule === 'own') return relation === 'own' && isRecent;
+  if (rule === 'any') return isRecent;
+  if (!isAbrupt(suspect)) return false;
+  // A lock ends with the session that holds it.
+  if (cause?.name === 'database-lock') return consumer === undefined && change.kind === 'job' && change.until === undefined;
+  if (relation === 'own') return true;
+  if (rule === 'load') return consumer === undefined;
+  if (relation === 'job') return cause?.location === 'deployment';
+  return relation === 'callee' && (path.includes(witness) || cause?.name === 'credentials-rejected');
+}
+
+/** A program uses these words for its own settings and files, but also for an answer that it does not understand. */
+const AMBIGUOUS: ReadonlySet<string | undefined> = new Set(['bad-configuration', 'corrupt-data', 'missing-variable']);
+
+/** True if the change takes the place of the cause: that is a mere symptom, or rests on a word in a log. */
+export function overrules(suspect: Suspect, scene: Scene): boolean {
+  const { cause, failing } = scene;
+  if (cause === undefined || SYMPTOMS.has(cause.code)) return canExplain(suspect, scene);
+  if (!isAbrupt(suspect) || suspect.relation === 'own' || cause.confidence === 'confirmed') return false;
+  // The callee was down for its deploy, and serves again.
+  if (cause.code === 'cause.dependency-down' || cause.code === 'cause.dependency-down.unreachable')
+    return suspect.relation === 'callee' && suspect.witness.signs.state === 'passing' && cause.blamed?.kind !== 'address';
+  return failing.signs.ownCause === 'says' && AMBIGUOUS.has(cause.name);
+}

@@ -1,0 +1,51 @@
+// Remembers when each rollout reached each instance, for the diagnosis. The record of a rollout has no times.
+import { currentStep, isUnderWay, type Rollout, type Step } from '../deploy/rollout/record.js';
+import { isRollback } from '../deploy/rollout/releases.js';
+import type { RecentChange } from '../model/changes.js';
+
+const DEPLOYS_MAX = 4;
+const FIELDS_MAX = 6;
+
+export class DeployLog {
+  readonly #bySubject: Map<string, readonly RecentChange[]> = new Map();
+  #last: { readonly rollout: Rollout | undefined; readonly at: number } | undefined;
+  /** It had ended before this agent began, so its times are unknown. */
+  #inherited: number | undefined;
+
+  of(subject: string): readonly RecentChange[] {
+    const { revision, isOfFleet } = this.#last?.rollout ?? {};
+    const rollback = isOfFleet ? 'fleet' : 'host';
+    return (this.#bySubject.get(subject) ?? []).map((each) => (each.revision === revision ? { ...each, rollback } : each));
+  }
+
+  /** A step is dated by the calls between which it has begun and ended. */
+  review(rollout: Rollout | undefined, now: number): void {
+    const last = this.#last;
+    this.#last = { rollout, at: now };
+    if (last === undefined && !isUnderWay(rollout)) this.#inherited = rollout?.revision;
+    if (rollout === undefined || rollout === last?.rollout || rollout.revision === this.#inherited) return;
+    if (rollout.isFallBack)
+      for (const subject of rollout.changes.flatMap(({ subjects }) => subjects)) this.#bySubject.delete(subject);
+    const current = currentStep(rollout);
+    for (const step of rollout.steps ?? [])
+      if (step === current || step.outcome === 'done' || step.outcome === 'failed')
+        this.#note(rollout, step, last?.at ?? now, now);
+  }
+
+  #note(rollout: Rollout, { subject, action, outcome, isRestoring }: Step, lastLook: number, now: number): void {
+    const { revision, changes } = rollout;
+    const known = this.#bySubject.get(subject) ?? [];
+    const others = known.filter((each) => each.revision !== revision);
+    const own = changes.filter(
+      ({ subjects, kind, causes }) => subjects.includes(subject) && (kind !== 'restarted' || causes.length > 0),
+    );
+    if (action === 'remove' || isRollback(rollout)) this.#bySubject.delete(subject);
+    else if (isRestoring) this.#bySubject.set(subject, others);
+    // The first revision has changed nothing that ever worked.
+    else if (own.length > 0 && revision > 1) {
+      const { from = lastLook, until = outcome && now } = known.find((each) => each.revision === revision) ?? {};
+      const what = own.flatMap(({ causes }) => (causes.length > 0 ? causes : 'instances')).slice(0, FIELDS_MAX);
+      this.#bySubject.set(subject, [...others.slice(1 - DEPLOYS_MAX), { kind: 'deploy', revision, what, from, until }]);
+    }
+  }
+}

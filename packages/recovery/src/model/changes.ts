@@ -1,0 +1,42 @@
+// What was changed lately, as plain data. All times are stamps of one agent.
+import type { OpenSet } from './report-fields.js';
+
+/** A change is suspected of a failure that begins within this time. */
+export const SUSPECTED_MS: number = 15 * 60_000;
+
+export interface RecentChange {
+  readonly kind: OpenSet<'deploy' | 'edit' | 'job'>;
+  /** Fields of reknit.yaml, or the path of a file. They are never values. */
+  readonly what: readonly string[];
+  /** It had no effect before `from`, and has had its full effect since `until`. That is absent while a process starts or a job runs. */
+  readonly from: number;
+  readonly until?: number | undefined;
+  /** When the file was written, if the program has read it only at a later start or reload. */
+  readonly writtenAt?: number | undefined;
+  readonly revision?: number | undefined;
+  /** Whose `reknit rollback` would undo it. It is absent once another revision has followed. */
+  readonly rollback?: OpenSet<'host' | 'fleet'> | undefined;
+}
+
+/** The changes of one instance, beside the times of its probes. */
+export interface Timeline {
+  /** The moment at which it was told, by which the host that has asked converts the other times. */
+  readonly now: number;
+  readonly changes: readonly RecentChange[];
+  /** Its failure began after `wellUntil`, at most `probeEveryMs` later, and was last seen at `failedAt`. */
+  readonly wellUntil?: number | undefined;
+  readonly probeEveryMs?: number | undefined;
+  readonly failedAt?: number | undefined;
+}
+
+/** Converts the changes of another host to this one's clock. */
+export function receivedAt(now: number, told: Timeline): Timeline {
+  const shift = now - told.now;
+  const changes = told.changes.map(({ from, until, writtenAt, ...change }) => ({
+    ...change,
+    from: from + shift,
+    until: until && until + shift,
+    writtenAt: writtenAt && writtenAt + shift,
+  }));
+  return { now, changes };
+}

@@ -1,0 +1,143 @@
+// Which recent change is blamed for a failure, and which is not.
+import { type Message, say } from '@reknit/base/codes';
+import { expect, test } from 'vitest';
+import type { Rollout, Step } from '../../src/deploy/rollout/record.js';
+import { likely } from '../../src/diagnose/chain/links.js';
+import { type Place, type Testimony, testimonyOf } from '../../src/diagnose/chain/testimony.js';
+import { traceFailure } from '../../src/diagnose/chain/trace.js';
+import { withoutText } from '../../src/diagnose/chain/withhold.js';
+import { DeployLog } from '../../src/engine/deploy-log.js';
+import type { RootCause } from '../../src/index.js';
+import { type RecentChange, receivedAt } from '../../src/model/changes.js';
+
+const ONSET = 10_000_000;
+const NOW = ONSET + 20_000;
+const CALLS = {
+  'web-1': ['api', 'db', 'migrate'],
+  'api-1': [],
+  'db-1': [],
+  'writer-1': ['db'],
+  'migrate-1': ['db'],
+  'blog-1': [],
+};
+
+const placeOf = (subject: string, calls: readonly string[]): Place => ({
+  ...{ subject, component: subject.slice(0, -2), host: 'a', listens: [], calls, isServing: subject !== 'web-1' },
+  job: subject === 'migrate-1' ? 'sound' : undefined,
+});
+const PLACES = Object.entries(CALLS).map(([subject, calls]) => placeOf(subject, calls));
+
+/** @param seconds how long before the onset it was complete */
+const deploy = (seconds: number, more: Partial<RecentChange> = {}): RecentChange => ({
+  ...{ kind: 'deploy', what: ['cwd'], revision: 7, rollback: 'host' },
+  ...{ from: ONSET - 1000 * (seconds + 1), until: ONSET - 1000 * seconds, ...more },
+});
+const job = (seconds: number) => deploy(seconds, { kind: 'job', what: [] });
+const edit = (seconds: number) => deploy(seconds, { kind: 'edit', what: ['/srv/shop.ini'] });
+
+const own = (name: string, summary: Message): RootCause => ({
+  ...likely(name, summary, say('fix.new-error')),
+  location: 'deployment',
+});
+const ERROR = own('new-error', say('cause.new-error.unknown', { error: '404' }));
+const NO_FILE = own('missing-file', say('cause.missing-file', { name: '($PAGE)' }));
+const FULL = own('disk-full', say('cause.disk-full', { mount: '/' }));
+const SCHEMA = own('schema-mismatch', say('cause.schema-mismatch'));
+
+function testify(place: Place, change: RecentChange | undefined, cause?: RootCause): Testimony {
+  const signs = { state: place.isServing ? 'passing' : 'failing', clues: [], isWaiting: false, settings: {} } as const;
+  const timeline = { now: NOW, changes: change ? [change] : [], wellUntil: ONSET, probeEveryMs: 1000 };
+  return testimonyOf({ rootCause: cause, outlook: { signs, calls: [], words: [], timeline } }, place, PLACES)!;
+}
+
+function trace(cause: RootCause | undefined, changes: Record<string, RecentChange>, places = PLACES) {
+  const origin = { ...testify(places[0]!, changes['web-1'], cause), place: places[0]! };
+  return traceFailure(origin, NOW - ONSET, { places, ask: async (place) => testify(place, changes[place.subject]) });
+}
+
+test.each([
+  ['its own deploy, minutes before a new error', ERROR, { 'web-1': deploy(300) }, 'web'],
+  ["a callee's deploy", ERROR, { 'api-1': deploy(0) }, 'api'],
+  ['the deploy of another user of its database', ERROR, { 'writer-1': deploy(0) }, 'writer'],
+  ['an edit, although it logs nothing', undefined, { 'web-1': edit(0) }, 'web'],
+  ['a migration, minutes before a column is missed', SCHEMA, { 'migrate-1': job(300) }, 'migrate'],
+  ['the one of two deploys that it has not survived', ERROR, { 'web-1': deploy(9), 'api-1': deploy(0) }, 'api'],
+  ['a deploy since which a file is missing', NO_FILE, { 'web-1': deploy(0) }, 'web'],
+  ['a variable that the cause names', NO_FILE, { 'web-1': deploy(90, { what: ['env.PAGE'] }) }, 'web'],
+])('it blames %s', async (_, cause, changes, component) => {
+  expect((await trace(cause, changes))?.change?.component).toBe(component);
+});
+
+test.each([
+  ['the deploy of an unrelated program', ERROR, { 'blog-1': deploy(0) }],
+  ['a deploy of an hour ago', ERROR, { 'web-1': deploy(3600) }],
+  ['a deploy after the onset', ERROR, { 'web-1': deploy(-10) }],
+  ["a callee's deploy that it has survived for minutes", ERROR, { 'api-1': deploy(300) }],
+  ['a callee that is still starting', ERROR, { 'api-1': deploy(0, { until: undefined }) }],
+  ['a deploy for a full disk', FULL, { 'web-1': deploy(0) }],
+  ['a deploy for a file that vanished later', NO_FILE, { 'web-1': deploy(5) }],
+  ["a callee's deploy for its own missing file", NO_FILE, { 'api-1': deploy(0) }],
+])('it does not blame %s', async (_, cause, changes) => {
+  expect((await trace(cause, changes))?.change).toBeUndefined();
+});
+
+test.each([
+  [{ 'api-1': deploy(0) }, /^to undo revision 7, run {2}reknit rollback {2}on a$/],
+  [{ 'api-1': deploy(0, { rollback: 'fleet' }) }, /reknit rollback --fleet/],
+  [{ 'api-1': deploy(0, { rollback: undefined }) }, /^(?!.*rollback).*before revision 7/],
+  [{ 'web-1': deploy(0), 'migrate-1': job(9) }, /^first check .* migrate has run since; .*reknit rollback/],
+  [{ 'web-1': edit(0) }, /^(?!.*rollback)check \/srv\/shop.ini/],
+  [{ 'migrate-1': job(0) }, /^(?!.*rollback).*reknit logs migrate/],
+])('the advice names a rollback only if that undoes the change (%#)', async (changes, advice) => {
+  expect((await trace(ERROR, changes))?.nextStep).toMatch(advice);
+});
+
+test('a callee that serves its new release is not called down', async () => {
+  const down = likely('dependency-down', say('cause.dependency-down', { name: 'api' }), say('fix.dependency-down'));
+  const cause = await trace(down, { 'api-1': deploy(0) });
+  expect(cause?.summary).toBe('it has been failing since the deploy of api in revision 7 (cwd)');
+});
+
+test('a deploy is confirmed only by a healthy instance that lacks it', async () => {
+  const places = [...PLACES, placeOf('web-2', [])];
+  expect((await trace(ERROR, { 'web-1': deploy(0) }))?.confidence).toBe('likely');
+  expect((await trace(ERROR, { 'web-1': deploy(0) }, places))?.confidence).toBe('confirmed');
+  expect((await trace(ERROR, { 'web-1': deploy(0), 'web-2': deploy(9) }, places))?.confidence).toBe('likely');
+});
+
+test('a job is not followed as a callee that should serve', () => {
+  expect(testify(PLACES[0]!, undefined).leads.map(({ subject }) => subject)).toEqual(['api-1', 'db-1']);
+});
+
+test("a host that withholds text tells when a file was edited, in the asker's time, but not which", () => {
+  const { timeline } = withoutText(testify(PLACES[1]!, edit(0)), PLACES[1]!);
+  expect(receivedAt(50_000, timeline!).changes).toMatchObject([{ what: [], until: 30_000 }]);
+});
+
+const STEP: Step = { action: 'restart', subject: 'web-1' };
+const DONE: Step = { ...STEP, outcome: 'done' };
+const rollout = (revision: number, more: Partial<Rollout> = {}): Rollout => ({
+  ...{ revision, by: 'ada', phase: 'applied', onFailure: 'restore', steps: [DONE] },
+  ...{ changes: [{ kind: 'restarted', component: 'web', subjects: ['web-1'], causes: ['cwd'] }], ...more },
+});
+
+function deploysAfter(...rollouts: readonly Rollout[]) {
+  const log = new DeployLog();
+  for (const [at, each] of rollouts.entries()) log.review(each, at);
+  return log.of('web-1');
+}
+
+test('deploys are dated by their steps, and only the last can be rolled back', () => {
+  expect(deploysAfter(rollout(2), rollout(3, { phase: 'applying', steps: [STEP] }), rollout(3), rollout(4))).toEqual([
+    { kind: 'deploy', revision: 3, what: ['cwd'], from: 0, until: 2 },
+    { kind: 'deploy', revision: 4, what: ['cwd'], from: 2, until: 3, rollback: 'host' },
+  ]);
+});
+
+test.each([
+  rollout(4, { code: 'revision.rollback' }),
+  rollout(4, { isFallBack: true, steps: [] }),
+  rollout(3, { phase: 'restored', steps: [DONE, { ...DONE, isRestoring: true }] }),
+])('a deploy that was undone is no longer suspected (%#)', (undoing) => {
+  expect(deploysAfter(rollout(2), rollout(3), undoing)).toEqual([]);
+});
