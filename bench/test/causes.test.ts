@@ -41,9 +41,8 @@ test('a loop that paused during one of four looks is not called idle', () => {
   expect(causeAt(0.75)).not.toBe('deadlock');
 });
 
-test('the guide to adding a fault lists every cause', () => {
-  const guide = readFileSync(new URL('../src/causes/README.md', import.meta.url), 'utf8');
-  for (const { name } of CAUSES) expect(guide).toContain(`\`${name}\``);
+test('no two causes share a name or a precedence', () => {
+  for (const key of ['name', 'precedence'] as const) expect(new Set(CAUSES.map((each) => each[key])).size).toBe(CAUSES.length);
 });
 
 test('no advice deletes or kills unless its cause is confirmed', () => {

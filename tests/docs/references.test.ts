@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createProgram } from '../../packages/cli/src/program.js';
+import { CAUSE_TEXTS_FILE, causeTexts } from '../../scripts/cause-texts.mjs';
 import { CLIENT_FILE, clientReference } from '../../scripts/client-docs.mjs';
 import { CODES_FILE, codeReference } from '../../scripts/code-docs.mjs';
 import { COMMANDS_FILE, commandReferenceOf } from '../../scripts/command-docs.mjs';
@@ -25,6 +26,10 @@ test('the reference of the metrics is current (else: npm run docs)', async () =>
 
 test('the schemas of the reports are those of their types (else: npm run docs)', () => {
   for (const [file, text] of reportSchemas()) expect(readFileSync(file, 'utf8')).toBe(text);
+});
+
+test('the texts of the causes are those of their entries (else: npm run docs)', () => {
+  expect(readFileSync(CAUSE_TEXTS_FILE, 'utf8')).toBe(causeTexts());
 });
 
 test('the reference of the codes is current (else: npm run docs)', () => {

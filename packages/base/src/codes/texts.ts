@@ -1,22 +1,31 @@
 // The English text of every code. A released code keeps its meaning and the names of its values; its text may change.
 // The text `{reason}` only classifies what another part of Reknit, or another program, has said.
+import { CAUSE_TEXTS } from '../generated/cause-texts.js';
 import { CAUSES } from './texts/causes.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
 import { DETAILS } from './texts/details.js';
 import { ERRORS } from './texts/errors.js';
-import { FIXES } from './texts/fixes.js';
 import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
 
 export type Texts = typeof CONDITIONS &
   typeof DATABASES &
   typeof CAUSES &
-  typeof FIXES &
+  typeof CAUSE_TEXTS &
   typeof REPAIRS &
   typeof REFUSALS &
   typeof DETAILS &
   typeof ERRORS;
 export type MessageCode = keyof Texts;
 
-export const TEXTS: Texts = { ...CONDITIONS, ...DATABASES, ...CAUSES, ...FIXES, ...REPAIRS, ...REFUSALS, ...DETAILS, ...ERRORS };
+export const TEXTS: Texts = {
+  ...CONDITIONS,
+  ...DATABASES,
+  ...CAUSES,
+  ...CAUSE_TEXTS,
+  ...REPAIRS,
+  ...REFUSALS,
+  ...DETAILS,
+  ...ERRORS,
+};

@@ -6,7 +6,6 @@ import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
 import { DETAILS } from './codes/details.js';
 import { ERRORS } from './codes/errors.js';
-import { FIXES } from './codes/fixes.js';
 import { REFUSALS } from './codes/refusals.js';
 import { REPAIRS } from './codes/repairs.js';
 import { language } from './translate.js';
@@ -15,7 +14,6 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...CONDITIONS,
   ...DATABASES,
   ...CAUSES,
-  ...FIXES,
   ...REPAIRS,
   ...REFUSALS,
   ...DETAILS,

@@ -23,6 +23,10 @@ export interface CauseEntry {
    * confirmed, and has positive proof that this is safe.
    */
   readonly name: NameIn<MessageCode>;
+  /** Of two findings with equal support the lower number wins, so a cause stands before those that it brings about. */
+  readonly precedence: number;
+  /** The English of its codes, as plain strings. `npm run docs` adds them to the table that `say` and the dashboard read. */
+  readonly texts: Readonly<Record<string, string>>;
   /** A restart is known to cure only the causes that lie in the process. */
   readonly location: CauseLocation;
   /** These two are the text of the runbook. Without `confirmedBy` the cause is never more than likely. */

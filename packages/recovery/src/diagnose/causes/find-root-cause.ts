@@ -4,43 +4,13 @@ import { printable } from '@reknit/base';
 import { cleaned, codeAndValues, say, TEXTS } from '@reknit/base/codes';
 import { describeExit } from '../../model/facts.js';
 import type { CauseEvidence, ReportedCause, RootCause } from '../../model/root-cause.js';
-import { databaseConnections, databaseLock, schemaMismatch, slowQuery, writesRefused } from './catalogue/databases.js';
-import {
-  badConfiguration,
-  earlyExit,
-  isBug,
-  missingFile,
-  missingLibrary,
-  missingModule,
-  missingProgram,
-  missingVariable,
-  newError,
-  notListening,
-  portInUse,
-  recentChange,
-  wrongRuntime,
-} from './catalogue/deployment.js';
-import { blockedCall, busyLoop, cpuStarved, deadlock, nativeCrash, signalled, wasKilled } from './catalogue/execution.js';
-import { busiestClientIn, clockSkew, instanceDiffers, memoryPressure, networkFault, overloaded } from './catalogue/host.js';
-import {
-  certificateExpired,
-  credentialsRejected,
-  dependencyDown,
-  dependencySlow,
-  nameNotResolved,
-  tlsFailure,
-} from './catalogue/network.js';
-import { descriptorsExhausted, limitReached, outOfMemory, poolExhausted, threadsExhausted } from './catalogue/resources.js';
-import {
-  corruptData,
-  diskFull,
-  inodesExhausted,
-  lockHeld,
-  mountLost,
-  permissionDenied,
-  readOnlyMount,
-  staleLockFile,
-} from './catalogue/storage.js';
+import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
+import { badConfiguration, isBug, missingVariable, newError, wrongRuntime } from './catalogue/deployment.js';
+import { busyLoop, deadlock, wasKilled } from './catalogue/execution.js';
+import { busiestClientIn, overloaded } from './catalogue/host.js';
+import { credentialsRejected, dependencyDown, dependencySlow } from './catalogue/network.js';
+import { descriptorsExhausted, poolExhausted } from './catalogue/resources.js';
+import { diskFull, inodesExhausted } from './catalogue/storage.js';
 import {
   type CauseEntry,
   CURRENT_MS,
@@ -54,60 +24,10 @@ import {
   says,
   system,
 } from './cause-entry.js';
+import { ENTRIES } from './entries.js';
 import type { CauseFacts, LoggedError } from './facts.js';
 import { wasSurvived, withRelevantErrors } from './log/relevance.js';
 import { ruledOutIn } from './ruled-out.js';
-
-/** Of two findings with equal support the earlier one wins, so a cause stands before those that it brings about. */
-const ENTRIES: readonly CauseEntry[] = [
-  threadsExhausted,
-  memoryPressure,
-  outOfMemory,
-  descriptorsExhausted,
-  limitReached,
-  signalled,
-  diskFull,
-  inodesExhausted,
-  readOnlyMount,
-  mountLost,
-  portInUse,
-  missingLibrary,
-  wrongRuntime,
-  missingModule,
-  missingProgram,
-  permissionDenied,
-  databaseLock,
-  lockHeld,
-  staleLockFile,
-  clockSkew,
-  nameNotResolved,
-  certificateExpired,
-  tlsFailure,
-  databaseConnections,
-  credentialsRejected,
-  writesRefused,
-  schemaMismatch,
-  dependencyDown,
-  missingFile,
-  missingVariable,
-  corruptData,
-  badConfiguration,
-  nativeCrash,
-  networkFault,
-  slowQuery,
-  cpuStarved,
-  overloaded,
-  busyLoop,
-  blockedCall,
-  poolExhausted,
-  dependencySlow,
-  deadlock,
-  newError,
-  notListening,
-  earlyExit,
-  instanceDiffers,
-  recentChange,
-];
 
 export const CAUSES: readonly (CauseEntry & { readonly nextStep: string })[] = ENTRIES.map((entry) => ({
   ...entry,

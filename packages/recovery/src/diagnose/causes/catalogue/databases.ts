@@ -62,6 +62,7 @@ function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undef
 
 export const databaseLock: CauseEntry = {
   name: 'database-lock',
+  precedence: 170,
   location: 'dependency',
   afterChange: 'load',
   meaning: "The program's queries wait for a lock that another transaction holds.",
@@ -76,6 +77,15 @@ export const databaseLock: CauseEntry = {
     };
   },
   fromState: (facts) => facts.dependencies.flatMap((dependency) => lockIn(dependency, facts) ?? [])[0],
+  texts: {
+    'cause.database-lock.deadlock': 'its queries fail on a deadlock in {service}',
+    'cause.database-lock.failed': 'its queries fail on a lock in {service}',
+    'cause.database-lock.held': 'queries wait for a lock in {database}, which session {session} holds',
+    'cause.database-lock.own': 'queries wait for a lock in {database}, which its own session {session} holds',
+    'fix.database-lock': 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
+    'fix.database-lock.abandoned': 'finish that transaction, or roll it back with  select pg_terminate_backend({session})',
+    'fix.database-lock.active': 'find out what that session does, with  select * from pg_stat_activity where pid = {session}',
+  },
 };
 
 function slowCommandIn(dependency: DependencyFacts): Finding | undefined {
@@ -92,6 +102,7 @@ function slowCommandIn(dependency: DependencyFacts): Finding | undefined {
 
 export const slowQuery: CauseEntry = {
   name: 'slow-query',
+  precedence: 350,
   location: 'dependency',
   afterChange: 'load',
   meaning: 'The program waits for statements that run for long in a managed database, although no lock blocks them.',
@@ -113,6 +124,12 @@ export const slowQuery: CauseEntry = {
       };
     }
     return undefined;
+  },
+  texts: {
+    'cause.slow-query': 'slow queries run in {database}',
+    'cause.slow-query.command': '{database} is kept busy by the slow command {command}, from the session at {client}',
+    'fix.slow-query': 'look at the plan of that statement with  explain  and check its indexes',
+    'fix.slow-query.command': 'make that client send cheaper or fewer commands;  SLOWLOG GET  shows their arguments',
   },
 };
 
@@ -143,6 +160,7 @@ function withoutConnections(dependency: DependencyFacts, support: Finding['suppo
 
 export const databaseConnections: CauseEntry = {
   name: 'database-connections',
+  precedence: 240,
   location: 'dependency',
   afterChange: 'load',
   meaning: 'A database accepts no more connections.',
@@ -164,6 +182,14 @@ export const databaseConnections: CauseEntry = {
     const full = dependencies.find(isAtLimit);
     return full && withoutConnections(full, full.relation === 'self' && caller !== undefined ? 'observed' : 'guessed');
   },
+  texts: {
+    'cause.database-connections.full': '{database} has reached its connection limit ({setting})',
+    'cause.database-connections.leaked':
+      '{database} has reached its connection limit ({setting}), and this program holds most of them',
+    'cause.database-connections.own': 'it has reached its connection limit',
+    'cause.database-connections.reported': '{service} has reached its connection limit',
+    'fix.database-connections': 'find out which clients hold the connections, and shrink their pools or raise the limit',
+  },
 };
 
 /** A server that calls nobody gives its probe its own errors. */
@@ -183,6 +209,7 @@ const refusals = (): readonly (readonly [clue: RegExp, reason: Message, nextStep
 
 export const writesRefused: CauseEntry = {
   name: 'writes-refused',
+  precedence: 260,
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
@@ -205,13 +232,27 @@ export const writesRefused: CauseEntry = {
       ],
     };
   },
+  texts: {
+    'cause.writes-refused.dependency': '{service} refuses writes, because {reason}',
+    'cause.writes-refused.own': 'it refuses writes, because {reason}',
+    'fix.writes-refused': 'connect to the primary, or give the database the memory or disk that it lacks',
+    'fix.writes-refused.disk': "check the space and the permissions of the database's directory; its log gives the reason",
+    'fix.writes-refused.memory': 'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
+    'fix.writes-refused.replica': 'connect to the primary',
+    'fix.writes-refused.replicas': 'bring its replicas back',
+  },
 };
 
 export const schemaMismatch: CauseEntry = {
   name: 'schema-mismatch',
+  precedence: 270,
   location: 'deployment',
   afterChange: 'any',
   meaning: 'A database, table or column that the program uses does not exist.',
   clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database) \\?['"`]|\b42P01\b/i,
   fromError: () => ({ summary: say('cause.schema-mismatch'), support: 'said' }),
+  texts: {
+    'cause.schema-mismatch': "the database's schema lacks a table or column that it uses",
+    'fix.schema-mismatch': 'run the missing migration, or deploy the version that fits the schema',
+  },
 };

@@ -33,6 +33,7 @@ const takenPort = ({ port, holder }: CauseFacts['takenPorts'][number], support: 
 
 export const portInUse: CauseEntry = {
   name: 'port-in-use',
+  precedence: 110,
   location: 'host',
   afterChange: 'abrupt',
   meaning: "Another process listens on the program's port.",
@@ -62,10 +63,22 @@ export const portInUse: CauseEntry = {
     const taken = state === 'exited' ? takenPorts.find(({ isOwn }) => isOwn) : undefined;
     return taken && takenPort(taken, 'guessed');
   },
+  texts: {
+    'cause.port-in-use': 'port {port} is in use by {holder}',
+    'cause.port-in-use.at-start': 'port {port} was in use when it started',
+    'cause.port-in-use.socket': 'another process listens on the socket {path}',
+    'cause.port-in-use.unknown-holder': 'port {port} is in use by another process',
+    'cause.port-in-use.unnamed': 'its port was in use when it started',
+    'fix.port-in-use': 'declare another port, or find out which process has this one with  ss -ltnp',
+    'fix.port-in-use.known':
+      'declare another port, or find out why that process has this one; to see it, run  ss -ltnp sport = :{port}',
+    'fix.port-in-use.socket': 'give it another path, or find out which process has this one with  ss -lxp',
+  },
 };
 
 export const notListening: CauseEntry = {
   name: 'not-listening',
+  precedence: 440,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program runs, but does not listen on the port that is probed.',
@@ -84,19 +97,33 @@ export const notListening: CauseEntry = {
       location: 'deployment',
     };
   },
+  texts: {
+    'cause.not-listening': 'it has stopped listening on port {port}',
+    'cause.not-listening.loopback': 'it listens only on the loopback address, which other hosts cannot reach',
+    'cause.not-listening.other-port': 'it listens on port {listening}, but port {probed} is probed',
+    'fix.not-listening': 'make it listen on $PORT, or correct  ports:  and the probe',
+    'fix.not-listening.closed': 'look in its log for why its server closed',
+    'fix.not-listening.loopback': 'make it listen on the address that its callers use',
+  },
 };
 
 export const earlyExit: CauseEntry = {
   name: 'early-exit',
+  precedence: 450,
   location: 'deployment',
   afterChange: 'own',
   meaning: 'The program is declared as a service, but exits with code 0 before it has served.',
   fromState: ({ exit, isService, failedAtStart }) =>
     exit?.code === 0 && isService && failedAtStart ? { summary: say('cause.early-exit'), support: 'guessed' } : undefined,
+  texts: {
+    'cause.early-exit': 'it finishes at its start, but is declared to keep running',
+    'fix.early-exit': 'make it keep running; if it is meant to end, declare  oneShot: true  or  restart: on-failure',
+  },
 };
 
 export const missingLibrary: CauseEntry = {
   name: 'missing-library',
+  precedence: 120,
   location: 'deployment',
   afterChange: 'own',
   meaning: 'A shared library is missing, or has the wrong version.',
@@ -106,6 +133,11 @@ export const missingLibrary: CauseEntry = {
     summary: missing('library', captured(error, /[ /"]([\w+.-]{1,80}\.so[.\d]{0,12})|no (\S+) in java/)),
     support: confirmedIf(exit?.code === 127),
   }),
+  texts: {
+    'cause.missing-library': 'the shared library {name} is missing or does not fit',
+    'cause.missing-library.unnamed': 'a shared library that it needs is missing or does not fit',
+    'fix.missing-library': 'install the library, or correct LD_LIBRARY_PATH;  ldd  lists what a program needs',
+  },
 };
 
 const MODULE = anyOf(
@@ -115,6 +147,7 @@ const MODULE = anyOf(
 
 export const missingModule: CauseEntry = {
   name: 'missing-module',
+  precedence: 140,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: 'A module, package or class cannot be loaded.',
@@ -123,6 +156,12 @@ export const missingModule: CauseEntry = {
     const [name, member] = [captured(error, MODULE), captured(error, /cannot import name '(\w+)'/)];
     const summary = name && member ? say('cause.missing-module.export', { name, member }) : missing('module', name);
     return { summary, support: 'said' };
+  },
+  texts: {
+    'cause.missing-module': 'the module {name} is missing',
+    'cause.missing-module.export': 'the module {name} lacks {member}, so it may be of another version',
+    'cause.missing-module.unnamed': 'a module that it needs is missing',
+    'fix.missing-module': "install the program's dependencies, or deploy it again",
   },
 };
 
@@ -136,6 +175,7 @@ const programIn = (error: LoggedError): string | undefined => (error.isFromSpawn
 
 export const missingProgram: CauseEntry = {
   name: 'missing-program',
+  precedence: 150,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: 'The command, its interpreter, or a program that it runs is not installed.',
@@ -150,15 +190,25 @@ export const missingProgram: CauseEntry = {
     };
   },
   fromState: ({ exit }) => (exit?.code === 127 ? { summary: missing('program', undefined), support: 'guessed' } : undefined),
+  texts: {
+    'cause.missing-program': 'the program {name} is missing',
+    'cause.missing-program.unnamed': 'a program that it needs is missing',
+    'fix.missing-program': 'install it, or correct PATH, the command or the first line of the script',
+  },
 };
 
 export const wrongRuntime: CauseEntry = {
   name: 'wrong-runtime',
+  precedence: 130,
   location: 'deployment',
   afterChange: 'own',
   meaning: 'The program was built for another processor, runtime or version of a library.',
   clue: /exec format error|\bENOEXEC\b|UnsupportedClassVersion|NoSuchMethodError|NODE_MODULE_VERSION|wrong ELF class|invalid ELF header|ERR_REQUIRE_ESM/i,
   fromError: () => ({ summary: say('cause.wrong-runtime'), support: 'said' }),
+  texts: {
+    'cause.wrong-runtime': 'it was built for another platform or version of its runtime',
+    'fix.wrong-runtime': 'build it for this host, or install the version that it needs',
+  },
 };
 
 /** Returns the words of an error that look like names of environment variables. */
@@ -169,6 +219,7 @@ export const variablesIn = ({ lines }: Pick<LoggedError, 'lines'>): readonly str
 
 export const missingVariable: CauseEntry = {
   name: 'missing-variable',
+  precedence: 300,
   location: 'deployment',
   afterChange: 'own',
   meaning: 'An environment variable that the program needs is not set.',
@@ -189,6 +240,11 @@ export const missingVariable: CauseEntry = {
       evidence: [system(say('evidence.no-variable', { name }))],
     };
   },
+  texts: {
+    'cause.missing-variable': 'the environment variable {name} is not set',
+    'cause.missing-variable.unnamed': 'an environment variable that it needs is not set',
+    'fix.missing-variable': 'set it under  env:  or in an  envFile:',
+  },
 };
 
 /** A wrapper may have changed the directory, and an exited process no longer shows where it looked for a relative path. */
@@ -203,6 +259,7 @@ function relativeFileIn(error: LoggedError, facts: CauseFacts): string | undefin
 
 export const missingFile: CauseEntry = {
   name: 'missing-file',
+  precedence: 290,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: 'A file or directory that the program needs does not exist.',
@@ -228,6 +285,11 @@ export const missingFile: CauseEntry = {
       evidence: [system(say('evidence.no-file', { path: file.path }))],
     };
   },
+  texts: {
+    'cause.missing-file': 'the file or directory {name} is missing',
+    'cause.missing-file.unnamed': 'a file or directory that it needs is missing',
+    'fix.missing-file': 'restore it, or correct the path',
+  },
 };
 
 const SETTING = anyOf(
@@ -243,6 +305,7 @@ const CONFIG_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env)$/
 
 export const badConfiguration: CauseEntry = {
   name: 'bad-configuration',
+  precedence: 320,
   location: 'deployment',
   afterChange: 'own',
   meaning: 'The program rejects a configuration file, a setting or an argument.',
@@ -271,6 +334,15 @@ export const badConfiguration: CauseEntry = {
       support: confirmedIf(named !== undefined && changed !== undefined && !hasReason && isFatal(error, facts)),
     };
   },
+  texts: {
+    'cause.bad-configuration': 'it has an invalid configuration',
+    'cause.bad-configuration.daemon': 'it puts itself into the background',
+    'cause.bad-configuration.file': 'it has an invalid configuration in {file}',
+    'cause.bad-configuration.unparsable': 'it cannot parse a setting or a file that it reads at its start',
+    'fix.bad-configuration': 'correct the setting, or undo the last change',
+    'fix.bad-configuration.daemon':
+      'make it stay in the foreground: turn its daemon option off, or remove the  &  from its script',
+  },
 };
 
 const BUG =
@@ -287,6 +359,7 @@ export function nameOfError({ headline, place }: LoggedError): string {
 
 export const newError: CauseEntry = {
   name: 'new-error',
+  precedence: 430,
   location: 'process',
   afterChange: 'any',
   meaning: 'No other cause fits, but the program logs an error that it did not log while it was healthy.',
@@ -307,12 +380,35 @@ export const newError: CauseEntry = {
       }),
     };
   },
+  texts: {
+    'cause.new-error': 'a new error: {error}',
+    'cause.new-error.after-change': 'a new error since {changed} was changed: {error}',
+    'cause.new-error.unknown': 'the cause is unknown, but it logs a new error: {error}',
+    'fix.new-error': 'read the whole error, and what came before it, with  reknit logs',
+    'fix.new-error.after-change': 'check whether the change of {changed} explains it; read the whole error with  reknit logs',
+  },
 };
 
 /** Only a trace finds it, because the change may be that of a neighbour. */
 export const recentChange: CauseEntry = {
   name: 'recent-change',
+  precedence: 470,
   location: 'deployment',
   meaning: 'No mechanism is known, but the failure followed a deploy, an edited file or a job of the program or a neighbour.',
   confirmedBy: 'the instances that lack the deploy are healthy',
+  texts: {
+    'cause.recent-change': 'it has been failing since {change}',
+    'cause.recent-change.since': 'this began after {change}',
+    'fix.recent-change': 'check what was changed;  reknit history  lists the deploys',
+    'fix.recent-change.deploy': 'to undo revision {revision}, run  reknit rollback  on {host}',
+    'fix.recent-change.earlier':
+      'apply what was declared before revision {revision};  reknit history  shows what has followed it',
+    'fix.recent-change.edit':
+      'check {file} on {host}, and if you restore it, run  reknit restart {component}  (no file is ever rolled back)',
+    'fix.recent-change.fleet': 'run  reknit rollback --fleet  to undo revision {revision}',
+    'fix.recent-change.job':
+      'see what it did with  reknit logs {component}  and reverse that, or deploy code that fits (data are never rolled back)',
+    'fix.recent-change.migrated': 'first check that the old version fits the data, because {jobs} has run since',
+    'fix.recent-change.or': 'or {step}',
+  },
 };

@@ -29,6 +29,7 @@ export const wasKilled = (facts: Pick<CauseFacts, 'exit'>): boolean => /^SIG(?:K
 
 export const nativeCrash: CauseEntry = {
   name: 'native-crash',
+  precedence: 330,
   location: 'process',
   afterChange: 'own',
   meaning: 'Native code has crashed, for example with a segmentation fault.',
@@ -42,10 +43,16 @@ export const nativeCrash: CauseEntry = {
     const support = signal === 'SIGABRT' ? 'guessed' : facts.exit?.signal === undefined ? 'observed' : 'confirmed';
     return { summary: say('cause.native-crash', { fault: FAULT_SIGNALS[signal], signal }), support };
   },
+  texts: {
+    'cause.native-crash': 'it crashed with {fault} ({signal})',
+    'cause.native-crash.child': 'one of its processes crashed in native code',
+    'fix.native-crash': 'look at its core dump (coredumpctl), and at native modules that were changed lately',
+  },
 };
 
 export const signalled: CauseEntry = {
   name: 'signalled',
+  precedence: 60,
   location: 'process',
   meaning: 'Something has killed or suspended the process with a signal.',
   confirmedBy: 'the kernel reports all its threads as stopped',
@@ -60,6 +67,12 @@ export const signalled: CauseEntry = {
       nextStep: say('fix.signalled.suspended'),
     };
   },
+  texts: {
+    'cause.signalled': 'something ended it with {signal}',
+    'cause.signalled.suspended': 'a signal or a debugger has suspended it',
+    'fix.signalled': 'find out who sent the signal;  dmesg  shows whether it was the kernel',
+    'fix.signalled.suspended': 'find out who sent SIGSTOP, or attached a debugger',
+  },
 };
 
 const percent = (share: number): string => `${Math.min(100, Math.round(share * 100))} %`;
@@ -71,6 +84,7 @@ const moreThanUsual = ({ waits, usualWaits = waits }: ProcessFacts, wait: Thread
 
 export const cpuStarved: CauseEntry = {
   name: 'cpu-starved',
+  precedence: 360,
   location: 'host',
   meaning: 'The program is ready to run, but gets almost no processor time.',
   fromState(facts) {
@@ -91,10 +105,16 @@ export const cpuStarved: CauseEntry = {
       blamed: blameProcess(rival),
     };
   },
+  texts: {
+    'cause.cpu-starved': 'it gets no CPU time, because the host is overloaded',
+    'cause.cpu-starved.throttled': 'it is throttled at its CPU limit',
+    'fix.cpu-starved': 'raise limits.cpu, or find what else uses the processors with  top',
+  },
 };
 
 export const busyLoop: CauseEntry = {
   name: 'busy-loop',
+  precedence: 380,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program computes without a pause, and does not answer.',
@@ -110,10 +130,15 @@ export const busyLoop: CauseEntry = {
       ],
     };
   },
+  texts: {
+    'cause.busy-loop': 'it spins in a busy loop or a long computation',
+    'fix.busy-loop': 'profile it, and look for an endless loop, a backtracking regular expression or too much load',
+  },
 };
 
 export const blockedCall: CauseEntry = {
   name: 'blocked-call',
+  precedence: 390,
   location: 'process',
   afterChange: 'abrupt',
   meaning: 'The program hangs on a pipe or a child process.',
@@ -128,10 +153,15 @@ export const blockedCall: CauseEntry = {
       evidence: [system(say('evidence.waiting-threads', { count: process?.waits[wait], what }))],
     };
   },
+  texts: {
+    'cause.blocked-call': 'it is blocked on {what}',
+    'fix.blocked-call': 'give that call a timeout, and make sure that the other end of each pipe is read',
+  },
 };
 
 export const deadlock: CauseEntry = {
   name: 'deadlock',
+  precedence: 420,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program is idle and does not answer, because its threads wait for each other.',
@@ -157,5 +187,11 @@ export const deadlock: CauseEntry = {
     if (!isAlone || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
     const evidence = [system(say('evidence.idle'))];
     return { summary: say('cause.deadlock.internal'), support: 'guessed', evidence };
+  },
+  texts: {
+    'cause.deadlock': 'its threads are in a deadlock',
+    'cause.deadlock.internal': 'its requests wait for something inside the process, as in a deadlock',
+    'cause.deadlock.locks': 'its threads wait for locks, probably in a deadlock',
+    'fix.deadlock': 'take a thread dump when it recurs (jstack, py-spy dump, SIGQUIT for Go), and check the order of its locks',
   },
 };

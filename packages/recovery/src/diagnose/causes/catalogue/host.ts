@@ -46,6 +46,7 @@ export const busiestClientIn = ({ clients }: CauseFacts): CauseEvidence | undefi
 
 export const clockSkew: CauseEntry = {
   name: 'clock-skew',
+  precedence: 200,
   location: 'host',
   meaning: "A host's clock differs from those of the others, and a token, signature or certificate is rejected for its time.",
   clue: anyOf(
@@ -56,10 +57,16 @@ export const clockSkew: CauseEntry = {
     isSkewed(clockOffsetMs)
       ? { summary: say('cause.clock-skew', { offset: describeOffset(clockOffsetMs) }), support: 'observed' }
       : undefined,
+  texts: {
+    'cause.clock-skew': 'the clock of its host is {offset}',
+    'cause.clock-skew.host': 'the clock of host {host} is {offset}',
+    'fix.clock-skew': 'check the time service of that host, with  timedatectl',
+  },
 };
 
 export const memoryPressure: CauseEntry = {
   name: 'memory-pressure',
+  precedence: 20,
   location: 'host',
   meaning: "Another process takes the host's memory, so the program is stalled or killed.",
   fromState(facts) {
@@ -76,10 +83,15 @@ export const memoryPressure: CauseEntry = {
       evidence: [memoryUserIn(facts), pressure],
     };
   },
+  texts: {
+    'cause.memory-pressure': 'the host is short of memory, which {holder} takes',
+    'fix.memory-pressure': 'find out why that process needs so much memory, and give it a limit or another host',
+  },
 };
 
 export const overloaded: CauseEntry = {
   name: 'overloaded',
+  precedence: 370,
   location: 'process',
   afterChange: 'load',
   meaning: 'More connections reach the program than it accepts or answers.',
@@ -99,10 +111,16 @@ export const overloaded: CauseEntry = {
       evidence: [system(say('evidence.accept-queue', { queued, connections }))],
     };
   },
+  texts: {
+    'cause.overloaded': 'it is overloaded: more connections arrive than it answers',
+    'cause.overloaded.queue': 'its accept queue is full, so the kernel drops new connections',
+    'fix.overloaded': 'find out why its clients send so much, and limit them or add workers or instances',
+  },
 };
 
 export const networkFault: CauseEntry = {
   name: 'network-fault',
+  precedence: 340,
   location: 'dependency',
   meaning: 'Packets between the program and another service are lost or rejected.',
   fromState(facts) {
@@ -122,13 +140,27 @@ export const networkFault: CauseEntry = {
     const evidence = [system(say('evidence.retransmits', { count: clients.retransmitting }))];
     return { summary: say('cause.network-fault.answers'), support: 'observed', evidence };
   },
+  texts: {
+    'cause.network-fault': 'the network loses its packets to {address}',
+    'cause.network-fault.answers': 'the network loses the packets of its answers',
+    'cause.network-fault.between': 'it is healthy, but the network loses packets between hosts {from} and {to}',
+    'cause.network-fault.outgoing': '{instance} is healthy, but the packets to it do not leave host {from}',
+    'cause.network-fault.rejected': 'it is healthy, but the network rejects connections from host {from} to {to}',
+    'fix.network-fault': 'check the firewall, the routes and the MTU between the two;  ss -ti  shows the retransmissions',
+    'fix.network-fault.outgoing': 'check the outgoing firewall rules and the routes of host {from}',
+  },
 };
 
 /** Only the comparison of several examinations finds it. */
 export const instanceDiffers: CauseEntry = {
   name: 'instance-differs',
+  precedence: 460,
   location: 'deployment',
   afterChange: 'own',
   meaning:
     'No other cause fits, but the failing instance has another release, other settings or other peers than its healthy siblings.',
+  texts: {
+    'cause.instance-differs': 'it differs from its healthy siblings in {what}',
+    'fix.instance-differs': 'check whether that difference is intended',
+  },
 };

@@ -62,6 +62,7 @@ export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (call
 
 export const nameNotResolved: CauseEntry = {
   name: 'dns-failure',
+  precedence: 210,
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A host name cannot be resolved.',
@@ -82,10 +83,16 @@ export const nameNotResolved: CauseEntry = {
       evidence: [peer?.reach === 'unresolved' ? system(say('evidence.unresolved', { name })) : undefined],
     };
   },
+  texts: {
+    'cause.dns-failure': 'the DNS name {name} does not resolve',
+    'cause.dns-failure.unnamed': 'the DNS name of a dependency does not resolve',
+    'fix.dns-failure': 'check the spelling of the name, its DNS record and /etc/resolv.conf',
+  },
 };
 
 export const certificateExpired: CauseEntry = {
   name: 'certificate-expired',
+  precedence: 220,
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A TLS certificate has expired, or is not valid yet.',
@@ -104,6 +111,12 @@ export const certificateExpired: CauseEntry = {
         peer?.certificate && system(say('evidence.certificate', { address: peer.address, until: peer.certificate.validTo })),
       ],
     };
+  },
+  texts: {
+    'cause.certificate-expired': 'the TLS certificate of {service} has expired',
+    'cause.certificate-expired.early': 'the TLS certificate of {service} is not valid yet',
+    'cause.certificate-expired.own': 'its own TLS certificate has expired',
+    'fix.certificate-expired': "renew the certificate, and check this host's clock",
   },
 };
 
@@ -126,6 +139,7 @@ const OWN_KEY =
 
 export const tlsFailure: CauseEntry = {
   name: 'tls-failure',
+  precedence: 230,
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A certificate is untrusted, is for another name or does not fit its key, or the two sides share no protocol.',
@@ -140,6 +154,13 @@ export const tlsFailure: CauseEntry = {
     const { words, blamed } = calleeOf(error, facts);
     return { summary: say('cause.tls-failure', { service: words, problem }), support: 'said', blamed };
   },
+  texts: {
+    'cause.tls-failure': 'TLS to {service} fails: {problem}',
+    'cause.tls-failure.key': 'its TLS certificate and key are damaged or do not match',
+    'cause.tls-failure.own': 'TLS to it fails: {problem}',
+    'fix.tls-failure':
+      'compare the certificate, its chain and its key with what is expected;  openssl s_client  shows what a server presents',
+  },
 };
 
 const REFUSED_LOGIN = anyOf(
@@ -150,6 +171,7 @@ const REFUSED_LOGIN = anyOf(
 
 export const credentialsRejected: CauseEntry = {
   name: 'credentials-rejected',
+  precedence: 250,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: "A service refuses the program's password, token or privileges.",
@@ -176,6 +198,13 @@ export const credentialsRejected: CauseEntry = {
       support: confirmedIf(refusal !== undefined && isCurrent(error, facts)),
       evidence: [refusal === undefined ? undefined : { source: 'database', text: refusal }],
     };
+  },
+  texts: {
+    'cause.credentials-rejected': '{service} rejects its credentials',
+    'cause.credentials-rejected.probe': 'it refuses the credentials of its probe',
+    'cause.credentials-rejected.user': '{service} rejects its credentials (user {user})',
+    'fix.credentials-rejected': 'give the program the current password or token, or restore its access',
+    'fix.credentials-rejected.probe': 'check what the probed path requires',
   },
 };
 
@@ -226,6 +255,7 @@ const supportBeside = ({ relation }: DependencyFacts, { state, errors, probe }: 
 
 export const dependencyDown: CauseEntry = {
   name: 'dependency-down',
+  precedence: 280,
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
@@ -272,6 +302,16 @@ export const dependencyDown: CauseEntry = {
     );
     return peer && downCallee(calleeAt(peer.address, facts), peer.connecting > 0 ? 'observed' : 'guessed');
   },
+  texts: {
+    'cause.dependency-down': 'it depends on {name}, which is down',
+    'cause.dependency-down.drops': '{service} drops connections',
+    'cause.dependency-down.errors': '{service} answers with errors',
+    'cause.dependency-down.rate-limit': '{service} applies a rate limit',
+    'cause.dependency-down.unreachable': '{service} is down or unreachable',
+    'fix.dependency-down': 'start that service, or correct its address and the firewall',
+    'fix.dependency-down.component': 'repair {name} first; see  reknit why {name}',
+    'fix.dependency-down.errors': 'look at the log and the limits of that service',
+  },
 };
 
 /** A busy host delays a probe by less than this. */
@@ -312,6 +352,7 @@ export const TIMEOUT: RegExp = /\bE(?:SOCKET)?TIMEDOUT\b|timed out|timeout(?:err
 
 export const dependencySlow: CauseEntry = {
   name: 'dependency-slow',
+  precedence: 410,
   location: 'dependency',
   afterChange: 'load',
   meaning: 'A service that the program calls answers too late, or never.',
@@ -330,5 +371,10 @@ export const dependencySlow: CauseEntry = {
     const isReading = (waits?.socket ?? 0) > (usualWaits?.socket ?? 0);
     const peer = facts.peers.find(isAwaited) ?? facts.peers.find(({ connections }) => isReading && connections > 0);
     return peer && isSilent(facts) ? slowCallee(calleeAt(peer.address, facts), 'guessed') : undefined;
+  },
+  texts: {
+    'cause.dependency-slow': '{service} is slow or does not answer',
+    'fix.dependency-slow': 'find out what slows that service',
+    'fix.dependency-slow.component': 'find out what slows {name}; see  reknit why {name}',
   },
 };

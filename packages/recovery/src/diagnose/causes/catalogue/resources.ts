@@ -57,6 +57,7 @@ function killedWorkers(facts: CauseFacts): Finding | undefined {
 
 export const outOfMemory: CauseEntry = {
   name: 'out-of-memory',
+  precedence: 30,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program has reached the limit of its heap, its cgroup or the host.',
@@ -84,6 +85,14 @@ export const outOfMemory: CauseEntry = {
       ? { summary: say('cause.out-of-memory.at-limit'), support: 'guessed', evidence }
       : undefined;
   },
+  texts: {
+    'cause.out-of-memory': 'it ran out of memory',
+    'cause.out-of-memory.at-limit': 'its memory is at the limit',
+    'cause.out-of-memory.heap': 'it ran out of heap memory',
+    'cause.out-of-memory.killed': 'it ran out of memory, and the kernel killed it',
+    'cause.out-of-memory.workers': 'its workers run out of memory, and the kernel kills them',
+    'fix.out-of-memory': 'look for a leak, or raise the limit (limits.memory, or the heap size of its runtime)',
+  },
 };
 
 function descriptorFinding(facts: CauseFacts, support: Finding['support']): Finding {
@@ -101,6 +110,7 @@ function descriptorFinding(facts: CauseFacts, support: Finding['support']): Find
 
 export const descriptorsExhausted: CauseEntry = {
   name: 'descriptors-exhausted',
+  precedence: 40,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program cannot open another file or socket.',
@@ -127,10 +137,18 @@ export const descriptorsExhausted: CauseEntry = {
     const open = facts.process?.descriptors;
     return open !== undefined && open.used >= open.limit - 1 ? descriptorFinding(facts, 'confirmed') : undefined;
   },
+  texts: {
+    'cause.descriptors-exhausted': 'it has run out of file descriptors',
+    'cause.descriptors-exhausted.host': 'the host has run out of file descriptors',
+    'cause.descriptors-exhausted.limit': 'it has run out of file descriptors (limit {limit})',
+    'fix.descriptors-exhausted': 'close what it leaks, or raise limits.files',
+    'fix.descriptors-exhausted.host': 'raise fs.file-max',
+  },
 };
 
 export const threadsExhausted: CauseEntry = {
   name: 'threads-exhausted',
+  precedence: 10,
   location: 'process',
   afterChange: 'own',
   meaning: 'The program cannot start another thread or process.',
@@ -144,10 +162,15 @@ export const threadsExhausted: CauseEntry = {
     support: confirmedIf(isNearLimit(process?.tasks)),
     evidence: [process?.tasks && system(say('evidence.tasks', { used: process.tasks.used, limit: process.tasks.limit }))],
   }),
+  texts: {
+    'cause.threads-exhausted': 'it has reached the limit on threads and processes',
+    'fix.threads-exhausted': 'look for threads or child processes that never end, or raise the limit (ulimit -u, TasksMax=)',
+  },
 };
 
 export const limitReached: CauseEntry = {
   name: 'limit-reached',
+  precedence: 50,
   location: 'host',
   afterChange: 'abrupt',
   meaning: 'Another limit of the kernel is reached: file size, file watches, processor time or local ports.',
@@ -164,10 +187,15 @@ export const limitReached: CauseEntry = {
     const what = { SIGXFSZ: say('term.file-size'), SIGXCPU: say('term.processor-time') }[exit?.signal ?? ''];
     return what === undefined ? undefined : { summary: say('cause.limit-reached', { what }), support: 'confirmed' };
   },
+  texts: {
+    'cause.limit-reached': 'it has reached the limit on {what}',
+    'fix.limit-reached': 'raise that limit (ulimit, sysctl), or make the program use less',
+  },
 };
 
 export const poolExhausted: CauseEntry = {
   name: 'pool-exhausted',
+  precedence: 400,
   location: 'process',
   afterChange: 'load',
   meaning: "All connections or workers of one of the program's own pools are in use.",
@@ -192,5 +220,11 @@ export const poolExhausted: CauseEntry = {
       };
     }
     return undefined;
+  },
+  texts: {
+    'cause.pool-exhausted': 'its pool of connections or workers is exhausted',
+    'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
+    'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
+    'fix.pool-exhausted': 'look for code that takes from the pool and does not give back, or enlarge the pool',
   },
 };

@@ -97,6 +97,7 @@ function fullDisk(
 
 export const diskFull: CauseEntry = {
   name: 'disk-full',
+  precedence: 70,
   location: 'host',
   meaning: 'A disk to which the program writes has no space, or its quota is used up.',
   confirmedBy: 'that file system has no free blocks',
@@ -116,6 +117,15 @@ export const diskFull: CauseEntry = {
     const disk = suspectDisks(facts).find(isFull);
     return disk && fullDisk(disk, 'guessed', facts);
   },
+  texts: {
+    'cause.disk-full': 'the disk of {mount} is full: no space is left',
+    'cause.disk-full.nearly': 'the disk of {mount} is full or nearly so: no space is left',
+    'cause.disk-full.quota': 'its disk quota is used up',
+    'cause.disk-full.unnamed': 'a disk had no space for what it wrote',
+    'fix.disk-full': 'free space, or enlarge the disk or the quota',
+    'fix.disk-full.deleted': 'restart {holder} to release the deleted file, or free other space on {mount}',
+    'fix.disk-full.mount': 'free space on {mount}; to see what uses it, run  du -xh -d 2 {argument}',
+  },
 };
 
 const withoutInodes = ({ mount, inodes }: DiskFacts, support: Finding['support']): Finding => ({
@@ -127,6 +137,7 @@ const withoutInodes = ({ mount, inodes }: DiskFacts, support: Finding['support']
 
 export const inodesExhausted: CauseEntry = {
   name: 'inodes-exhausted',
+  precedence: 80,
   location: 'host',
   meaning: 'A disk has free bytes, but too many files.',
   confirmedBy: 'that file system has no free inodes',
@@ -141,6 +152,11 @@ export const inodesExhausted: CauseEntry = {
     const disk = suspectDisks(facts).find(lacksInodes);
     return disk && withoutInodes(disk, 'guessed');
   },
+  texts: {
+    'cause.inodes-exhausted': 'the disk of {mount} has no free inodes',
+    'fix.inodes-exhausted': 'find out what makes so many files, such as old sessions;  du --inodes  counts them',
+    'fix.inodes-exhausted.mount': 'find out what makes so many files; to count them, run  du -x --inodes -d 2 {mount}',
+  },
 };
 
 const readOnly = ({ mount }: DiskFacts, support: Finding['support']): Finding => ({
@@ -151,6 +167,7 @@ const readOnly = ({ mount }: DiskFacts, support: Finding['support']): Finding =>
 
 export const readOnlyMount: CauseEntry = {
   name: 'read-only-mount',
+  precedence: 90,
   location: 'host',
   meaning: 'The program writes to a file system that is mounted read-only.',
   confirmedBy: 'the mount has the flag `ro`',
@@ -163,10 +180,15 @@ export const readOnlyMount: CauseEntry = {
     const still = stillSuspect('read-only-mount', facts).find(({ state }) => state === 'read-only');
     return still && readOnly(still, 'confirmed');
   },
+  texts: {
+    'cause.read-only-mount': '{mount} is mounted read-only',
+    'fix.read-only-mount': 'look for disk errors with  dmesg  before you mount it read-write again',
+  },
 };
 
 export const mountLost: CauseEntry = {
   name: 'mount-lost',
+  precedence: 100,
   location: 'host',
   meaning: 'A file system that the program uses was unmounted, does not answer, or reports I/O errors.',
   confirmedBy: 'the mount of a path in a new error has disappeared',
@@ -193,6 +215,13 @@ export const mountLost: CauseEntry = {
       evidence: [system(say('evidence.was-mounted', { mount: disk.mount }))],
     };
   },
+  texts: {
+    'cause.mount-lost': '{mount} is no longer mounted',
+    'cause.mount-lost.io-errors': 'the disk of {path} reports I/O errors',
+    'cause.mount-lost.silent': 'the mount {mount} does not answer',
+    'cause.mount-lost.slow': 'it waits for a disk that is slow or frozen',
+    'fix.mount-lost': 'check the device or the file server (dmesg, findmnt), and mount it again',
+  },
 };
 
 /** A foreign path or an access control list refutes the error, and so might a path that was not examined in time. */
@@ -204,6 +233,7 @@ function mayBeDenied(error: LoggedError, facts: CauseFacts): boolean {
 
 export const permissionDenied: CauseEntry = {
   name: 'permission-denied',
+  precedence: 160,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: "The program's user may not use a file, a directory or a port.",
@@ -241,6 +271,16 @@ export const permissionDenied: CauseEntry = {
           : say('fix.permission-denied.check', { user, access, path: shellWord(path) }),
     };
   },
+  texts: {
+    'cause.permission-denied': 'it has no permission for {path}',
+    'cause.permission-denied.mode': 'it has no permission to {access} {path}',
+    'cause.permission-denied.port': 'it has no permission to listen on its port',
+    'fix.permission-denied': 'give its user access, or declare another  user:',
+    'fix.permission-denied.check':
+      'check whether uid {user} should be able to {access} it; to see the modes, run  namei -l {path}',
+    'fix.permission-denied.grant': 'let uid {user} {access} {path}, with chown or chmod',
+    'fix.permission-denied.port': 'use a port above 1023, or grant CAP_NET_BIND_SERVICE',
+  },
 };
 
 const LOCK_CLUE = anyOf(
@@ -260,6 +300,7 @@ const heldByUnknown = (path: string): Finding => ({
 
 export const lockHeld: CauseEntry = {
   name: 'lock-held',
+  precedence: 180,
   location: 'host',
   afterChange: 'abrupt',
   meaning: 'Another process holds a file lock that the program needs.',
@@ -294,6 +335,14 @@ export const lockHeld: CauseEntry = {
       evidence: [system(say('evidence.blocked'))],
     };
   },
+  texts: {
+    'cause.lock-held': '{holder} holds the lock on {path}',
+    'cause.lock-held.database': 'its database file is locked',
+    'cause.lock-held.unknown-holder': '{path} is locked, probably by another process',
+    'cause.lock-held.waiting': 'it waits for the lock on {path}, which {holder} holds',
+    'fix.lock-held': 'find out what the other process does;  lslocks  lists the locks',
+    'fix.lock-held.file': 'find out which process uses it, with  fuser -v {path}',
+  },
 };
 
 const LOCK_NAME = /[/._-](?:pid|lock|lck)(?:file)?$|\/pids?\/[^/]+$/i;
@@ -323,6 +372,7 @@ function leftOver({ path, deadPid, isOwn }: PathFacts, hasEndedIt: boolean): Fin
 
 export const staleLockFile: CauseEntry = {
   name: 'stale-lock-file',
+  precedence: 190,
   location: 'host',
   meaning: 'A pid file, lock file or socket of an earlier process keeps the program from starting.',
   confirmedBy: 'it exits because of its own pid file, which is not locked and names a process that does not exist',
@@ -339,6 +389,12 @@ export const staleLockFile: CauseEntry = {
       );
     return file && leftOver(file, named.length > 0 && isFatal(error, facts));
   },
+  texts: {
+    'cause.stale-lock-file': 'the stale lock file {path} keeps it from starting',
+    'cause.stale-lock-file.possible': '{path} keeps it from starting, and may be a stale lock or socket of an earlier process',
+    'fix.stale-lock-file': 'find out whether a process still uses the file, with  fuser -v',
+    'fix.stale-lock-file.remove': 'make sure that no copy runs in a container or on another host, then run  rm {path}',
+  },
 };
 
 const DAMAGE = anyOf(
@@ -349,6 +405,7 @@ const DATA_FILE = /\/(?:data|state|var|db|cache)(?:\/(?!config|settings)[^/]+)?\
 
 export const corruptData: CauseEntry = {
   name: 'corrupt-data',
+  precedence: 310,
   location: 'deployment',
   afterChange: 'abrupt',
   meaning: 'A data file is damaged, or has a format that this version cannot read.',
@@ -368,5 +425,10 @@ export const corruptData: CauseEntry = {
       }),
       support: 'said',
     };
+  },
+  texts: {
+    'cause.corrupt-data': '{path} is corrupt',
+    'cause.corrupt-data.unparsable': 'it cannot parse its data, probably in {path}',
+    'fix.corrupt-data': "keep a copy of the file, and check it with the program's own tool before you repair or restore anything",
   },
 };
