@@ -74,6 +74,8 @@ test.each([
   ['a deploy after the onset', ERROR, { 'web-1': deploy(-10) }],
   ["a callee's deploy that it has survived for minutes", ERROR, { 'api-1': deploy(300) }],
   ['a callee that is still starting', ERROR, { 'api-1': deploy(0, { until: undefined }) }],
+  ['a deploy for a column that vanished later', SCHEMA, { 'web-1': deploy(5) }],
+  ['an unread edit for a later deadlock', own('deadlock', say('cause.deadlock')), { 'web-1': edit(5) }],
   ['a deploy for a full disk', FULL, { 'web-1': deploy(0) }],
   ['a deploy for a file that vanished later', NO_FILE, { 'web-1': deploy(5) }],
   ["a callee's deploy for its own missing file", NO_FILE, { 'api-1': deploy(0) }],

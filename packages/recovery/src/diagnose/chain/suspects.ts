@@ -5,7 +5,7 @@ import { type RecentChange, SUSPECTED_MS } from '../../model/changes.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { CauseEntry } from '../causes/cause-entry.js';
 import { CAUSES } from '../causes/find-root-cause.js';
-import { isSpecific, type Witness } from './links.js';
+import type { Witness } from './links.js';
 
 /** A probe that was under way at a change may still pass. */
 const OVERLAP_MS: Millis = 500;
@@ -120,24 +120,34 @@ function ruleFor(cause: RootCause | undefined): CauseEntry['afterChange'] {
 
 export const mayFollowChange = (cause: RootCause | undefined): boolean => ruleFor(cause) !== undefined;
 
-function canExplain(suspect: Suspect, { cause, consumer, failing, path }: Scene): boolean {
-  const { witness, change, relation, survivedMs, isNamed } = suspect;
+function canExplain(suspect: Suspect, scene: Scene): boolean {
+  const { witness, relation, isNamed } = suspect;
+  if (!mayFollowChange(scene.cause) || scene.failing.absence !== undefined) return false;
+  if (witness.place.component === scene.consumer || (isNamed && relation === 'own')) return true;
+  return isAbrupt(suspect) ? explainsAtOnce(suspect, scene) : explainsLater(suspect, scene);
+}
+
+function explainsAtOnce({ witness, change, relation }: Suspect, { cause, consumer, path }: Scene): boolean {
   const rule = ruleFor(cause);
-  if (rule === undefined || failing.absence !== undefined) return false;
-  if (witness.place.component === consumer || (isNamed && relation === 'own')) return true;
-  // An examination that ran out of time may have missed the real cause.
-  if (failing.signs.isPartial && !isSpecific(cause) && !isAbrupt(suspect)) return false;
-  const isInForce = change.kind !== 'edit' || change.writtenAt !== undefined;
-  const isRecent = survivedMs <= SOON_MS || (isInForce && (relation === 'own' || cause?.name === 'schema-mismatch'));
-  if (rule === 'own') return relation === 'own' && isRecent;
-  if (rule === 'any') return isRecent;
-  if (!isAbrupt(suspect)) return false;
   // A lock ends with the session that holds it.
   if (cause?.name === 'database-lock') return consumer === undefined && change.kind === 'job' && change.until === undefined;
-  if (relation === 'own') return true;
-  if (rule === 'load') return consumer === undefined;
+  if (rule === 'any' || relation === 'own') return true;
+  if (rule === 'load') return consumer === undefined || relation !== 'user';
+  if (rule === 'own') return false;
   if (relation === 'job') return cause?.location === 'deployment';
-  return relation === 'callee' && (path.includes(witness) || cause?.name === 'credentials-rejected');
+  if (relation === 'user') return path.includes(witness) && cause?.code === 'cause.refuses-callers';
+  return path.includes(witness) || cause?.name === 'credentials-rejected';
+}
+
+/** The symptom's probes have passed with this change, so it is blamed only for what takes time or a rare request to show. */
+function explainsLater({ witness, change, relation, survivedMs }: Suspect, { cause, consumer, failing, path }: Scene): boolean {
+  const rule = ruleFor(cause);
+  const isOwnCode = relation === 'own' && (change.kind !== 'edit' || change.writtenAt !== undefined);
+  if (cause?.name === 'schema-mismatch') return relation === 'job';
+  if (rule === 'own' || cause?.name === 'pool-exhausted') return isOwnCode && consumer === undefined;
+  // An examination that ran out of time may have missed the real cause.
+  if (rule !== 'any' || failing.signs.isPartial) return false;
+  return isOwnCode || (survivedMs <= SOON_MS && !(relation === 'user' && path.includes(witness)));
 }
 
 /** A program uses these words for its own settings and files, but also for an answer that it does not understand. */
