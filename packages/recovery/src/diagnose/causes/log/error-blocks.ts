@@ -26,6 +26,8 @@ const REMARK_WORDS =
   /\b(?:no (?:such|space|route|server|live)|not (?:found|set|known|permitted|defined|allowed)|too (?:many|large)|time(?:d )?out|out of|already|read-?only|invalid|unknown|unexpected|missing|required|must be|expired|exceeded|exhausted|reached|not enough|unreachable|unavailable|unbound|deadlock|locked|corrupt|malformed|bad |wrong|unauthori|forbidden|segmentation|is down|reset by|stale|file exists|sigkill|signal:? 9)/i;
 const ERROR_CODE = /\b(?:E(?:NO|CONN|ADDR|ACCES|PERM|[MN]FILE|ROFS|DQUOT|TIMED|AI_|HOST|NET|IO\b)|NOAUTH|MISCONF|OOM\b|CERT_)/;
 const LEVEL = /\b(?:(trace|debug|info|notice|warn|warning)|error|fatal|crit|critical|emerg|alert|severe)\b|[a-z](warning):/i;
+/** Other spellings of a mild level: a single letter, and those of PostgreSQL and MySQL. */
+const MILD_MARK = /^[IW]\d{4} |\d [DINW] \| |\[(?:[DIW]|Note)\] |\] (?:\S{1,130} )?LOG:? /;
 const NO_ERRORS =
   /\b(?:0|no|without) (?:errors?|failed|failures?)\b|\b(?:err|errors?|failed)[=:] ?(?:0|null|<nil>|none|false)(?!\w)/gi;
 
@@ -45,6 +47,7 @@ export const mayHoldErrors = (text: string): boolean => isSuspect(text) || /[ =]
 const isSuspect = (text: string): boolean => ERROR_WORDS.test(text) || REMARK_WORDS.test(text) || ERROR_CODE.test(text);
 
 function severityOf(line: string): ErrorBlock['severity'] {
+  if (MILD_MARK.test(line.slice(0, 80))) return 'remark';
   const [, mild, warning] = LEVEL.exec(line.slice(0, 80)) ?? [];
   return (mild ?? warning) === undefined && (ERROR_WORDS.test(line) || ERROR_CODE.test(line)) ? 'error' : 'remark';
 }

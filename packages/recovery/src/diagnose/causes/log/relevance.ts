@@ -6,6 +6,9 @@ import type { CauseFacts, LoggedError } from '../facts.js';
 const LEVEL = /\b(?:(HINT|NOTICE|DETAIL|CONTEXT|STATEMENT|QUERY): {2}|ERROR|FATAL|PANIC|WARNING|LOG)/;
 /** It warns of what might happen. */
 const HYPOTHETICAL = /\b(?:may|might|can|could) (?:also )?(?:fail|cause|lead|result)\b|\b(?:possibly|potentially) corrupt/i;
+/** It has helped itself, or it is in the midst of an orderly start or stop. */
+const ROUTINE =
+  /[,;] (?:using|assuming|ignoring|falling back|defaulting) |\bis (?:starting up|shutting down)|\b(?:code|status) 143\b|\bSIGTERM\b|signal:? 15\b/i;
 /** Reknit gives each instance of a database its role, and points it at no upstream meanwhile. The roles have their own diagnosis. */
 const OF_ROLES =
   /\b(?:master|primary|replica|replication|p?sync|walreceiver|WAL stream)\b|administrator command|system is (?:starting up|shutting down)/i;
@@ -18,6 +21,10 @@ function isCommentary({ headline, severity, source }: LoggedError): boolean {
   if (source !== 'log' || severity === 'trace') return false;
   return LEVEL.exec(headline.slice(0, 120))?.[1] !== undefined || (severity === 'remark' && HYPOTHETICAL.test(headline));
 }
+
+/** Such a line matters only if it keeps coming, or if the program ends with it. */
+const isRoutine = ({ headline, severity, source, count, linesAfter }: LoggedError, { state }: CauseFacts): boolean =>
+  source === 'log' && severity !== 'trace' && count < 3 && !(state === 'exited' && linesAfter <= 1) && ROUTINE.test(headline);
 
 const isOwnDoing = ({ headline }: LoggedError, { isDatabase = false }: CauseFacts): boolean =>
   isDatabase && OF_ROLES.test(headline) && OF_CONNECTION.test(headline);
@@ -35,7 +42,9 @@ function isOvertaken(error: LoggedError, { errors, peers, dependencies }: CauseF
 
 export const withRelevantErrors = (facts: CauseFacts): CauseFacts => ({
   ...facts,
-  errors: facts.errors.filter((error) => !isCommentary(error) && !isOwnDoing(error, facts) && !isOvertaken(error, facts)),
+  errors: facts.errors.filter(
+    (error) => ![isCommentary, isRoutine, isOwnDoing, isOvertaken].some((holds) => holds(error, facts)),
+  ),
 });
 
 /** The program passed its probes after the last of these errors, and has not repeated it while it fails. */
