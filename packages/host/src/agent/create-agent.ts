@@ -97,7 +97,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     pages: channels.list,
     upstreams: upstreamsOptionsOf(config, platform, () => components),
     moves: moveOptionsOf(config, specification, processDriver),
-    replication,
+    replication: { ...replication, isSingleMachine: config.gossip === undefined },
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
       agent: platform.guards?.report,

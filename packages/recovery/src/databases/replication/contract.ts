@@ -135,6 +135,8 @@ export interface RoleView {
   readonly process: string | undefined;
   /** That process was asked to exit. */
   readonly isStopping: boolean;
+  /** Its agent is no host of a fleet. */
+  readonly isSingleMachine?: boolean | undefined;
   /** Its supervisor is about to start a process, and waits for `prepareStart`. */
   readonly isLaunching: boolean;
   /** An operator has stopped it, and may be at work on its files. */

@@ -4,6 +4,8 @@
 // - At 0.7 T the agent kills the process.
 // - At 0.85 T the fencing watchdog does, if the agent cannot.
 // - At T another instance may start an election.
+//
+// The only instance of a single machine has no deadline, because nothing can be promoted beside it.
 import type { Millis } from '@reknit/base';
 import { AGENT_KILLS_AT, nextAsk, promisedByAllAt, STORE_LOST_AT, WATCHDOG_KILLS_AT } from '../../state/promises.js';
 import type { Command, Outcome, Results, Stored } from './contract.js';
@@ -24,10 +26,19 @@ const CONFIRM_KILL_EVERY_MS: Millis = 1000;
 const deadlineOf = ({ heldAt, armedAt = heldAt, record }: Term): Millis =>
   Math.min(heldAt, armedAt) + AGENT_KILLS_AT * record.leaseMs;
 
-export const isWithinDeadline = ({ now }: Step, term: Term): boolean => now < deadlineOf(term);
+/** In a fleet, another host may have a declaration with more instances. */
+const isDeclaredAlone = ({ view }: Step): boolean => view.isSingleMachine === true && view.settings.peers.length === 1;
 
-export const serves = ({ self: { term }, now }: Step): boolean =>
-  term?.isPromoted === true && term.ending === undefined && term.handOver?.drained === undefined && now < deadlineOf(term);
+const isAlone = (step: Step, { record, added }: Term): boolean =>
+  isDeclaredAlone(step) && [...record.instances, ...added].every((name) => name === step.name);
+
+export const isWithinDeadline = (step: Step, term: Term): boolean => step.now < deadlineOf(term) || isAlone(step, term);
+
+export function serves(step: Step): boolean {
+  const { term } = step.self;
+  if (term?.isPromoted !== true) return false;
+  return term.ending === undefined && term.handOver?.drained === undefined && isWithinDeadline(step, term);
+}
 
 type Beginning = Pick<Term, 'record' | 'revision' | 'lease' | 'heldAt' | 'process' | 'isAdopted' | 'resumes' | 'electedAt'>;
 
@@ -72,7 +83,7 @@ export function endTerm(step: Step, term: Term, how: NonNullable<Term['ending']>
 /** Call it first in each step: an agent that has stood still must not count an answer that came after its deadline. */
 export function mindDeadline(step: Step): void {
   const { term } = step.self;
-  if (term === undefined || step.now < deadlineOf(term)) return;
+  if (term === undefined || isWithinDeadline(step, term)) return;
   const cause =
     term.heldAt > (term.armedAt ?? term.heldAt)
       ? 'its fencing watchdog could not be renewed'
@@ -115,13 +126,16 @@ export function fenceOrAdopt(step: Step): void {
     return;
   }
   if (current?.role === 'replica' && self.known !== undefined) self.unfenced = undefined;
-  const mayAdopt = self.known === undefined && now < self.startedAt + AGENT_KILLS_AT * view.settings.leaseMs;
+  const mayWait = isDeclaredAlone(step) || now < self.startedAt + AGENT_KILLS_AT * view.settings.leaseMs;
+  const mayAdopt = self.known === undefined && mayWait;
   if (current?.role === 'primary' && !mayAdopt)
     step.endProcess('now', 'it takes writes, and no record confirms that it is the primary');
-  if (self.isArmed && self.unfenced === undefined) {
-    self.isArmed = false;
-    step.effects.push({ kind: 'disarm' });
-  }
+  if (self.unfenced === undefined) disarm(step);
+}
+
+function disarm({ self, effects }: Step): void {
+  if (self.isArmed) effects.push({ kind: 'disarm' });
+  self.isArmed = false;
 }
 
 /** Ends the process of an ending term, and drops the term once nothing of it can take writes. */
@@ -200,6 +214,10 @@ export function keepLease(step: Step, term: Term): void {
   if (term.renewedAt === NEVER) return;
   if (term.hasLostStore) collectPromises(step, term);
   else term.ask = undefined;
+  if (isAlone(step, term)) {
+    term.armedAt = term.heldAt;
+    return disarm(step);
+  }
   const isDue = term.armedAt === undefined || term.heldAt > term.armedAt;
   if (isDue && term.ending?.how !== 'kill' && step.sinceBegun('watchdog') >= ARM_AGAIN_MS)
     step.send('watchdog', { kind: 'arm', heldAt: term.heldAt, until: term.heldAt + WATCHDOG_KILLS_AT * leaseMs });

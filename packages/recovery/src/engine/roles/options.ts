@@ -6,6 +6,8 @@ import type { FencingWatchdog } from '../../model/fencing-watchdog.js';
 
 /** What the engine needs for the subjects whose policy has `replication`. */
 export interface ReplicationOptions {
+  /** The agent is no host of a fleet, so an only instance needs no fencing. */
+  readonly isSingleMachine?: boolean;
   /** Whether the fencing watchdog works on this host. Without it that is taken for granted. */
   readonly fencingProof?: { readonly isProven: boolean; readonly failure: string | undefined; begin(): void } | undefined;
   /** Returns the driver for its running process, or else for its next one. */

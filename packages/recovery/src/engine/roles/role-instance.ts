@@ -174,6 +174,7 @@ export class RoleInstance {
       settings: withLeaseAt(host.level.inUse(), settings),
       process: this.#process,
       isStopping: state?.kind === 'stopping',
+      isSingleMachine: this.#options.isSingleMachine,
       isLaunching: state?.kind === 'launching',
       isParked: state?.kind === 'parked' && host.recall(self.subject).mark?.endsWithAgent !== true,
       reports,

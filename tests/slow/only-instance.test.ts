@@ -1,0 +1,36 @@
+// A database on a single machine is fenced only if it has another instance, with a production agent in virtual time.
+import { expect, test } from 'vitest';
+import { inFleet, type VirtualFleet } from '../support/virtual-fleet.js';
+
+/** With that hook, the check before a start asks for neither a user nor passwords. */
+const database = (instances: number) => ({
+  db: { driver: 'postgres', data: `data/\${subject}`, ports: 3111, hooks: { beforeStart: ['true'] }, instances },
+});
+
+/** Whether the primary still has its process after two leases without an agent, and after the start of the next one. */
+async function outlivesAgent(fleet: VirtualFleet): Promise<boolean> {
+  const { world } = fleet;
+  const primary = world.databases!.all.find(({ isPrimary }) => isPrimary)!;
+  const before = primary.process;
+  await world.apply({ kind: 'kill-agent', host: 'a' });
+  await world.wait(20_000);
+  await world.apply({ kind: 'start-hosts', hosts: ['a'] });
+  await world.wait(15_000);
+  await fleet.settled();
+  return primary.process === before;
+}
+
+test('an only instance outlives its agent, is fenced once it has a replica, and no longer after that is removed', () =>
+  inFleet(
+    database(1),
+    async (fleet) => {
+      expect(await outlivesAgent(fleet)).toBe(true);
+      for (const instances of [2, 1]) {
+        expect((await fleet.apply(database(instances))).rollout?.phase).toBe('applied');
+        await fleet.settled();
+        expect(await outlivesAgent(fleet)).toBe(instances === 1);
+      }
+      expect(fleet.world.databases!.look()).toMatchObject({ serves: 'writes', breaches: [] });
+    },
+    { hosts: ['a'], store: 'members', workload: 'postgres' },
+  ));
