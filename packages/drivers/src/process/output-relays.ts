@@ -1,8 +1,8 @@
 // Gives a program a pipe as its output, and starts a relay that appends what arrives to the log.
 //
-// The program does not depend on the agent. The relay is a shell in a session of its own, which ends when the last
-// writer has closed the pipe, and drops what a full disk refuses. The program holds the pipe open for reading too, so it gets no SIGPIPE
-// if the relay is killed. The agent then starts another one.
+// The program does not depend on the agent. The relay is a shell and its `cat`, each in a session of its own, and either goes on
+// if the other is killed. It ends when the last writer has closed the pipe, and drops what a full disk refuses. The program holds the pipe
+// open for reading too, so it gets no SIGPIPE even if both are killed. The agent replaces a missing shell.
 import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { attempt, type Millis, messageOf } from '@reknit/base';
@@ -10,7 +10,7 @@ import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { guardedFs } from '../files/guarded-fs.js';
 import { isOutputPipe, makePipe, openPipe } from '../files/pipes.js';
 import { goneWithin } from '../gone-within.js';
-import { listPids, readLink } from './proc-table.js';
+import { listPids, readLink, readText } from './proc-table.js';
 
 /** A relay ends right after its program, unless a process that has escaped the instance still holds the pipe. */
 const DRAINED_WITHIN_MS: Millis = 1000;
@@ -23,7 +23,9 @@ const SCRIPT = `trap '' HUP INT TERM
 exec 2> /dev/null
 copy_line() { IFS= read -r line || return; printf '%s\\n' "$line" || :; }
 trap 'while copy_line; do :; done' EXIT
-until command -p cat; do copy_line || exit; done`;
+command -v setsid > /dev/null && apart=setsid || apart=
+until $apart cat; do copy_line || exit; done`;
+const TITLE = 'log writer';
 
 /** The log of one instance. */
 export interface RelayedLog {
@@ -43,6 +45,8 @@ export class OutputRelays {
   readonly #runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>;
   readonly #directory: string;
   readonly #outputs: Map<string, Output> = new Map();
+  /** The exit of a child is known sooner than by polling, and the restart of its program waits for it. */
+  readonly #onExit: WeakMap<ProcessIdentity, (result?: unknown) => void> = new WeakMap();
 
   /** @param directory where a pipe is made, for a moment */
   constructor(runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>, directory: string) {
@@ -72,12 +76,13 @@ export class OutputRelays {
     if (leader !== ended.pid) return undefined;
     this.#outputs.delete(subject);
     if (relay === undefined || this.#isGone(relay)) return undefined;
-    return goneWithin(this.#runtime.clock, DRAINED_WITHIN_MS, () => this.#isGone(relay));
+    const exited = new Promise((resolve) => this.#onExit.set(relay, resolve));
+    return Promise.race([exited, goneWithin(this.#runtime.clock, DRAINED_WITHIN_MS, () => this.#isGone(relay))]);
   }
 
   /** Finds the relays that an earlier agent has started, and replaces those that were killed. @returns the pid of each, by subject */
   review(running: readonly (RelayedLog & { readonly leader: number })[]): ReadonlyMap<string, number> {
-    let readers: ReadonlyMap<string, number> | undefined;
+    let readers: readonly (readonly [input: string, pid: number])[] | undefined;
     for (const each of running) {
       const { subject, leader } = each;
       const known = this.#outputs.get(subject);
@@ -87,12 +92,30 @@ export class OutputRelays {
         this.#outputs.set(subject, { leader, relay: undefined });
         continue;
       }
-      readers ??= new Map(listPids().map((pid) => [readLink(`/proc/${pid}/fd/0`), pid]));
-      const reader = readers.get(readLink(path));
-      const relay = reader === undefined ? this.#replace(each, path) : this.#runtime.processes.identify(reader);
+      readers ??= listPids().map((pid) => [readLink(`/proc/${pid}/fd/0`), pid]);
+      const pipe = readLink(path);
+      const relay = this.#findOrReplace(
+        each,
+        path,
+        readers.flatMap(([input, pid]) => (input === pipe ? pid : [])),
+      );
       if (relay !== undefined) this.#outputs.set(subject, { leader, relay });
     }
     return new Map([...this.#outputs].flatMap(([subject, { relay }]) => (relay === undefined ? [] : [[subject, relay.pid]])));
+  }
+
+  #findOrReplace(log: RelayedLog, path: string, readers: readonly number[]): ProcessIdentity | undefined {
+    const { processes } = this.#runtime;
+    const endingIn = (word: string): readonly ProcessIdentity[] =>
+      readers
+        .filter((pid) => readText(`/proc/${pid}/cmdline`).split('\0').at(-2) === word)
+        .flatMap((pid) => processes.identify(pid) ?? []);
+    const [shell] = endingIn(TITLE);
+    if (shell !== undefined) return shell;
+    const relay = this.#replace(log, path);
+    // Two readers would mix up the lines.
+    if (relay !== undefined) for (const orphan of endingIn('cat')) processes.signal(orphan, 'SIGKILL');
+    return relay;
   }
 
   #replace(log: RelayedLog, path: string): ProcessIdentity | undefined {
@@ -113,16 +136,19 @@ export class OutputRelays {
       return log.withOpen((logFile, ids) => {
         // Only its owner can open it again as /dev/stderr.
         if (ids !== undefined) guardedFs.fchownSync(pipe, ids.uid, ids.gid);
-        const args = ['-c', 'eval "$REKNIT_RELAY_SCRIPT"', 'log writer'];
+        const args = ['-c', 'eval "$REKNIT_RELAY_SCRIPT"', TITLE];
         const options = {
           command: '/bin/sh',
           args,
           cwd: '/',
-          env: { REKNIT_RELAY_SCRIPT: SCRIPT },
+          env: { REKNIT_RELAY_SCRIPT: SCRIPT, PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}`, LC_ALL: 'C' },
           logFile,
           ...(ids && { ids }),
         };
-        return this.#runtime.processes.spawn({ ...options, descriptors: { input } }, () => undefined);
+        const relay: ProcessIdentity = this.#runtime.processes.spawn({ ...options, descriptors: { input } }, () =>
+          this.#onExit.get(relay)?.(),
+        );
+        return relay;
       });
     } finally {
       closeSync(input);

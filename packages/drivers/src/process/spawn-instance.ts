@@ -2,13 +2,13 @@
 import type { ExitStatus } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
+import { isFront } from '../proxy/proxy-component.js';
 import { listenersOf } from './instance-sockets.js';
 import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
 import type { Logs } from './logs.js';
 import type { ManagedInstance } from './managed-instance.js';
 import type { ProcessPlatform } from './process-platform.js';
 import type { ProcessTrees } from './process-trees.js';
-import { mayReopenOutput } from './reopens-output.js';
 import type { Secrets } from './secrets.js';
 
 export interface Spawner {
@@ -54,8 +54,8 @@ export function spawnInstance(
     });
   const start = (output: Output): ProcessIdentity =>
     trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn({ ...output, ...marker }), limits) ?? spawn(output);
-  const needsPipe =
-    platform.relays !== undefined && managed.component.replication === undefined && mayReopenOutput({ ...instance, env });
+  // Any program may start a script that opens /dev/stderr, which would empty a file. Databases and Reknit's proxies do not.
+  const needsPipe = managed.component.replication === undefined && !isFront(managed.component);
   const process =
     (needsPipe ? logs.withPipe(instance, (output) => start({ logFile: '/dev/null', descriptors: { output } })) : undefined) ??
     logs.withOpen(instance, options.ids, (logFile) => start({ logFile }));

@@ -101,7 +101,7 @@ export const withAncestors = (path: string): readonly string[] => (path === '/' 
 const interpreterOf = (file: string): string | undefined => /^#![ \t]*([^ \t\n]+)[ \t\n]/.exec(headOf(file))?.[1];
 
 /** @throws if it is no file that can be read */
-export function headOf(file: string): string {
+function headOf(file: string): string {
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);
   const descriptor = guardedFs.openSync(file, 'r');
   try {

@@ -2,8 +2,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { LOG_DEFAULTS } from '../../src/index.js';
-import { entryOf, listPids, readLink } from '../../src/process/proc-table.js';
-import { mayReopenOutput } from '../../src/process/reopens-output.js';
+import { entryOf, listPids, readLink, readText } from '../../src/process/proc-table.js';
 import { DriverBench, SUBJECT } from '../support/driver-bench.js';
 
 const LOG = `agent/${SUBJECT}.log`;
@@ -16,22 +15,13 @@ const FLOOD = 'seq 100000';
 const relaysOf = (pid: number): readonly number[] =>
   listPids().filter((each) => readLink(`/proc/${each}/fd/0`) === readLink(`/proc/${pid}/fd/1`));
 
-test.each([
-  [['sh', 'start'], true],
-  [['nice', '/bin/bash', '-c', 'serve'], true],
-  [['./script'], true],
-  [['script'], true],
-  [['npm', 'start'], true],
-  [['server', '--log=/dev/stdout'], true],
-  [['./tool'], false],
-  [[process.execPath, 'server.js'], false],
-])('%j may open its output again: %s', ([command, ...args], expected) => {
-  const bench = new DriverBench();
-  bench.write('script', '#!/usr/bin/env bash\n');
-  bench.write('tool', '#!/usr/bin/python3\n# Not a sh script.\n');
-  const env = { PATH: `/nowhere:${bench.directory}` };
-  expect(mayReopenOutput({ command: command!, args, cwd: bench.directory, env })).toBe(expected);
-});
+/** Resolves to the two processes of a relay, once both run. */
+async function relayOf(pid: number): Promise<Record<'shell' | 'cat', number>> {
+  const named = (name: string): readonly number[] =>
+    relaysOf(pid).filter((each) => readText(`/proc/${each}/comm`).trim() === name);
+  await expect.poll(() => [named('sh').length, named('cat').length], PATIENCE).toEqual([1, 1]);
+  return { shell: named('sh')[0]!, cat: named('cat')[0]! };
+}
 
 describe.runIf(process.platform === 'linux')('a script', () => {
   test('keeps the lines of this and of earlier processes when it writes to /dev/stderr', async () => {
@@ -40,6 +30,32 @@ describe.runIf(process.platform === 'linux')('a script', () => {
     for (const _ of [1, 2]) await bench.start(driver).ended;
     await expect.poll(() => bench.read(LOG), PATIENCE).toBe('one\ntwo\nthree\n'.repeat(2));
     expect(driver.lastLines(SUBJECT).at(-1)).toBe('three');
+  });
+
+  test('keeps the lines of the binary that has started it', async () => {
+    const bench = new DriverBench();
+    bench.write(
+      'app.cjs',
+      "console.log('one'); require('child_process').execSync('echo two > /dev/stderr', { stdio: 'inherit' });",
+    );
+    await bench.start(bench.driver({ command: [process.execPath, 'app.cjs'] })).ended;
+    await expect.poll(() => bench.read(LOG), PATIENCE).toBe('one\ntwo\n');
+  });
+
+  test.each(['shell', 'cat'] as const)("logs without an agent after the group of its relay's %s is killed", async (part) => {
+    const bench = new DriverBench();
+    const declared = shell(`${after('go')}; ${FLOOD}; exec sleep 600`);
+    const driver = bench.doomedDriver(declared);
+    const { pid } = bench.start(driver).process;
+    driver.end();
+    const before = await relayOf(pid);
+    process.kill(-entryOf(before[part])!.group, 'SIGKILL');
+    await expect.poll(() => relaysOf(pid), PATIENCE).not.toContain(before[part]);
+    bench.write('go');
+    await expect.poll(() => bench.read(LOG).split('\n').length, PATIENCE).toBe(100_001);
+    bench.driver(declared);
+    await expect.poll(() => relaysOf(pid), PATIENCE).not.toContain(before.cat);
+    await relayOf(pid);
   });
 
   test('logs without an agent, and leaves no process behind', async () => {
@@ -64,7 +80,7 @@ describe.runIf(process.platform === 'linux')('a script', () => {
     const declared = shell(`echo one; ${after('go')}; echo two; ${after('again')}; echo three; exec sleep 600`);
     const { process: leader } = bench.start(bench.doomedDriver(declared));
     await expect.poll(() => bench.read(LOG), PATIENCE).toBe('one\n');
-    process.kill(-entryOf(relaysOf(leader.pid)[0]!)!.group, 'SIGKILL');
+    for (const pid of Object.values(await relayOf(leader.pid))) process.kill(pid, 'SIGKILL');
     await expect.poll(() => relaysOf(leader.pid), PATIENCE).toEqual([]);
     bench.write('go');
     bench.driver(declared);
