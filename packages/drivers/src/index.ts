@@ -25,7 +25,7 @@ export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
 export { parseVitals } from './node/node-vitals.js';
 export { provingPlatform } from './node/proving-platform.js';
 export { createShardedStore, readShardLayout } from './node/sharded-store.js';
-export type { Holdings, LastResort } from './node/unsafe-recovery.js';
+export { type Holdings, type LastResort, UnsafeRecovery } from './node/unsafe-recovery.js';
 export { Session as PostgresSession } from './postgres/session.js';
 export { findBinaries as findPostgresBinaries } from './postgres/tools.js';
 export { askProbe } from './probes/ask-probe.js';

@@ -69,6 +69,18 @@ export function addMember(program: ReknitCommand): void {
     )
     .examples('member cancel', 'member cancel --json')
     .runs(async (options) => (await import('./member.js')).memberCancel(options));
+  member
+    .command('recover')
+    .argument('<survivor>', 'the name or id of the member that still has its data')
+    .queries('configuration')
+    .summary('Continue from one member after the majority is lost')
+    .description(
+      'For members without an agent. The survivor continues alone, which may lose acknowledged writes, and the others are added again. Refused while a majority answers. Without --confirm-off it only shows the plan, and exits with 2. See docs/self-healing.md.',
+    )
+    .option('--confirm-off', 'confirm that the missing members are off or have lost their data')
+    .option('--timeout <duration>', 'how long to wait for each step (default: 5m)', duration('--timeout', TIMEOUT_MAX))
+    .examples('member recover store-2', 'member recover store-2 --confirm-off')
+    .runs(async (name, options) => (await import('./member.js')).memberRecover(name, options));
 }
 
 export function addProtocol(program: ReknitCommand): void {

@@ -11,6 +11,7 @@ import {
   reconfigure,
   withClient,
 } from '@reknit/operations/reconfigure';
+import { recoverFromSurvivor, type SurvivorOptions } from '@reknit/operations/recover-from-survivor';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -96,6 +97,25 @@ export async function memberCancel(options: ChangeCommandOptions): Promise<numbe
     },
     (terminal) => succeed(terminal, `cancelled: ${what}`),
   );
+}
+
+export async function memberRecover(survivor: string, options: QueryOptions & Omit<SurvivorOptions, 'onStep'>): Promise<number> {
+  const terminal = terminalFor(options);
+  const { outcome, configuration } = await recoverFromSurvivor(survivor, { ...options, onStep: stepPrinter(terminal) });
+  if (options.json === true) jsonDocument<'configuration'>({ format: 1, id: null, ...shown(configuration) });
+  if (outcome === 'planned') {
+    terminal.line('  Nothing was changed. If the missing members are off, and not only unreachable, add  --confirm-off');
+    return EXIT.usage;
+  }
+  showMembers(terminal, configuration);
+  if (outcome === 'incomplete')
+    throw new OperationError(
+      `${survivor} continues, but not all members have joined it`,
+      'start them with --self-heal and empty data directories; this command need not be repeated',
+    );
+  succeed(terminal, `the cluster continues with the data of ${survivor}`);
+  terminal.line('  A shard of which it had no replica needs  reknit keyspace recover');
+  return EXIT.ok;
 }
 
 /** @param announced says what the operator must do once the change has begun */

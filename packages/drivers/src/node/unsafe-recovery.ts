@@ -91,7 +91,7 @@ export class UnsafeRecovery {
     { grounds, expiresAt }: Order,
     isGone: boolean,
   ): Promise<ActOutcome> {
-    const { name, clientUrl, dataDir } = node;
+    const { name, dataDir } = node;
     if (grounds === undefined) return { kind: 'nowhere', detail: 'nobody has reviewed what would be lost' };
     // The member's own note quotes what the order rests on.
     const notes = (file: string): boolean =>
@@ -101,6 +101,12 @@ export class UnsafeRecovery {
     if (isOrdered && isGone)
       return { kind: 'done', detail: `${name} has accepted the order, and carries it out at its next start` };
     if (isOrdered) return { kind: 'unknown', detail: `${name} has accepted the order, but has not exited yet` };
+    return this.order(node, grounds, expiresAt);
+  }
+
+  /** The outcome is `unknown` if the member may have accepted. @param grounds those of `foresee` */
+  async order(node: MemberAddress, grounds: string, expiresAt: number): Promise<ActOutcome> {
+    const { name, clientUrl } = node;
     const { report, instead } = await this.#ask(node);
     if (report === undefined) return { kind: 'retry', detail: `${name} accepts no order: ${instead}` };
     if (grounds !== report.fingerprint)

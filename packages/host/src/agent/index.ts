@@ -9,6 +9,7 @@ export {
   type Rollout,
   type Step,
 } from '@reknit/recovery/rollout';
+export { lastResortOf } from '@reknit/store';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';
