@@ -24,6 +24,27 @@ tests:
           - { labels: '{alertname="ReknitMachineLost", cluster="weak", host="b"}', value: 1 }
           - { labels: '{alertname="ReknitMachineLost", cluster="weak", host="c"}', value: 1 }
 
+  - name: tolerance
+    interval: 1m
+    input_series:
+      - { series: 'reknit_voters{job="reknit-member", cluster="well", host="a"}', values: 3x30 }
+      - { series: 'reknit_failure_tolerance{job="reknit-member", cluster="well", host="a"}', values: 1x10 0x8 1x10 }
+      - { series: 'up{job="reknit-member", cluster="well", host="a"}', values: 1x30 }
+      - { series: 'up{job="reknit-member", cluster="well", host="b"}', values: 1x30 }
+      - { series: 'reknit_voters{job="reknit-member", cluster="single", host="a"}', values: 1x30 }
+      - { series: 'reknit_failure_tolerance{job="reknit-member", cluster="single", host="a"}', values: 0x30 }
+      - { series: 'up{job="reknit-member", cluster="single", host="a"}', values: 1x30 }
+      - { series: 'reknit_voters{job="reknit-member", cluster="rolled-back", host="a"}', values: 5x30 }
+      - { series: 'reknit_failure_tolerance{job="reknit-member", cluster="rolled-back", host="a"}', values: 0x30 }
+      - { series: 'up{job="reknit-member", cluster="rolled-back", host="a"}', values: 1x30 }
+      - { series: 'up{job="reknit-member", cluster="rolled-back", host="b"}', values: 1x30 }
+      - { series: 'up{job="reknit-member", cluster="rolled-back", host="c"}', values: 1x30 }
+    promql_expr_test:
+      - expr: count by (cluster) (count_over_time(ALERTS{alertname="ReknitNoTolerance", alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{cluster="rolled-back"}', value: 1 }
+
   - name: incidents, space and backups
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-# Seven alerts that are worth waking somebody. What Reknit heals by itself raises none. The runbooks come with the package.
+# Alerts that are worth waking somebody. What Reknit heals by itself raises none. The runbooks come with the package.
 groups:
   - name: reknit
     rules:
@@ -22,6 +22,18 @@ groups:
         annotations:
           summary: The member or the agent on {{ $labels.host }} is down or cut off, and the next failure may stop {{ $labels.cluster }}.
           runbook: docs/runbooks/full-partition.md
+
+      # Members that are no targets any more, as after "helm rollback" from five pods to three, raise no other alert.
+      - alert: ReknitNoTolerance
+        expr: |
+          max by (cluster) (reknit_failure_tolerance{job="reknit-member"}) == 0
+            and max by (cluster) (reknit_voters{job="reknit-member"}) > count by (cluster) (up{job="reknit-member"})
+            and max by (cluster) (reknit_voters{job="reknit-member"}) > 2
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: Members of {{ $labels.cluster }} are gone but still count for the quorum, so the next failure stops it. Start or remove them.
+          runbook: docs/containers.md
 
       - alert: ReknitNeedsOperator
         expr: sum by (cluster, host) (reknit_open_incidents{job="reknit-agent", phase=~"escalated|awaiting-approval"}) > 0
