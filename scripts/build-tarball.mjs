@@ -11,6 +11,9 @@ import { parseArgs } from 'node:util';
 const COPIES = {
   LICENSE: 'LICENSE',
   'SECURITY.md': 'SECURITY.md',
+  'containers/Containerfile': 'containers/Containerfile',
+  'containers/chart': 'containers/chart',
+  'containers/compose.yaml': 'containers/compose.yaml',
   'dist/package': 'dist/package',
   'packages/cli/deploy': 'deploy',
   'packages/cli/schemas': 'schemas',

@@ -83,6 +83,7 @@ describe('the tarball', () => {
       'schemas/reknit.schema.json',
       'packages/cli/schemas/apply.schema',
       'packages/cli/deploy/grafana',
+      'containers/chart/values.schema.json',
     ];
     for (const path of [...paths, 'packages/cli/bin/reknit.mjs', 'packages/cli/schemas/reknit.schema', 'docs/drivers.md'])
       expect(resolve(`reknit/${path}`)).toContain(`node_modules/reknit/${path}`);
