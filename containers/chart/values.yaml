@@ -2,6 +2,17 @@
 image: reknit-member:0.5.0
 imagePullSecrets: []
 
+# The NAME of the pods and the other objects; the default is that of the release. It is part of the members' addresses, so never change it.
+fullnameOverride: ""
+# Labels for all objects, and for the pods alone.
+commonLabels: {}
+podLabels: {}
+
+# With OnDelete an upgrade restarts no pod, and you delete them in your own order.
+updateStrategy: RollingUpdate
+# Makes every rollout wait while a member is not ready. It needs Kubernetes 1.30, and the right to create a ValidatingAdmissionPolicy.
+rolloutPolicy: false
+
 # Change this only by the procedure in docs/containers.md.
 replicas: 3
 
@@ -9,13 +20,22 @@ replicas: 3
 zones: true
 nodeSelector: {}
 tolerations: []
+affinity: {}
 
-# A Secret with ca.crt, tls.crt and tls.key. The default is RELEASE-tls.
+# The members never call Kubernetes, so they get no token.
+serviceAccount:
+  create: false
+  # The default is NAME if it is created, and otherwise the namespace's default account.
+  name: ""
+  annotations: {}
+
+# A Secret with ca.crt, tls.crt and tls.key. The default is NAME-tls.
 tlsSecret: ""
-# A Secret whose entry `secret` has at least 16 random bytes. The default is RELEASE-secret.
+# A Secret whose entry `secret` has at least 16 random bytes. The default is NAME-secret.
 clusterSecret: ""
 
 storage:
+  # docs/containers.md says how to grow the volumes.
   size: 10Gi
   className: ""
   # The data directory within the volume. A restore fills another one.
@@ -38,9 +58,11 @@ backupSecret: ""
 # A ReadWriteMany claim that is mounted at /backup, for {to: /backup/store}.
 backupClaim: ""
 
-# More flags of `reknit node`.
-flags:
-  - --auto-compaction-retention=1h
+# More flags of `reknit node`. The history is compacted after an hour, unless you give --auto-compaction-retention here.
+flags: []
+# More entries for the container's `env` and `envFrom`.
+extraEnv: []
+extraEnvFrom: []
 
 podAnnotations:
   prometheus.io/scrape: "true"

@@ -6,8 +6,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createClient } from '@reknit/client';
 import { CheckedWriter } from '@reknit/drill/kit';
 import { api, CORE, create, startControlPlane } from '../support/containers/control-plane.mjs';
+import { runManual } from '../support/containers/manual.mjs';
 import { Nodes } from '../support/containers/nodes.mjs';
-import { CONTAINERS, openNetwork, outputOf, run, until } from '../support/containers/sandbox.mjs';
+import { CONTAINERS, openNetwork, outputOf, run, start, until } from '../support/containers/sandbox.mjs';
 
 const PEERS = 'store-peers.default.svc.cluster.local';
 const SERVICE = 'store.default.svc.cluster.local';
@@ -23,6 +24,12 @@ const reknit = (line, at = pod(0)) => outputOf(at.sandbox.exec(['reknit', ...lin
 const upgrade = (values) => run(`helm upgrade store ${CONTAINERS}/chart --reuse-values --set ${values}`);
 const untilReady = (...old) => until('all pods are ready', () => pods().every((each) => each?.isReady && !old.includes(each)));
 const setAside = ({ folders }) => readdirSync(`${folders.data}/member`).filter((name) => name.startsWith('set-aside-'));
+const renew = ({ metadata }) => runManual('pod/store-1 --force', { 'store-1': metadata.name });
+const metricsOf = async ({ sandbox, metadata }) =>
+  (await fetch(`http://${sandbox.address}:${metadata.annotations['prometheus.io/port']}/metrics`)).text();
+const untilTolerance = (count) =>
+  until(`the tolerance is ${count}`, async () => (await metricsOf(pod(0))).includes(`\nreknit_failure_tolerance ${count}\n`));
+const untilPods = (count) => until('the pods are gone', async () => (await api(`${CORE}/pods`)).items.length === count);
 const evict = async ({ metadata: { name } }) =>
   (await api(`${CORE}/pods/${name}/eviction`, 'POST', { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } })).code;
 
@@ -36,10 +43,6 @@ const writer = new CheckedWriter({
 });
 
 async function install() {
-  await run(`reknit certs init certs --hosts *.${PEERS},${SERVICE}`);
-  const files = 'ca.crt=certs/member/ca.pem,tls.crt=certs/member/cert.pem,tls.key=certs/member/key.pem';
-  await run(`kubectl create secret generic store-tls --from-file=${files}`);
-  await run(`kubectl create secret generic store-secret --from-literal=secret=${randomBytes(32).toString('hex')}`);
   await run(`kubectl create secret generic backup --from-literal=key=${randomBytes(32).toString('hex')}`);
   const spec = { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '1Gi' } } };
   await create(`${CORE}/persistentvolumeclaims`, {
@@ -48,7 +51,8 @@ async function install() {
   });
   nodes.down.add('c');
   const backup = 'backup.to=/backup/store,backup.keyFile=/etc/reknit/backup/key,backupClaim=backup,backupSecret=backup';
-  await run(`helm install store ${CONTAINERS}/chart --set ${backup},podSecurityContext.runAsUser=54321`);
+  const extras = 'serviceAccount.create=true,commonLabels.team=shop,extraEnv[0].name=TZ,extraEnv[0].value=UTC';
+  await runManual('certs init', { '--set ': `--set ${backup},${extras},podSecurityContext.runAsUser=54321,` });
   await until(
     'two founders wait for the third',
     () => pods().filter((each) => each?.complaint.includes('all its members')).length === 2,
@@ -61,23 +65,15 @@ async function install() {
       .sort(),
     ['zone-a', 'zone-b', 'zone-c'],
   );
-  const metrics = await fetch(`http://${pod(0).sandbox.address}:${pod(0).metadata.annotations['prometheus.io/port']}/metrics`);
-  assert.match(await metrics.text(), /^etcd_server_has_leader 1/m);
+  await untilTolerance(1);
   await reknit(`keyspace create orders --shards ${SHARDS}`);
 }
 
 async function grow() {
   const before = pods();
   replicas = 5;
-  await upgrade('replicas=5');
-  for (const at of [3, 4]) {
-    await until(
-      'a new pod waits to be added',
-      () => pod(at)?.isEnding === false && pod(at).complaint.includes('reknit member add'),
-    );
-    await reknit(`member add --peer-urls https://store-${at}.${PEERS}:2380`);
-    await run(`kubectl wait --for=condition=Ready --timeout=3m pod/store-${at}`);
-  }
+  await runManual('--set replicas=5');
+  await untilReady();
   assert(
     before.every((each, at) => each === pod(at)),
     'scaling has restarted a pod',
@@ -89,6 +85,33 @@ const STEPS = {
     const before = pods();
     await upgrade('image=reknit-member:next');
     await run('kubectl rollout status statefulset/store --timeout=5m');
+    await untilReady(...before);
+  },
+  async 'grow-volumes'() {
+    const before = pods();
+    await runManual('--cascade=orphan');
+    await run('kubectl rollout status statefulset/store --timeout=5m');
+    assert.equal((await api(`${CORE}/persistentvolumeclaims/data-store-0`)).spec.resources.requests.storage, '20Gi');
+    assert(
+      before.every(({ isEnding }) => !isEnding),
+      'growing the volumes has restarted a pod',
+    );
+  },
+  async 'upgrade-while-down'() {
+    const before = pods();
+    await before[0].losePower();
+    await assert.rejects(upgrade('image=reknit-member:third'), /while store-0 is not ready/);
+    await upgrade('rolloutPolicy=true');
+    const asController = 'kubectl delete pod store-2 --dry-run=server --as=system:kube-controller-manager';
+    await until('the policy is in force', async () => (await run(asController).catch(String)).includes('the rollout waits'));
+    await upgrade('image=reknit-member:third,updateStrategy=OnDelete');
+    await assert.rejects(upgrade('updateStrategy=RollingUpdate'), /while store-0 is not ready/);
+    await run('helm rollback store');
+    await run('kubectl rollout restart statefulset/store');
+    await until('the controller is refused', async () => (await run('kubectl get events')).includes('the rollout waits'));
+    await expectWrites();
+    assert(!before[1].isEnding && !before[2].isEnding, 'the rollout has stopped a second pod');
+    await run('kubectl delete pod store-0 --force');
     await untilReady(...before);
   },
   async 'renew-volumes'() {
@@ -110,6 +133,15 @@ const STEPS = {
     assert.equal(setAside(pod(1)).length, 1);
   },
   grow,
+  async 'roll-back'() {
+    const dropped = pods().slice(3);
+    await untilTolerance(2);
+    await run('helm rollback store');
+    await untilPods(3);
+    await untilTolerance(0);
+    await upgrade('replicas=5');
+    await untilReady(...dropped);
+  },
   async 'lose-zone'() {
     const { nodeName } = pods().at(-1).spec;
     const lost = pods().filter(({ spec }) => spec.nodeName === nodeName);
@@ -118,21 +150,15 @@ const STEPS = {
     await Promise.all(lost.map((each) => each.losePower()));
     await expectWrites();
     assert.equal(await evict(pods().find(({ isReady }) => isReady)), 429);
-    for (const { metadata } of lost)
-      await run(`kubectl delete pvc/data-${metadata.name} pod/${metadata.name} --force --wait=false`);
+    for (const each of lost) await renew(each);
     nodes.down.clear();
     await untilReady(...lost);
   },
   async shrink() {
-    for (const at of [4, 3]) {
-      await reknit(`member drain store-${at}`);
-      await reknit(`member remove store-${at}`);
-      await until('the removed member stays out', () => !pod(at).isReady && pod(at).complaint.includes('reknit member add'));
-      assert(await pod(at).passes(pod(at).container.livenessProbe));
-    }
+    await runManual('member drain');
     replicas = 3;
-    await upgrade('replicas=3');
-    await until('the pods are gone', async () => (await api(`${CORE}/pods`)).items.length === 3);
+    await untilPods(3);
+    await untilTolerance(1);
   },
   async 'grow-again'() {
     await grow();
@@ -141,32 +167,52 @@ const STEPS = {
       [1, 1],
     );
   },
+  'shrink-again': () => STEPS.shrink(),
 };
 
-async function restore() {
-  const before = pods();
-  const access = '--key-file /etc/reknit/backup/key';
-  const { members } = (await api(`${CORE}/configmaps/store-members`)).data;
-  // Each member must be restored to the same moment, so the backup has to stand still. A lost majority sees to that.
-  for (const each of before) {
-    const target = `--data-dir /var/lib/reknit/restored --name ${each.metadata.name} --initial-cluster ${members}`;
-    await reknit(`restore --from /backup/store ${access} ${target}`, each);
-  }
-  await upgrade('storage.directory=restored');
-  await run('kubectl delete pod -l app.kubernetes.io/instance=store --wait=false');
-  await untilReady(...before);
+/** The emptied members must wait, and found nothing. */
+async function loseVolumes(lost, why) {
+  await Promise.all(lost.map((each) => each.losePower()));
+  for (const each of lost) await renew(each);
+  await until('the empty members wait', () => lost.every((old, at) => pod(at) !== old && pod(at).complaint.includes(why)));
+  assert(await pod(0).passes(pod(0).container.livenessProbe));
 }
 
-/** The emptied majority must wait, and found nothing. */
-async function loseMajority() {
-  const lost = pods().slice(0, -1);
-  await Promise.all(lost.map((each) => each.losePower()));
-  for (const { metadata } of lost)
-    await run(`kubectl delete pvc/data-${metadata.name} pod/${metadata.name} --force --wait=false`);
-  await until('the empty members wait', () =>
-    lost.every((old, at) => pod(at) !== old && pod(at).complaint.includes('not admitted')),
-  );
-}
+const DISASTERS = {
+  async survivor() {
+    const { name } = pods().at(-1).metadata;
+    const recover = () => runManual('member recover', { 'store-2': name });
+    await loseVolumes(pods().slice(0, -1), 'not admitted');
+    await recover();
+    await untilReady();
+    await assert.rejects(recover(), /has a leader/);
+    await expectStored(backedUp);
+  },
+  async restore() {
+    await loseVolumes(pods(), 'holds a backup');
+    const before = pods();
+    await runManual('restore --from', {
+      'store-0 store-1 store-2': before.map(({ metadata }) => metadata.name).join(' '),
+      '--from': '--key-file /etc/reknit/backup/key --from',
+    });
+    await untilReady(...before);
+    await expectStored(backedUp);
+  },
+  async 'etcd-snapshot'() {
+    const url = 'http://127.0.0.1:12379';
+    start('etcd', [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, '--listen-peer-urls=http://127.0.0.1:12380']);
+    await run('helm uninstall store');
+    await untilPods(0);
+    await run('kubectl delete pvc -l app.kubernetes.io/instance=store');
+    await run(`etcdctl --endpoints=${url} --command-timeout=1m put origin etcd`);
+    await run(`etcdctl --endpoints=${url} snapshot save snapshot.db`);
+    replicas = 3;
+    await runManual('snapshot.db');
+    await untilReady();
+    const client = connect('default', `store-0.${PEERS}`);
+    assert.equal(await client.get('origin', { timeoutMs: 60_000 }), 'etcd');
+  },
+};
 
 async function expectWrites() {
   const moment = performance.now();
@@ -214,10 +260,8 @@ for (const step of Object.keys(STEPS).filter(isChosen)) {
   passed(step);
 }
 await writer.stop();
-if (isChosen('restore')) {
-  await loseMajority();
-  await restore();
-  await expectStored(backedUp);
-  passed('restore');
+for (const step of Object.keys(DISASTERS).filter(isChosen)) {
+  await DISASTERS[step]();
+  passed(step);
 }
 process.exit(0);

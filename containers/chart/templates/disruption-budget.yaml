@@ -1,10 +1,10 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "reknit.name" . }}
   labels: {{ include "reknit.labels" . }}
 spec:
   # A shard with three replicas can spare only one, however many members there are.
   maxUnavailable: 1
   selector:
-    matchLabels: {{ include "reknit.labels" . }}
+    matchLabels: {{ include "reknit.selector" . }}

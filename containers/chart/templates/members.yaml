@@ -3,14 +3,14 @@
 {{- end }}
 {{- $members := list }}
 {{- range until (int .Values.replicas) }}
-{{- $name := printf "%s-%d" $.Release.Name . }}
+{{- $name := printf "%s-%d" (include "reknit.name" $) . }}
 {{- $members = append $members (printf "%s=https://%s.%s:2380" $name $name (include "reknit.domain" $)) }}
 {{- end }}
 # The list is not part of the pod template. So scaling restarts no pod, and every container starts with the present list.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-members
+  name: {{ include "reknit.name" . }}-members
   labels: {{ include "reknit.labels" . }}
 data:
   members: {{ join "," $members | quote }}

@@ -1,23 +1,37 @@
 {{- $labels := include "reknit.labels" . }}
+{{- $strategy := .Values.updateStrategy | default "RollingUpdate" }}
+{{- /* Scaling restarts no pod. Any other change is taken for one that does. */}}
+{{- $checksum := list .Chart.Version (omit .Values "replicas" "rolloutPolicy") | toJson | sha256sum }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "reknit.name" .) }}
+{{- if and .Release.IsUpgrade (eq $strategy "RollingUpdate") (ne $checksum (dig "metadata" "annotations" "checksum/values" "" $installed)) }}
+{{- include "reknit.refuseUnsafeRollout" . }}
+{{- end }}
 {{- $host := printf "$(POD_NAME).%s" (include "reknit.domain" .) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "reknit.name" . }}
   labels: {{ $labels }}
+  annotations: { checksum/values: {{ quote $checksum }} }
 spec:
   replicas: {{ .Values.replicas }}
-  serviceName: {{ .Release.Name }}-peers
+  serviceName: {{ include "reknit.name" . }}-peers
   # The first start needs all members. Updates still take one pod at a time.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: {{ $strategy }}
+    rollingUpdate: {{ ternary "null" "{ partition: 0 }" (eq $strategy "OnDelete") }}
   minReadySeconds: 5
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ include "reknit.selector" . }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ merge (fromJson $labels) (.Values.podLabels | default dict) | toJson }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
+      {{- with include "reknit.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # The variables of a Service named etcd would be taken for flags.
       enableServiceLinks: false
@@ -25,6 +39,9 @@ spec:
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         fsGroupChangePolicy: OnRootMismatch
@@ -38,13 +55,13 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ include "reknit.selector" . }}
         # The first three remain after scaling down, so a replaced one should not join another of them.
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ include "reknit.selector" . }}
             matchExpressions:
               - { key: apps.kubernetes.io/pod-index, operator: In, values: ["0", "1", "2"] }
         {{- end }}
@@ -52,7 +69,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{ $labels }}
+            matchLabels: {{ include "reknit.selector" . }}
       containers:
         - name: member
           image: {{ quote .Values.image }}
@@ -78,6 +95,9 @@ spec:
             {{- with .Values.backup }}
             - {{ printf "--continuous-backup=%s" (toJson .) | quote }}
             {{- end }}
+            {{- if not (regexMatch "(?i)auto.compaction.retention" (toJson (list .Values.flags .Values.extraEnv))) }}
+            - --auto-compaction-retention=1h
+            {{- end }}
             {{- range .Values.flags }}
             - {{ quote . }}
             {{- end }}
@@ -87,7 +107,7 @@ spec:
                 fieldRef: { fieldPath: metadata.name }
             - name: MEMBERS
               valueFrom:
-                configMapKeyRef: { name: {{ .Release.Name }}-members, key: members }
+                configMapKeyRef: { name: {{ include "reknit.name" . }}-members, key: members }
             {{- if .Values.zones }}
             - name: ETCD_FAILURE_DOMAIN
               valueFrom:
@@ -99,6 +119,12 @@ spec:
             - { name: ETCDCTL_CACERT, value: /etc/reknit/tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /etc/reknit/tls/tls.crt }
             - { name: ETCDCTL_KEY, value: /etc/reknit/tls/tls.key }
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
@@ -138,9 +164,9 @@ spec:
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: tls
-          secret: { secretName: {{ .Values.tlsSecret | default (printf "%s-tls" .Release.Name) }} }
+          secret: { secretName: {{ .Values.tlsSecret | default (printf "%s-tls" (include "reknit.name" .)) }} }
         - name: cluster
-          secret: { secretName: {{ .Values.clusterSecret | default (printf "%s-secret" .Release.Name) }} }
+          secret: { secretName: {{ .Values.clusterSecret | default (printf "%s-secret" (include "reknit.name" .)) }} }
         {{- with .Values.backupSecret }}
         - name: backup-secret
           secret: { secretName: {{ . }} }

@@ -31,7 +31,7 @@ async function expectToPass(scenario: string): Promise<void> {
 test('the members of the Compose file begin, and one returns with a new volume', () => expectToPass('compose'), WITHIN_MS);
 
 test(
-  'the chart keeps every write through an upgrade, new volumes, damage, a lost zone and scaling',
+  'the chart keeps every write through an upgrade, new volumes, damage, a lost zone, scaling and disasters',
   () => expectToPass('chart'),
   WITHIN_MS,
 );

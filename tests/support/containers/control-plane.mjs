@@ -8,8 +8,9 @@ import { GATEWAY, logged, run, start, until } from './sandbox.mjs';
 
 const SERVER = 'https://127.0.0.1:6443';
 const TOKEN = randomUUID();
+const CONTROLLER_TOKEN = randomUUID();
 const CERTIFICATES = resolve('api/member');
-const CONTROLLERS = 'statefulset,disruption,endpointslice,persistentvolume-binder,pvc-protection,serviceaccount';
+const CONTROLLERS = 'statefulset,disruption,endpointslice,persistentvolume-binder,pvc-protection,serviceaccount,garbagecollector';
 export const CORE = '/api/v1/namespaces/default';
 
 /** Resolves to the object, or to a Status with its `code`. */
@@ -36,7 +37,10 @@ export async function create(path, object) {
 
 export async function startControlPlane() {
   await run('reknit certs init api');
-  writeFileSync('tokens.csv', `${TOKEN},admin,admin,system:masters\n`);
+  writeFileSync(
+    'tokens.csv',
+    `${TOKEN},admin,admin,system:masters\n${CONTROLLER_TOKEN},system:kube-controller-manager,controllers,system:masters\n`,
+  );
   const kubeconfig = {
     clusters: [{ name: 'test', cluster: { server: SERVER, 'certificate-authority': `${CERTIFICATES}/ca.pem` } }],
     users: [{ name: 'test', user: { token: TOKEN } }],
@@ -44,6 +48,7 @@ export async function startControlPlane() {
     'current-context': 'test',
   };
   writeFileSync('kubeconfig', JSON.stringify(kubeconfig), { mode: 0o600 });
+  writeFileSync('controllers', JSON.stringify(kubeconfig).replace(TOKEN, CONTROLLER_TOKEN), { mode: 0o600 });
   const serve = (program, ...words) => logged(program, start(program, words));
   serve('reknit', 'node', '--data-dir=api/store');
   serve(
@@ -55,7 +60,7 @@ export async function startControlPlane() {
     ...['--feature-gates=PodTopologyLabelsAdmission=true', '--disable-admission-plugins=TaintNodesByCondition'],
   );
   await until('the API server answers', async () => (await api(CORE).catch(() => ({}))).kind === 'Namespace');
-  const common = ['--kubeconfig=kubeconfig', '--leader-elect=false', '--secure-port=0'];
+  const common = ['--kubeconfig=controllers', '--leader-elect=false', '--secure-port=0'];
   serve('kube-controller-manager', ...common, `--controllers=${CONTROLLERS}`, '--flex-volume-plugin-dir=api/plugins');
   serve('kube-scheduler', ...common);
   await run('kubectl label namespace default pod-security.kubernetes.io/enforce=restricted');
@@ -66,6 +71,7 @@ export async function startControlPlane() {
   await create('/apis/storage.k8s.io/v1/storageclasses', {
     metadata: { name: 'folders', annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } },
     provisioner: 'reknit.test/folders',
+    allowVolumeExpansion: true,
     volumeBindingMode: 'WaitForFirstConsumer',
   });
 }

@@ -1,7 +1,7 @@
 // Stands in for the kubelets, the volume provisioner and the cluster's DNS. It runs the pods that the scheduler has placed with their own
 // command, environment, user, volumes and probes. Where a kubelet would restart a container, this fails the test. It limits no memory.
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { api, CORE, create } from './control-plane.mjs';
@@ -102,6 +102,7 @@ class Pod {
       group: fsGroup,
       env,
     });
+    writeFileSync(`enter-${metadata.name}`, this.sandbox.script);
     this.#process = logged(
       metadata.name,
       this.sandbox.exec([...(container.command ?? IMAGE.entrypoint), ...container.args].map(expand)),
@@ -123,6 +124,7 @@ class Pod {
     const ended = await Promise.race([this.#process.ended(), sleep(this.spec.terminationGracePeriodSeconds * 1000)]);
     assert.equal(ended?.code, 0, `${this.metadata.name} did not stop in order`);
     await this.sandbox.close();
+    rmSync(`enter-${this.metadata.name}`);
     this.onStopped();
     await api(`${CORE}/pods/${this.metadata.name}`, 'DELETE', { gracePeriodSeconds: 0 });
   }

@@ -119,6 +119,11 @@ export class Sandbox {
     return start('nsenter', [...this.#enter, ...words]);
   }
 
+  /** A shell script that does what `exec` does. */
+  get script() {
+    return `exec nsenter ${this.#enter.map((word) => `'${word}'`).join(' ')} "$@"`;
+  }
+
   /** The cable goes first, so that no peer is told. */
   async close() {
     hub.ip(`link delete pod${this.#number}`);
