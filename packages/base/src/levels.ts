@@ -55,6 +55,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
     { level: 5, format: 17 },
     { level: 6, format: 18 },
     { level: 7, format: 19 },
+    { level: 9, format: 20 },
   ],
   /**
    * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
@@ -95,6 +96,7 @@ export type Feature =
   | 'deferred-voters'
   | 'fleet-rollouts'
   | 'hash-checks'
+  | 'history-checks'
   | 'keyspaces'
   | 'hold-promises'
   | 'host-drains'
@@ -154,6 +156,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'declared-databases': 9,
   /** An older agent cannot run the proxy of a program. */
   'program-proxies': 9,
+  /** An older member would drop the history from a group's record, and report none. */
+  'history-checks': 9,
 };
 
 /** The level that this version speaks. */

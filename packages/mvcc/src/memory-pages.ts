@@ -31,6 +31,8 @@ export interface MemoryPagesHome extends PagesHome {
    * @returns false where the table is empty
    */
   damage(how: 'flip' | 'hide', table: string, pick: (below: number) => number): boolean;
+  /** Keeps what is durable now. The returned function goes back to that, once, after a `crash`. */
+  takeSnapshot(): () => void;
 }
 
 export const memoryPagesHome = (options: MemoryPagesHomeOptions = {}): MemoryPagesHome => new Home(options);
@@ -68,6 +70,15 @@ class Home implements MemoryPagesHome {
     changed[pick(changed.length)]! ^= 1 << pick(8);
     table.set(toBinaryString(key), changed);
     return true;
+  }
+
+  takeSnapshot(): () => void {
+    const kept = emptyTables();
+    for (const [name, table] of this.#current)
+      for (const [key, value] of forward(table, {})) tableOf(kept, name).set(toBinaryString(key), value);
+    return () => {
+      this.#current = kept;
+    };
   }
 
   setAside(): void {

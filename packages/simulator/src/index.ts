@@ -24,6 +24,7 @@ export {
 } from './checkers/revision-order.js';
 export type { InitialStates, KnownState, LinearizabilityVerdict } from './checkers/verdict.js';
 export type { Coverage } from './cluster/coverage.js';
+export { type ForkOptions, type ForkReport, simulateForks } from './cluster/fork-run.js';
 export type { RunObserver, SeenMessage, SimulationOptions, SimulationReport } from './cluster/options.js';
 export {
   FAULT_KINDS,
@@ -36,7 +37,8 @@ export {
   type WorkloadKind,
 } from './cluster/plan.js';
 export { etcdRepeatsWrite } from './cluster/repeating-call.js';
-export { type SelfHealingOptions, type SelfHealingReport, simulateSelfHealing } from './cluster/self-healing-run.js';
+export type { SelfHealingOptions, SelfHealingReport } from './cluster/self-healing-cluster.js';
+export { simulateSelfHealing } from './cluster/self-healing-run.js';
 export { type LostShardOptions, simulateLostShard } from './cluster/sharded/lost-shard.js';
 export { type Movement, type MovementOptions, simulateMovement } from './cluster/sharded/movement.js';
 export { runSimulation } from './cluster/simulation.js';

@@ -24,6 +24,7 @@ export { forceUnlessMajorityAnswers } from './cluster/self-heal/forced-start.js'
 export { prepareDirectory } from './cluster/self-heal/prepare.js';
 export type { Change, Request as ChangeRequest } from './configuration/changes.js';
 export type { Configuration, MemberRecord, Plan } from './configuration/record.js';
+export { keptForks } from './forks/fork-note.js';
 export { Envelope, Operation } from './group/envelope.js';
 export type { Group } from './group/group.js';
 export type { LeaseCounts } from './group/leases/leases.js';

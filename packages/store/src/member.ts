@@ -60,6 +60,7 @@ export class StoreMember {
   readonly diskSpace: DiskSpace;
   readonly housekeeping: Housekeeping;
   readonly shards: Shards;
+  readonly forks: ClusterCoordinator['forks'];
   readonly tickListeners: Set<TickListener> = new Set();
   readonly #events: MemberEvents;
   readonly #membership: Membership;
@@ -112,12 +113,8 @@ export class StoreMember {
     const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters, placement };
     const monitored = { [Symbol.iterator]: () => [...groups, this.shards].values() };
     const usedLevel = (): number => levelOf(directory.configuration);
-    const monitor = new PeerMonitor(
-      timings,
-      runtime.log,
-      { groups: monitored, links, diskSpace, usedLevel },
-      runtime.clock.now(),
-    );
+    const monitorHost = { groups: monitored, links, diskSpace, usedLevel };
+    const monitor = new PeerMonitor(timings, runtime.log, monitorHost, runtime.clock.now());
     this.#monitor = monitor;
     this.#clock = new MemberClock(runtime.clock, monitor, groups.timed, () => this.#tick());
     this.#coordinator = new ClusterCoordinator({
@@ -134,6 +131,7 @@ export class StoreMember {
     });
     const { reconfiguration } = this.#coordinator;
     this.reconfiguration = reconfiguration;
+    this.forks = this.#coordinator.forks;
     this.#diskSpacePolicy = new DiskSpacePolicy({ self: self.nodeId, log: runtime.log, groups, diskSpace, monitor }, options);
     this.shards = new Shards({
       ...{ groups, membership, reconfiguration, links, monitor, diskSpace },
@@ -155,7 +153,7 @@ export class StoreMember {
     this.#readiness = new Readiness({
       ...common,
       self,
-      passedInitialCheck: () => this.housekeeping.passedInitialCheck,
+      passedInitialCheck: () => this.housekeeping.passedInitialCheck && this.forks.whyUnserved() === undefined,
       wake: () => this.#scheduleTurn(),
       ready: () => events.ready(),
     });
@@ -364,6 +362,7 @@ export class StoreMember {
       copyPace: this.#copyPace,
       diskSpace: this.diskSpace,
       damage: this.scrubber,
+      forks: this.forks,
       levelUsedBy: (peer) => this.#monitor.levelUsedBy(peer),
       ownTime: () => this.#clock.own,
     };

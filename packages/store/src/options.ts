@@ -25,6 +25,8 @@ export interface MemberObserver {
   started(keyspace: GroupName, applied: number): void;
   /** The group has installed a snapshot that ends at this index. Entries decided beyond it stay decided. */
   installed(keyspace: GroupName, applied: number): void;
+  /** A peer's history differs from this entry on. */
+  forked?(keyspace: GroupName, index: number): void;
   /** This member leads. */
   leads(keyspace: GroupName, round: number, log: WalGroupLog, epoch: number): void;
   /** This member leads and knows every decided entry, the last of which is `commit`. From now on it answers reads and writes. */

@@ -17,6 +17,7 @@ export type StartErrorCode =
   | 'address-in-use'
   | 'log-damaged'
   | 'lost-write'
+  | 'history-forked'
   | 'state-rebuild'
   | 'unsafe-recovery'
   | 'version-too-old'

@@ -96,6 +96,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   'name-not-in-cluster': 'config',
   'log-damaged': 'rot',
   'lost-write': 'lost-write',
+  'history-forked': 'diverged',
   'wrong-secret': 'config',
   tls: 'config',
   'insecure-address': 'config',

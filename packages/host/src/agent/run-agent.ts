@@ -18,6 +18,7 @@ import { agentConfigPath } from './desired/config-file.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { createWitnessProbe } from './gossip/witness-probe.js';
 import { createAgentGuards } from './guards/agent-guards.js';
+import { keptForkProblems } from './guards/kept-forks.js';
 import { startNodeServices } from './node-services.js';
 import { channelOf } from './pages.js';
 import { PrimaryRoutes } from './primary-route.js';
@@ -61,7 +62,10 @@ export async function runAgent(
       instruments: createInstruments(runtime.log),
       nodes: provingPlatform(createNodePlatform(tls), secret),
       createFencingWatchdog,
-      guards: createAgentGuards(runtime, config.dataDir, checkProcess),
+      guards: createAgentGuards(runtime, config.dataDir, () => [
+        ...checkProcess(),
+        ...keptForkProblems(runtime.disk, config.nodes),
+      ]),
       openDatabases: (processes) => new ReplicationDrivers(processes),
       launchBackup: backupLauncher(config, runtime.clock),
       channelOf,

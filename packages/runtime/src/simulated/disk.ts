@@ -111,6 +111,15 @@ export class SimulatedDisk {
     this.#pending.clear();
   }
 
+  /** Keeps what is durable now. The returned function goes back to that, once, while the machine is off. */
+  takeSnapshot(): () => void {
+    const kept = this.#tree.durableCopy();
+    return () => {
+      this.wipe();
+      this.#tree = kept;
+    };
+  }
+
   /** Returns the files that would remain if the machine lost power now and all unsynced data were lost. */
   durableFiles(): Map<string, Uint8Array> {
     return new Map([...this.#tree.files('durable')].map(([path, inode]) => [path, inode.durableCopy()]));

@@ -35,6 +35,13 @@ export class FileTree {
     return node;
   }
 
+  /** Returns the tree that would remain if all unsynced data were lost. */
+  durableCopy(): FileTree {
+    const copy = new FileTree();
+    copyDurable(this.#root, copy.#root);
+    return copy;
+  }
+
   directory(path: string): Directory {
     const node = this.find(path);
     if (!(node instanceof Directory)) throw new DiskError('not-found', path, `no such directory: ${path}`);
@@ -155,4 +162,13 @@ function writeThrough(operation: Operation): void {
 function setEntry(entries: Map<string, TreeNode>, name: string, node: TreeNode | undefined): void {
   if (node === undefined) entries.delete(name);
   else entries.set(name, node);
+}
+
+function copyDurable(from: Directory, to: Directory): void {
+  for (const [name, node] of from.durable) {
+    const copy = node instanceof Directory ? new Directory() : new Inode();
+    if (node instanceof Directory) copyDurable(node, copy as Directory);
+    else (copy as Inode).writeDurably(0, [node.durableCopy()]);
+    for (const image of [to.entries, to.durable]) image.set(name, copy);
+  }
 }

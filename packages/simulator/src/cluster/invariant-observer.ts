@@ -1,5 +1,5 @@
 // This observer passes a member's events to the protocol invariants, and counts them for the run's coverage.
-import { crc32c } from '@reknit/base';
+import { assert, crc32c } from '@reknit/base';
 import type { GroupName, MemberObserver } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
 import type { ProtocolInvariants } from '../checkers/protocol-invariants.js';
@@ -35,6 +35,7 @@ export function createInvariantObserver({
   return {
     started: (group, applied) => void invariants.onStarted({ node, group, applied }),
     installed: (group, applied) => void invariants.onInstalled({ node, group, applied }),
+    forked: (group, index) => assert(false, 'no fork is reported while the protocol holds', () => ({ node, group, index })),
     leads: (group, round, log, epoch) => {
       coverage.elections++;
       // Every founded cluster begins in the first epoch, whereas an unsafe recovery continues the epochs on a new branch.

@@ -60,6 +60,7 @@ export interface SimulatedMemberOptions {
   readonly state: 'new' | 'existing';
   readonly plan: ClusterPlan;
   readonly protocol: ProtocolName;
+  readonly level?: number | undefined;
   readonly prng: Prng;
   readonly observer?: MemberObserver;
   readonly coverage: Coverage;
@@ -89,7 +90,7 @@ export interface Traces {
 
 type Life =
   | { readonly kind: 'down' }
-  | { readonly kind: 'preparing' }
+  | { readonly kind: 'preparing'; readonly why?: string }
   | {
       readonly kind: 'up';
       readonly runtime: Runtime;
@@ -135,6 +136,11 @@ export class SimulatedMember {
 
   get state(): Life['kind'] {
     return this.#life.kind;
+  }
+
+  /** Why a self-healing member has no store yet. */
+  get waitsFor(): string | undefined {
+    return this.#life.kind === 'preparing' ? this.#life.why : undefined;
   }
 
   get up(): boolean {
@@ -206,7 +212,9 @@ export class SimulatedMember {
     prepareDirectory(runtime, options, {
       members: this.#options.selfHealing!.members(),
       failure,
-      waiting: () => undefined,
+      waiting: (why) => {
+        this.#life = { kind: 'preparing', why };
+      },
       done,
     });
   }
@@ -272,6 +280,21 @@ export class SimulatedMember {
     this.machine.crash();
     this.machine.disk.wipe();
     this.forgetPages();
+  }
+
+  /** Takes a snapshot of the volume. The returned function cuts the power, and makes the volume go back to it. */
+  takeSnapshot(): () => void {
+    const [homes, kept] = [this.#homes, [...this.#homes].map(([name, home]) => ({ name, home, goBack: home.takeSnapshot() }))];
+    const restoreFiles = this.machine.disk.takeSnapshot();
+    return () => {
+      this.crash();
+      restoreFiles();
+      homes.clear();
+      for (const { name, home, goBack } of kept) {
+        goBack();
+        homes.set(name, home);
+      }
+    };
   }
 
   /** Drops the state's pages, because the data directory that held them is gone. */
@@ -420,6 +443,7 @@ export class SimulatedMember {
       // The protocol flag matters only when the cluster is created.
       ...(this.#options.state === 'new' ? { protocol: this.#options.protocol } : {}),
       dataDirectory: '/data',
+      ...(this.#options.level !== undefined && { level: this.#options.level }),
       initialCluster:
         this.#options.selfHealing?.from === 'first-start' ? this.#options.selfHealing.members() : this.#options.cluster,
       initialClusterState: this.#options.state,

@@ -7,6 +7,7 @@ import type { Runtime } from '@reknit/runtime';
 import type { Cluster, ClusterMember } from '../cluster/identity.js';
 import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import { EtcdErrors } from '../errors.js';
+import type { ForkGuard } from '../forks/fork-guard.js';
 import type { Group } from '../group/group.js';
 import type { DamageReports } from '../group/state-damage.js';
 import type { DiskSpace } from '../health/disk-space.js';
@@ -29,6 +30,7 @@ export interface ApiMember {
   readonly authEnabled: boolean;
   readonly groups: Iterable<Group>;
   readonly slices: Slices;
+  readonly forks: Pick<ForkGuard, 'whyUnserved' | 'kept'>;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants' | 'whyNeeded'>;
   readonly scrubber: Pick<DamageReports, 'note'>;
   readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;
@@ -76,7 +78,9 @@ export function groupFor(
 
 function objection(member: ApiMember, context: CallContext, group: Group | undefined, name: string): Failure | undefined {
   if (member.closed) return EtcdErrors.stopped;
-  return group === undefined ? missing(name) : leaderRequired(group, context);
+  if (group === undefined) return missing(name);
+  const forked = member.forks.whyUnserved(group);
+  return forked === undefined ? leaderRequired(group, context) : { code: Status.unavailable, message: `reknit: ${forked}` };
 }
 
 export const isTooLarge = ({ options }: ApiMember, { name }: Group, { length }: Uint8Array): boolean =>

@@ -10,7 +10,7 @@ import type { ApiMember } from './context.js';
 /** Probes of load balancers and orchestrators give up after a second or two, so a later answer is useless. */
 const READ_WITHIN: Millis = 1000;
 
-type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group' | 'self' | 'shards'> & {
+type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group' | 'self' | 'shards' | 'forks'> & {
   readonly scrubber: { readonly stateDamaged: boolean };
 };
 
@@ -52,7 +52,7 @@ const CHECKS: Readonly<Record<'livez' | 'readyz', Readonly<Record<string, Check>
   livez: { serializable_read: serializableRead },
   readyz: {
     data_corruption: (member, done) =>
-      done(!member.closed && alarmsOf(member).includes('CORRUPT') ? 'alarm activated: CORRUPT' : undefined),
+      done(!member.closed && alarmsOf(member).includes('CORRUPT') ? 'alarm activated: CORRUPT' : member.forks.whyUnserved()),
     serializable_read: serializableRead,
     linearizable_read: linearizableRead,
     non_learner: (member, done) => done(member.isLearner ? 'not supported for learner' : undefined),
@@ -104,6 +104,8 @@ function healthRoute(member: CheckedMember, observe: HealthObserver): HealthRout
     if (member.closed || group === undefined) return done('RAFT NO LEADER');
     const alarm = alarmsOf(member).find((name) => !excludes(query, name));
     if (alarm !== undefined) return done(`ALARM ${alarm}`);
+    const forked = member.forks.whyUnserved();
+    if (forked !== undefined) return done(`FORKED: ${forked}`);
     if (query.split('&').includes('serializable=true')) return done(undefined);
     if (!group.hasLeader) return done('RAFT NO LEADER');
     // A member that was added as a voter refuses writes until it has caught up and votes.

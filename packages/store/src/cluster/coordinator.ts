@@ -6,6 +6,7 @@ import { addressOfUrl, type Runtime } from '@reknit/runtime';
 import { metMembers } from '../configuration/epoch-at-start.js';
 import { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
+import { ForkGuard } from '../forks/fork-guard.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { MemberOptions } from '../options.js';
 import { DUPLICATE_SEEN } from '../peers/duplicates.js';
@@ -27,6 +28,8 @@ import { vouch } from './vouch.js';
 
 /** An applicant must get its answer before its session times out. The change itself continues. */
 const JOIN_STEP_WITHIN: Millis = 3000;
+/** A member that has told news can link and compare its history within this time. */
+const NEWS_LAST: Millis = 5000;
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
@@ -54,9 +57,11 @@ export interface CoordinatorHost {
 export class ClusterCoordinator {
   readonly reconfiguration: Reconfiguration;
   readonly quarantine: Quarantine;
+  readonly forks: ForkGuard;
   readonly #host: CoordinatorHost;
   readonly #genesis: GenesisRound;
   readonly #selfChecks: SelfChecks | undefined;
+  #checkNewsAt: Millis = 0;
 
   constructor(host: CoordinatorHost) {
     const { runtime, self, directory, membership, groups, links, failed } = host;
@@ -88,6 +93,8 @@ export class ClusterCoordinator {
     });
     this.reconfiguration = reconfiguration;
     this.quarantine = new Quarantine({ log: runtime.log, directory, membership, groups, reconfiguration, writer, failed });
+    const fail = (error: StartError): void => host.member.fail(error);
+    this.forks = new ForkGuard({ runtime, self: self.nodeId, directory, groups, levelOf: host.levelOf, fail });
     this.#connect();
   }
 
@@ -100,6 +107,8 @@ export class ClusterCoordinator {
   /** Call this about ten times a second. */
   tick(own: Millis): void {
     this.#genesis.remind();
+    this.forks.tick(own);
+    this.#checkNews(own);
     this.#selfChecks?.tick(own);
   }
 
@@ -158,7 +167,25 @@ export class ClusterCoordinator {
   }
 
   onNews(news: News): void {
-    this.#host.membership.told(news, (configuration) => this.onConfiguration(configuration));
+    if (!this.#host.membership.told(news)) return;
+    this.#checkNewsAt = this.#host.ownTime() + NEWS_LAST;
+    this.#connect();
+    this.#followMembers();
+  }
+
+  /** News that a read barrier does not confirm are of another history. They stay while their sender has yet to learn of the fork. */
+  #checkNews(own: Millis): void {
+    const { membership, groups } = this.#host;
+    const [told, system] = [membership.unconfirmed, groups.named('_system')];
+    if (told === undefined || own < this.#checkNewsAt || system?.comparison.ignoresAny !== false) return;
+    this.#checkNewsAt = own + NEWS_LAST;
+    const ready = (): void => {
+      if (membership.unconfirmed !== told) return;
+      membership.forgetNews();
+      this.#connect();
+      this.#followMembers();
+    };
+    system.read({ ready, failed: () => undefined });
   }
 
   onRefused(peer: NodeId, reason: RefusalReason, detail: string): void {
@@ -167,13 +194,17 @@ export class ClusterCoordinator {
     if (reason === 'removed') this.#leave(detail);
   }
 
-  /** A configuration has come from an entry of `_system`, a snapshot or a peer. */
+  /** A configuration has come from an entry of `_system` or from a snapshot. */
   onConfiguration(configuration: Configuration): void {
-    const { membership, self } = this.#host;
-    if (membership.learn(configuration)) {
+    if (this.#host.membership.learn(configuration)) {
       this.#connect();
       this.#host.configurationStored();
     }
+    this.#followMembers();
+  }
+
+  #followMembers(): void {
+    const { membership, self } = this.#host;
     if (!membership.isRemoved(self.nodeId)) return this.onEpochChanged();
     // A client that asked this very member for its removal gets its answer before the member ends.
     this.reconfiguration.onChange();

@@ -1,6 +1,6 @@
 // The cluster's members as this member knows them: the configuration that it applied last or was told, whichever is newer. A file
-// keeps a copy for the start, when `_system` cannot be read yet. That copy only serves to find the peers and to know who was
-// removed.
+// keeps the applied one for the start, when `_system` cannot be read yet. One that was only told is never stored, because it may
+// belong to a forked history.
 
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
@@ -57,6 +57,7 @@ export class Membership {
   readonly #id: ClusterId;
   #configuration: Configuration | undefined;
   readonly #self: NodeId;
+  readonly #founders: Cluster['members'];
   #cluster: Cluster;
   #role: MemberRole | undefined = 'voter';
 
@@ -66,6 +67,7 @@ export class Membership {
     this.#token = described.token;
     this.#id = BigInt(`0x${directory.identity.clusterId}`) as ClusterId;
     this.#self = nodeIdOf(BigInt(`0x${directory.identity.memberId}`));
+    this.#founders = described.members;
     this.#cluster = { ...described, id: this.#id };
     this.#configuration = directory.configuration;
     if (this.#configuration !== undefined) this.#show(this.#configuration);
@@ -104,11 +106,20 @@ export class Membership {
 
   /** Stores a newer configuration durably. Returns false if it was known already. */
   learn(configuration: Configuration): boolean {
-    if (configuration.version <= (this.#configuration?.version ?? 0)) return false;
+    if (configuration.version <= (this.#directory.configuration?.version ?? 0)) return false;
     this.#directory.writeConfiguration(configuration);
-    this.#configuration = configuration;
-    this.#show(configuration);
+    if (configuration.version >= (this.#configuration?.version ?? 0)) this.forgetNews();
     return true;
+  }
+
+  /** A configuration that a peer has told, and that this member has yet to apply. */
+  get unconfirmed(): Configuration | undefined {
+    return this.#configuration === this.#directory.configuration ? undefined : this.#configuration;
+  }
+
+  forgetNews(): void {
+    this.#configuration = this.#directory.configuration;
+    this.#show(this.configuration!);
   }
 
   /** The membership to tell peers that missed this member's admission. It is undefined before the first change. */
@@ -118,11 +129,14 @@ export class Membership {
     return { branch: genesis.branch, configuration: encodeConfiguration(this.#configuration) };
   }
 
-  /** Calls `newer` if a peer's configuration is of this branch and newer. Throws MalformedBytesError. */
-  told({ branch, configuration }: News, newer: (configuration: Configuration) => void): void {
-    if (branch !== this.#directory.genesis?.branch) return;
+  /** Takes a peer's configuration, and returns true, if it is of this branch and newer. Throws MalformedBytesError. */
+  told({ branch, configuration }: News): boolean {
+    if (branch !== this.#directory.genesis?.branch) return false;
     const told = decodeConfiguration(configuration);
-    if (told.version > (this.#configuration?.version ?? 0)) newer(told);
+    if (told.version <= (this.#configuration?.version ?? 0)) return false;
+    this.#configuration = told;
+    this.#show(told);
+    return true;
   }
 
   knows(node: NodeId): boolean {
@@ -155,7 +169,7 @@ export class Membership {
   #atGenesis(): Configuration | undefined {
     const { genesis } = this.#directory;
     if (genesis === undefined) return undefined;
-    const members = this.#cluster.members.map(({ nodeId, name, peerUrls }): MemberRecord => {
+    const members = this.#founders.map(({ nodeId, name, peerUrls }): MemberRecord => {
       return { id: nodeId, name, peerUrls, role: 'voter', incarnation: genesis.voters[nodeId] };
     });
     return { version: 0, epoch: 1, protocol: genesis.protocol, members, removed: [], requests: [] };

@@ -6,6 +6,7 @@ import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
 import type { CallerRecord, KeySpace } from '@reknit/mvcc';
 import type { AuthRecord } from '../auth/record.js';
 import { authRecordOf, authText, type StoredAuth } from '../auth/record-text.js';
+import type { StoredHistory } from '../forks/history.js';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
 /** An epoch, and where it began. */
@@ -31,6 +32,8 @@ export interface GroupRecord {
   readonly alarms: readonly Alarm[];
   /** It is undefined until the first user or role is added. */
   readonly auth: AuthRecord | undefined;
+  /** It is brought up to date before each flush, from level 9 on. */
+  readonly history?: StoredHistory | undefined;
 }
 
 const EMPTY: GroupRecord = { stage: undefined, configuration: undefined, alarms: [], auth: undefined };
@@ -47,11 +50,12 @@ export function groupRecordOf(space: KeySpace): GroupRecord {
 }
 
 function readRecord(bytes: Uint8Array): GroupRecord {
-  const { stage, configuration, alarms = [], auth } = parse(bytes);
+  const { stage, configuration, alarms = [], auth, history } = parse(bytes);
   return {
     // Only `writeGroupRecord` writes these, and the state's checksum covers them.
     stage: stage as EpochRecord | undefined,
     alarms: alarms as readonly Alarm[],
+    history: history as StoredHistory | undefined,
     auth: auth === undefined ? undefined : authRecordOf(auth as StoredAuth),
     configuration: configuration === undefined ? undefined : configurationOf(configuration),
   };
@@ -59,15 +63,20 @@ function readRecord(bytes: Uint8Array): GroupRecord {
 
 /** Users and roles may be megabytes, so a record that has them is encoded only when it is stored, and is not parsed again. */
 export function writeGroupRecord(space: KeySpace, record: GroupRecord): void {
-  if (record.auth === undefined) return space.configure(encodeGroupRecord(record));
+  if (record.auth === undefined) space.configure(encodeGroupRecord(record));
+  else writeGroupRecordLazily(space, record);
+}
+
+/** The parts of the record stay the same objects. */
+export function writeGroupRecordLazily(space: KeySpace, record: GroupRecord): void {
   const encode = (): Uint8Array => encodeGroupRecord(record);
   read.set(encode, record);
   space.configure(encode);
 }
 
-export function encodeGroupRecord({ stage, configuration, alarms, auth }: GroupRecord): Uint8Array {
+export function encodeGroupRecord({ stage, configuration, alarms, auth, history }: GroupRecord): Uint8Array {
   const kept = configuration === undefined ? undefined : storedConfiguration(configuration);
-  const others = JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}) });
+  const others = JSON.stringify({ stage, configuration: kept, history, ...(alarms.length > 0 ? { alarms } : {}) });
   if (auth === undefined) return utf8Encode(others);
   return utf8Encode(`${others.slice(0, -1)}${others === '{}' ? '' : ','}"auth":${authText(auth)}}`);
 }

@@ -35,6 +35,8 @@ export interface ApplierCallbacks {
   /** Tells whether a client of this member waits for the result. */
   results(origin: number, sequence: number): TxnResults;
   applied(origin: number, sequence: number, result: ApplyResult | Refused): void;
+  /** This is called once all of the entry is applied. */
+  finished?(entry: Entry, epoch: number): void;
   /** The epoch ends with this entry. */
   stopped(entry: Entry): void;
 }
@@ -106,6 +108,7 @@ export class Applier {
       bytesLeft = isLong ? 0 : bytesLeft - entry.payload.length;
       if (this.#envelope.operation !== Operation.put && this.#callbacks.now() >= endsBy) bytesLeft = 0;
       count++;
+      this.#callbacks.finished?.(entry, epoch);
       if (entry.kind === 'stop-sign') break;
     }
     if (count === 0) return undefined;

@@ -16,6 +16,17 @@ import type { CopyLimit } from './copy-pace.js';
 import type { LeaseClock } from './leases/lessor.js';
 import type { DamageReports } from './state-damage.js';
 
+/** What a group's comparison needs from forks/fork-guard.ts. */
+interface MemberForks {
+  /** The member is outvoted in some group. */
+  readonly isLeaving: boolean;
+  isOutvotedIn(name: GroupName): boolean;
+  /** Tells whether `_system` ignores that peer, while this member is not known to be the one that is wrong. */
+  doubtsPlansOf(peer: NodeId): boolean;
+  levelOf(peer: NodeId): number | undefined;
+  watch(): void;
+}
+
 /** Everything that a group needs from its member. The member builds it, and the group and its parts share that one object. */
 export interface GroupHost {
   readonly runtime: Runtime;
@@ -26,7 +37,8 @@ export interface GroupHost {
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly states: { open(options: OpenStateOptions): KeySpace };
-  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush' | 'openCopy'>;
+  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush' | 'openCopy' | 'isUp'>;
+  readonly forks: MemberForks;
   readonly copyPace: CopyLimit;
   readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes' | 'permit'>;
   readonly damage: DamageReports;

@@ -12,8 +12,11 @@ import type { Writes } from './writes.js';
 /** A link of 100 Mbit/s sends this much in about a tenth of a second. */
 const FORWARD_BEHIND_MAX = 1024 * 1024;
 
-/** A leader checks the level before it asks. Its question proves the level to a voter whose `_system` lags behind. */
-const levelOfLeaseAges = (): number => FEATURES['lease-ages'];
+/** Whoever asks checks the level first. The question proves the level to a member whose `_system` lags behind. */
+const LEVEL_OF_PART: Readonly<Record<number, () => number>> = {
+  [PartKind.leaseAges]: () => FEATURES['lease-ages'],
+  [PartKind.history]: () => FEATURES['history-checks'],
+};
 
 export class GroupSender {
   readonly #identity: () => LogIdentity;
@@ -71,7 +74,7 @@ export class GroupSender {
   }
 
   #writePart(writer: ByteWriter, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): void {
-    const lengthAt = beginPart(writer, kind, kind === PartKind.leaseAges ? levelOfLeaseAges : undefined);
+    const lengthAt = beginPart(writer, kind, LEVEL_OF_PART[kind]);
     const identity = this.#identity();
     writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
     write(writer);

@@ -23,6 +23,7 @@ import { GroupAuth } from '../auth/group-auth.js';
 import { levelOf } from '../cluster/level.js';
 import { protocolNamed } from '../cluster/protocol.js';
 import { EtcdErrors } from '../errors.js';
+import { Comparison } from '../forks/comparison.js';
 import type { Timed } from '../member-clock.js';
 import type { GroupName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
@@ -63,6 +64,7 @@ export class Group implements Timed {
   readonly auth: GroupAuth;
   readonly alarmRaiser: AlarmRaiser;
   readonly damage: DamageReports;
+  readonly comparison: Comparison;
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
   readonly #host: GroupHost;
@@ -119,8 +121,19 @@ export class Group implements Timed {
       () => host.runtime.clock.now(),
     );
     this.leases = createLeases(wiring, this);
-    const { leases, alarms, auth, watches } = this;
-    const parts = { replica, sender, leases, alarms, auth, watches, logWriter: this.#logWriter, writes: this.#writes };
+    this.comparison = new Comparison(host, this, sender, replica);
+    const { leases, alarms, auth, watches, comparison } = this;
+    const parts = {
+      replica,
+      sender,
+      leases,
+      alarms,
+      auth,
+      watches,
+      comparison,
+      logWriter: this.#logWriter,
+      writes: this.#writes,
+    };
     this.#machine = new StateMachine(host, options, parts);
   }
 
@@ -147,6 +160,9 @@ export class Group implements Timed {
 
   onPart(from: NodeId, kind: number, epoch: number, reader: ByteReader, fresh: boolean): void {
     this.#host.wake();
+    if (kind === PartKind.history) return fresh ? this.comparison.onReport(from, reader) : undefined;
+    // Nobody repeats a forwarded write, and it says nothing about a history.
+    if (kind !== PartKind.forward && kind !== PartKind.refused && !this.comparison.hears(from)) return;
     if (kind === PartKind.message) this.#onMessage(from, epoch as Epoch, reader);
     else if (kind === PartKind.control) this.#replica.step({ kind: 'control', from, message: decodeControl(reader) });
     // Snapshots belong to no epoch.
@@ -173,6 +189,7 @@ export class Group implements Timed {
     this.#reads.dispatch(this.#host.ownTime(), this.hasLeader);
     const protocol = this.#replica.protocolOf(this.#replica.epoch);
     const effects = this.#replica.effects();
+    this.comparison.beforeSending(effects);
     this.#sender.messages(effects.send, effects.epoch, protocol);
     for (const { to, message } of effects.control)
       this.#sender.send(to, PartKind.control, (writer) => encodeControl(message, writer));
@@ -309,11 +326,13 @@ export class Group implements Timed {
 
   onPeerUp(peer: NodeId): void {
     this.#step({ kind: 'peer-connected', peer });
+    this.comparison.onLinkChanged(peer, 'up');
     this.snapshots.onPeerUp(peer, this.#host.ownTime());
   }
 
   onPeerLost(peer: NodeId): void {
     this.#step({ kind: 'peer-lost', peer });
+    this.comparison.onLinkChanged(peer, 'lost');
     this.#writes.failSentTo(peer, EtcdErrors.timeoutConnectionLost);
     this.leases.onPeerLost(peer);
   }

@@ -7,6 +7,7 @@ import type { Refused } from '../auth/apply-auth.js';
 import type { GroupAuth } from '../auth/group-auth.js';
 import { type EpochRecord, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { EtcdErrors } from '../errors.js';
+import type { Comparison } from '../forks/comparison.js';
 import type { Alarms } from './alarms.js';
 import { Applier } from './applier.js';
 import type { ApplyResult } from './apply.js';
@@ -31,6 +32,7 @@ export interface StateMachineParts {
   readonly alarms: Alarms;
   readonly auth: GroupAuth;
   readonly watches: WatchHub;
+  readonly comparison: Comparison;
 }
 
 export class StateMachine {
@@ -60,6 +62,7 @@ export class StateMachine {
       begins: (entry) => host.options.observer?.applied(name, entry),
       results: (origin, sequence) => (writes.awaits(origin, sequence) ? 'read' : 'unread'),
       applied: (origin, sequence, result) => this.#onApplied(origin, sequence, result),
+      finished: (entry, epoch) => parts.comparison.onApplied(entry, epoch),
       stopped: (entry) => this.#onStopSign(entry),
     });
     this.maintenance = this.#createMaintenance();
@@ -93,6 +96,7 @@ export class StateMachine {
     const began = decided.length > 0 ? clock.now() : undefined;
     if (!this.#halted) unlessDamaged(this.#applyDecided, this.#halt);
     if (began !== undefined) this.#host.options.meters?.apply?.(clock.now() - began);
+    this.#parts.comparison.afterApplying();
     return this.#halted ? 'halted' : 'running';
   }
 
@@ -178,6 +182,7 @@ export class StateMachine {
   #onReplaced({ index }: AppliedPosition): EpochRecord {
     this.compactionHashes.clear();
     this.#parts.alarms.reload();
+    this.#parts.comparison.load();
     this.#parts.auth.reload();
     this.#epoch = groupRecordOf(this.#space).stage ?? this.#options.at.first;
     this.#applier.dropThrough(index, this.#epoch.stage.epoch);
@@ -213,6 +218,7 @@ export class StateMachine {
       oldThrough: (limit) => logWriter.oldThrough(limit),
       sparingLaggards: (index) => logWriter.sparingLaggards(index, matches()),
       moveBase: (index) => logWriter.moveBase(index),
+      beforeFlush: () => this.#parts.comparison.store(),
       flushed: (took) => {
         meters?.flush(took);
         host.wake();

@@ -50,6 +50,8 @@ export interface MaintenanceCallbacks {
   /** Returns `index`, or a lower one if a member that is behind is better served by the log than by a snapshot. */
   sparingLaggards?(index: number): number;
   moveBase(index: number): void;
+  /** The state may still be changed for the flush that begins now. */
+  beforeFlush?(): void;
   /** A flush has freed memory. @param took its duration in ms */
   flushed(took: Millis): void;
   /** A compaction or a count met damage and was given up. */
@@ -170,6 +172,7 @@ export class StorageMaintenance {
     this.#flushing = true;
     this.#inUseBeforeFlush = this.#space.statistics().inUseBytes;
     this.#flushAt = this.#nextFlush(now);
+    this.#callbacks.beforeFlush?.();
     this.#space.flush((error) => {
       this.#flushing = false;
       this.#options.permits?.flush.release();

@@ -41,6 +41,8 @@ export const PartKind = {
   quiet: 18,
   /** The renewals that a leader answers, and a new leader's survey of them. */
   leaseAges: 19,
+  /** The outline of a replica's history, by which its peers notice a fork. */
+  history: 20,
 } as const;
 
 /** The history that a part belongs to. Parts of another branch are ignored. */

@@ -102,7 +102,7 @@ export class Replicas {
   }
 
   /**
-   * Must not be called during a turn. Returns false if a replica could not be opened for now.
+   * Must not be called during a turn. Returns false if a replica could not be opened or deleted for now.
    * @param table must be durable here, or a restart could reopen a deleted replica with an empty log
    */
   follow(table: ShardTable, branch: string): boolean {
@@ -112,15 +112,21 @@ export class Replicas {
       const replica = allReplicas(placed.shard).find(({ member }) => member === self);
       if (replica !== undefined) wanted.set(replica.id, [placed, replica]);
     }
-    for (const replica of this.#open.values()) if (!wanted.has(replica.group.id)) this.#close(replica);
+    // A replica that differs from a peer may hold writes that no other has, so it stays until that is judged.
+    for (const replica of this.#open.values())
+      if (!wanted.has(replica.group.id) && !replica.group.comparison.ignoresAny) this.#close(replica);
     for (const id of this.#between.keys()) if (!wanted.has(id)) this.#dropState(id);
     // A table can only have dropped the ids that it has given out.
     const isDropped = (id: number): boolean => id >= FIRST_ID && id < table.nextId && !wanted.has(id);
     if (!this.#swept) this.#sweep((id) => isDropped(id) && !wal.groups.has(id as GroupId));
-    for (const { identity } of [...wal.groups.values()])
-      if (isDropped(identity.group) && identity.branch === branch) this.#delete(identity.group);
+    const dropped = [...wal.groups].flatMap(([id, { identity }]) => (isDropped(id) && identity.branch === branch ? id : []));
+    const deletable = this.#host.shared.forks.isLeaving ? [] : dropped.filter((id) => !this.#isOpen(id));
+    for (const id of deletable) this.#delete(id);
     const missing = [...wanted.values()].filter(([{ shard }, { id }]) => !this.#open.has(shard.id) && !this.#damaged.has(id));
-    return missing.map(([placed, replica]) => this.#tryOpen(placed, replica, branch)).every(Boolean);
+    return (
+      missing.map(([placed, replica]) => this.#tryOpen(placed, replica, branch)).every(Boolean) &&
+      deletable.length === dropped.length
+    );
   }
 
   /** Call this about ten times a second. */

@@ -8,6 +8,7 @@ import { AccessError } from '@reknit/mvcc';
 import { type Disk, DiskError, type Runtime } from '@reknit/runtime';
 import { type Cluster, type ClusterMember, nodeIdOf } from '../cluster/identity.js';
 import { type Configuration, configurationOf, storedConfiguration } from '../configuration/record.js';
+import { FORK_NOTE, type Fork, type ForkNote } from '../forks/fork-note.js';
 import { isRestored, RESTORED, type RestoredRecord } from '../restore/restored-record.js';
 import { JOIN_AS_NEW_MEMBER, REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { addChecksum, durably, makeReserve, RESERVE, readJsonFile, replaceJsonFile } from './atomic-file.js';
@@ -199,6 +200,16 @@ export class DataDirectory {
   /** After this no member starts in this directory until an operator has looked at its disk. */
   quarantine(why: { readonly reason: string }): void {
     this.#write(QUARANTINED, why);
+  }
+
+  /** The groups in which the majority has another history than this directory. */
+  get forks(): readonly Fork[] {
+    const note = readOwn(this.#runtime.disk, this.path, FORK_NOTE, (value) => value as ForkNote);
+    return note !== undefined && note.branch === this.#genesis?.branch ? note.forks : [];
+  }
+
+  writeForks(forks: readonly Fork[]): void {
+    this.#write(FORK_NOTE, { branch: this.#genesis?.branch, forks });
   }
 
   get unsafeRecovery(): UnsafeRecovery | undefined {

@@ -17,6 +17,8 @@ export const CONDITIONS = {
     '无法加载 {database} 的客户端（{reason}），因此不能检查、提升或备份这些服务器；请重新安装 Reknit，再用  kill -9 {pid}  替换代理，各程序不会中断',
   'agent.installation-changed':
     '{changes}；单机上请运行  reknit upgrade ；多机部署中请重启其服务，或用  kill -9  结束  reknit up  或其守护进程，执行  kill {pid} ，再运行  reknit up ，各程序不会中断',
+  'agent.kept-fork':
+    '成员 {member} 的历史曾与多数派不同，{path} 中可能有存储缺少的已确认写入；请按 docs/damaged-data.md 取出所需数据，再删除该目录',
   'agent.no-fencing': '这里不会提升带副本的数据库，单例也可能重复运行，原因：{reason}',
   'agent.warning': '{reason}',
 

@@ -45,6 +45,11 @@ export function collectReknitMetrics({ gauge }: Collectors, member: StoreMember,
   );
   const alarms = (): Sample[] => [...new Set(storeSignals(member).map(({ alarm }) => alarm))].map((alarm) => [{ alarm }, 1]);
   gauge('reknit_store_alarm', 'What is wrong with the store now.', alarms, ['alarm']);
+  const { forks } = member;
+  gauge('reknit_history_forked', 'Whether this member refuses clients because a peer has another history.', () =>
+    Number(forks.whyUnserved() !== undefined),
+  );
+  gauge('reknit_kept_forks', 'Directories with a forked history, which only a person deletes.', () => forks.kept.length);
 
   const { wal } = member;
   gauge('reknit_wal_segments', 'Segments of the write-ahead log.', () => wal.statistics().segments);

@@ -1,10 +1,10 @@
-// Two replicas hold different states at the same index, because of a bug, flipped memory, or a write that bypassed the
-// log. The majority's state counts. The differing copy is kept for finding the cause.
+// Two replicas hold different states at the same index, because of a bug, flipped memory, a write that bypassed the
+// log, or disks that went back to different moments. The majority's state counts. The differing copy is kept for finding the cause.
 
 import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed } from './shared/member-reports.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 export const DIVERGED: FaultDefinition = {
   name: 'diverged',
@@ -12,7 +12,9 @@ export const DIVERGED: FaultDefinition = {
   severity: 65,
   scope: 'process',
   evidence: [
-    alarmed(7, 'its state hash differs from that of the majority at one revision', 'diverged'),
+    alarmed(7, 'its state hash or its history differs from that of the majority', 'diverged'),
+    // A majority has confirmed its own history, so it does not matter that another member differs too.
+    lastWordsAbout(5, 'it exited because the majority has another history', /"code":"history-forked"/),
     {
       id: 'damaged',
       from: 'store alarms',
@@ -36,7 +38,7 @@ export const DIVERGED: FaultDefinition = {
   cooldownMs: 600_000,
   verification: FULL_VERIFICATION,
   neighbours: ['corruption', 'correlated'],
-  suppresses: ['lagging', 'unhealthy'],
+  suppresses: ['crash', 'crash-loop', 'torn-tail', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],
   follows: [],
 };

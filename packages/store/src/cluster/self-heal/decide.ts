@@ -5,7 +5,13 @@ import type { Genesis } from '../../storage/data-directory.js';
 import type { Contents } from './directory.js';
 import type { Heard } from './inquiry.js';
 
-const NEEDS_NEW_DATA: readonly StartErrorCode[] = ['log-damaged', 'lost-write', 'data-directory-damaged', 'member-removed'];
+const NEEDS_NEW_DATA: readonly StartErrorCode[] = [
+  'log-damaged',
+  'lost-write',
+  'history-forked',
+  'data-directory-damaged',
+  'member-removed',
+];
 const FAILED_GENESIS: readonly StartErrorCode[] = ['cluster-already-initialised', 'genesis-incomplete'];
 const KEEPS_DATA: readonly StartErrorCode[] = ['state-rebuild', 'unsafe-recovery'];
 

@@ -2,6 +2,7 @@
 // be a mount point. All functions throw DiskError.
 import { type Disk, DiskError, type Runtime } from '@reknit/runtime';
 import { configurationOf } from '../../configuration/record.js';
+import { FORK_NOTE } from '../../forks/fork-note.js';
 import { RESTORED } from '../../restore/restored-record.js';
 import { commitSwap, stagingOf } from '../../restore/swap.js';
 import { removeTree } from '../../shards/replica-files.js';
@@ -84,6 +85,8 @@ export function setAside({ disk, log }: Runtime, path: string, successor: string
   commitSwap(disk, path, { old: memberFiles(disk, path), aside });
   log.log('warn', 'set the old data aside; a majority has each of their keyspaces', { directory: `${path}/${aside}` });
   const deleteIfVouched = (name: string): void => {
+    // No majority can vouch for the writes of another history.
+    if (disk.exists(`${path}/${name}/${FORK_NOTE}`)) return;
     const { held } = readContents(disk, `${path}/${name}`);
     if (held?.branch !== vouched.branch || held.shards?.every((id) => vouched.shards.includes(id)) !== true) return;
     removeTree(disk, `${path}/${name}`);

@@ -1,0 +1,299 @@
+// Compares one group's history with those of its peers. See docs/adr/0035-forked-histories.md.
+//
+//  1. A report precedes the first message on a link, the first of a new leader, and the first entry that gets a mark.
+//     Another follows when such an entry is applied, or a snapshot installed. A stable group sends none.
+//  2. The replica hears a peer only while that peer's last report agrees with this history.
+//  3. While any peer is ignored, fork-guard.ts has all of them asked again, and judges the answers.
+import { type ByteReader, EMPTY_BYTES, speaks } from '@reknit/base';
+import type { Entry, Epoch, NodeId, ReconfigurableEffects, ReconfigurableStatus } from '@reknit/consensus';
+import { levelOf } from '../cluster/level.js';
+import { groupRecordOf, writeGroupRecordLazily } from '../configuration/group-record.js';
+import { Operation } from '../group/envelope.js';
+import type { GroupHost, GroupOptions } from '../group/group-host.js';
+import type { GroupSender } from '../group/group-messages.js';
+import type { WriteWaiter } from '../group/writes.js';
+import { PartKind } from '../peers/frames.js';
+import { continues, History, MARKS_MAX, type Mark, markOf } from './history.js';
+import { type Outline, outlineFrom, outlineOf } from './outline.js';
+import { type HistoryReport, readReport, writeReport } from './report.js';
+import { isIgnored, type Standing, standingOf } from './standing.js';
+
+/** An older version ignores an unknown part only if it is of another epoch. */
+const NO_EPOCH = 0 as Epoch;
+/** A leader writes at most so many empty entries for each report of a peer that is ahead of it. */
+const FILLERS_MAX = 64;
+const UNAWAITED: WriteWaiter = { applied: () => undefined, failed: () => undefined };
+
+interface ComparedGroup extends Pick<GroupOptions, 'name' | 'log' | 'space'> {
+  /** The status at the end of the last turn, which fits the log. */
+  readonly status: ReconfigurableStatus;
+  write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void;
+}
+
+export interface ComparedPeer {
+  standing: Standing;
+  /** Its last report on the present link. */
+  report: HistoryReport | undefined;
+}
+
+interface Peer extends ComparedPeer {
+  needsWhole: boolean;
+  isAsked: boolean;
+  /** Both have applied the same entries up to here. */
+  agreed: number;
+}
+
+export class Comparison {
+  readonly #host: GroupHost;
+  readonly #group: ComparedGroup;
+  readonly #sender: GroupSender;
+  readonly #replica: { status(): ReconfigurableStatus };
+  readonly #history = new History();
+  readonly #peers = new Map<NodeId, Peer>();
+  /** The peers that are owed a report. */
+  readonly #owed = new Set<NodeId>();
+  /** A new replica has nothing to compare, and may have missed the reports that were sent before it was opened. */
+  #awaitsReports: boolean;
+  #lastProposed: Mark | undefined;
+  #isEnabled = false;
+  #hasNewMarks = false;
+  /** The majority has another history, so the replica hears nobody any more. */
+  isOutvoted: boolean;
+
+  constructor(host: GroupHost, group: ComparedGroup, sender: GroupSender, replica: { status(): ReconfigurableStatus }) {
+    this.#host = host;
+    this.#group = group;
+    this.#sender = sender;
+    this.#replica = replica;
+    this.#awaitsReports = group.log.lastIndex > 0;
+    this.isOutvoted = host.forks.isOutvotedIn(group.name);
+    this.load();
+  }
+
+  // The own history
+
+  /** Takes the history from the state, which has been opened or replaced. */
+  load(): void {
+    const { space } = this.#group;
+    this.#history.load(groupRecordOf(space).history, space.applied.index);
+    this.#hasNewMarks = true;
+  }
+
+  /** Puts the history into the state, which is about to be flushed. */
+  store(): void {
+    const { space } = this.#group;
+    if (this.#enabled()) writeGroupRecordLazily(space, { ...groupRecordOf(space), history: this.#history.toStored() });
+  }
+
+  onApplied(entry: Entry, epoch: number): void {
+    if (this.#history.add(entry, epoch)) this.#hasNewMarks = true;
+  }
+
+  /** Compares what has just been applied with the peers' last reports. */
+  afterApplying(): void {
+    if (!this.#hasNewMarks) return;
+    this.#hasNewMarks = false;
+    if (!this.#enabled()) return;
+    const own = outlineOf(this.#history, this.#group.log);
+    for (const [id, peer] of this.#peers) {
+      if (peer.report === undefined || peer.standing.kind !== 'agrees') continue;
+      const standing = standingOf(own, this.#group.status, peer.report);
+      // A suspicion needs a fresh report.
+      this.#settle(id, standing.kind === 'forked' ? standing : peer.standing, peer.report);
+    }
+    this.#oweAll();
+    this.#host.wake();
+  }
+
+  // Receiving
+
+  /** Tells whether this peer's messages may reach the replica. */
+  hears(id: NodeId): boolean {
+    if (this.isOutvoted) return false;
+    const peer = this.#peer(id);
+    if (peer.standing.kind !== 'unmet') return peer.standing.kind === 'agrees' && !this.#leadsBehind(peer.report);
+    // An older version must still learn that it is too old.
+    const canReport = speaks(this.#host.forks.levelOf(id) ?? Number.POSITIVE_INFINITY, 'history-checks');
+    if (this.#enabled() && canReport && this.#awaitsReports) this.#ask(id);
+    else peer.standing = { kind: 'agrees' };
+    return peer.standing.kind === 'agrees';
+  }
+
+  /** The peer's answer to a campaign can arrive after others have elected this replica, although it lacks what the peer has decided. */
+  #leadsBehind(report: HistoryReport | undefined): boolean {
+    if (report === undefined || report.commit <= this.#group.status.commit) return false;
+    const { role, epoch, round, last } = this.#replica.status();
+    return role === 'leader' && report.epoch === epoch && report.round <= round && report.commit > last;
+  }
+
+  onReport(id: NodeId, reader: ByteReader): void {
+    const [report, peer] = [readReport(reader), this.#peer(id)];
+    // A report proves the level to a member whose `_system` lags behind.
+    this.#enable();
+    if (report.asks) {
+      peer.needsWhole = true;
+      this.#owed.add(id);
+    }
+    if (!report.isWhole && (peer.report === undefined || peer.standing.kind !== 'agrees')) return this.#ask(id);
+    if (peer.report === undefined) this.#warnIfOutOfReach(id, report.outline);
+    const { name, log, status } = this.#group;
+    const standing = standingOf(outlineOf(this.#history, log), status, report);
+    // `_system` plans the epochs of all groups, so none may follow a plan of another history.
+    const hasOtherPlan = name !== '_system' && report.epoch > status.epoch && this.#host.forks.doubtsPlansOf(id);
+    this.#settle(id, standing.kind === 'agrees' && hasOtherPlan ? { kind: 'suspect' } : standing, report);
+    if (report.ignores && peer.standing.kind !== 'forked') this.#fillUpTo(report.last);
+  }
+
+  /** Reports on the old link may have been lost, and the peer may return with another disk. */
+  onLinkChanged(id: NodeId, link: 'up' | 'lost'): void {
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return;
+    peer.needsWhole = true;
+    this.#owed.add(id);
+    if (link === 'up') return;
+    peer.report = undefined;
+    peer.agreed = 0;
+    if (peer.standing.kind !== 'agrees') peer.standing = { kind: 'unmet' };
+  }
+
+  #settle(id: NodeId, standing: Standing, report: HistoryReport): void {
+    const peer = this.#peer(id);
+    if (standing.kind === 'forked' && peer.standing.kind !== 'forked') {
+      const fields = { keyspace: this.#group.name, peer: id, partsAtEntry: standing.partsAt };
+      this.#host.runtime.log.log('error', 'a peer has another history, so its messages are ignored', fields);
+      this.#host.options.observer?.forked?.(this.#group.name, standing.partsAt);
+      this.askAll();
+    }
+    peer.standing = standing;
+    peer.report = report;
+    peer.agreed = standing.kind === 'agrees' ? Math.min(this.#history.index, report.outline.applied) : 0;
+    if (standing.kind === 'agrees') return;
+    this.#awaitsReports = true;
+    this.#host.forks.watch();
+  }
+
+  /** A peer that is ahead of its leader can never follow it. In an idle group only these entries turn that into a proof. */
+  #fillUpTo(last: number): void {
+    const { status } = this.#group;
+    if (status.role !== 'leader' || status.commit < status.last) return;
+    for (let left = Math.min(FILLERS_MAX, last - status.last); left > 0; left--)
+      this.#group.write(Operation.txn, EMPTY_BYTES, UNAWAITED);
+  }
+
+  #warnIfOutOfReach(peer: NodeId, { marks }: Outline): void {
+    const { name: keyspace, log } = this.#group;
+    if (log.lastIndex === 0 || marks.length < MARKS_MAX || marks[0]!.index <= log.lastIndex) return;
+    this.#host.runtime.log.log('warn', 'this member has missed too many leaders to compare its history', { keyspace, peer });
+  }
+
+  // Sending
+
+  askAll(): void {
+    this.#oweAll();
+    for (const id of this.#peers.keys()) this.#ask(id);
+  }
+
+  /** A report can arrive on a link that never comes up in both directions, and whose loss is then not announced. */
+  forgetUnlinked(): void {
+    for (const id of this.#peers.keys()) if (!this.#host.links.isUp(id)) this.onLinkChanged(id, 'lost');
+  }
+
+  /** Writes the reports that must precede this turn's messages. */
+  beforeSending(effects: ReconfigurableEffects): void {
+    if (!this.#enabled()) return;
+    if (this.#leadsAnew(effects)) this.#oweAll();
+    if (this.#owed.size === 0) return;
+    let whole: Outline | undefined;
+    for (const id of this.#owed) {
+      const isFor = ({ to }: { readonly to: NodeId }): boolean => to === id;
+      if (!this.#host.links.isUp(id) && !effects.send.some(isFor) && !effects.control.some(isFor)) continue;
+      const peer = this.#peer(id);
+      const report = (): HistoryReport => {
+        whole ??= outlineOf(this.#history, this.#group.log, { epoch: effects.epoch, entries: effects.store?.entries ?? [] });
+        return this.#reportFor(peer, whole);
+      };
+      if (!this.#sender.send(id, PartKind.history, (writer) => writeReport(writer, report()), NO_EPOCH)) continue;
+      this.#owed.delete(id);
+      peer.needsWhole = false;
+      peer.isAsked = false;
+    }
+  }
+
+  /** Tells whether this replica has become the leader in this turn, or proposes an entry that will get a mark. */
+  #leadsAnew({ store, epoch }: ReconfigurableEffects): boolean {
+    const { role } = this.#group.status;
+    if (role === 'follower' || role === 'learner') return false;
+    if (role !== 'leader') return this.#replica.status().role === 'leader';
+    const entry = store?.entries.at(-1);
+    if (entry === undefined || continues(this.#lastProposed, entry, epoch)) return false;
+    this.#lastProposed = markOf(entry, epoch);
+    return true;
+  }
+
+  #reportFor({ needsWhole, isAsked, agreed, standing }: Peer, whole: Outline): HistoryReport {
+    const { role, epoch, round, commit, last } = this.#replica.status();
+    const isWhole = needsWhole || agreed === 0;
+    return {
+      outline: isWhole ? whole : outlineFrom(whole, agreed),
+      isWhole,
+      asks: isAsked,
+      ignores: standing.kind === 'suspect',
+      isLeaving: this.#host.forks.isLeaving,
+      leads: role === 'leader',
+      backed: this.backed,
+      ...{ epoch, round, commit, last },
+    };
+  }
+
+  #ask(id: NodeId): void {
+    this.#peer(id).isAsked = true;
+    this.#owed.add(id);
+    this.#host.wake();
+  }
+
+  #oweAll(): void {
+    const { voters, learners } = this.#group.status.stage;
+    for (const id of [...voters, ...learners]) if (id !== this.#host.self) this.#peer(id);
+    for (const id of this.#peers.keys()) {
+      if (voters.includes(id) || learners.includes(id) || this.#host.links.isUp(id)) this.#owed.add(id);
+      else for (const known of [this.#peers, this.#owed]) known.delete(id);
+    }
+  }
+
+  #peer(id: NodeId): Peer {
+    const known = this.#peers.get(id);
+    if (known !== undefined) return known;
+    const peer: Peer = { standing: { kind: 'unmet' }, report: undefined, needsWhole: true, isAsked: false, agreed: 0 };
+    this.#peers.set(id, peer);
+    this.#owed.add(id);
+    return peer;
+  }
+
+  #enabled(): boolean {
+    if (!this.#isEnabled && speaks(levelOf(this.#host.directory.configuration), 'history-checks')) this.#enable();
+    return this.#isEnabled;
+  }
+
+  #enable(): void {
+    if (!this.#isEnabled) this.#oweAll();
+    this.#isEnabled = true;
+  }
+
+  // What fork-guard.ts judges
+
+  get peers(): ReadonlyMap<NodeId, Readonly<ComparedPeer>> {
+    return this.#peers;
+  }
+
+  get ignoresAny(): boolean {
+    return [...this.#peers.values()].some(({ standing }) => isIgnored(standing));
+  }
+
+  /** The index up to which a majority of the voters is known to have applied this history. */
+  get backed(): number {
+    if (this.isOutvoted) return 0;
+    const { voters } = this.#group.status.stage;
+    const indexes = voters.map((id) => (id === this.#host.self ? this.#history.index : (this.#peers.get(id)?.agreed ?? 0)));
+    return indexes.sort((left, right) => right - left)[Math.floor(voters.length / 2)] ?? 0;
+  }
+}
