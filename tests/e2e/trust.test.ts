@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { type ClientOptions, createClient } from '@reknit/client';
 import { beforeAll, expect, test } from 'vitest';
 import { etcdctlAt } from '../support/etcdctl.js';
+import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { expectFailure, killQuietly, type Running, useBench } from '../support/reknit-command.js';
 
@@ -103,4 +104,30 @@ test('the secret turns users off', async () => {
   expect(bench.json('auth', 'reset', '--disable')).toEqual({ format: 1, done: 'disabled' });
   await using anonymous = connect({});
   await expect.poll(() => anonymous.kv.put({ key: 'a', value: 'c' })).toBeDefined();
+});
+
+test('users and roles are managed without etcdctl', async () => {
+  const auth = (line: string) => bench.command('auth', ...line.split(' '));
+  const change = async (line: string) => expect(await auth(line), line).toMatchObject({ code: 0 });
+  await change('user root --delete');
+  for (const _ of [1, 2]) {
+    await change('enable');
+    await change('role shop --readwrite shop/ --read=');
+    await change('user app --password-file password --grant shop');
+  }
+  for (const line of ['user typo --grant shpo', 'user typo --revoke shop', 'role shop --revoke shpo/', 'role typo --delete'])
+    expectFailure(await auth(line), 2, 'nothing was changed');
+  const listed = JSON.parse((await auth('list --json')).output);
+  requireShape('users', listed);
+  expect(listed).toMatchObject({ enabled: true, users: [{ name: 'app', roles: ['shop'] }, { name: 'root' }] });
+  expect((await auth('list')).output).toContain('role shop: read all keys, readwrite prefix "shop/"');
+
+  await using app = connect({ auth: { user: 'app', password: 'second' } });
+  await app.put('shop/a', 'b');
+  await expect(app.put('a', 'd')).rejects.toThrow('permission denied');
+  await change('role shop --revoke shop/');
+  await expect(app.put('shop/a', 'c')).rejects.toThrow('permission denied');
+  expect(await app.get('shop/a')).toBe('b');
+  await change('user app --revoke shop');
+  await expect(app.get('shop/a')).rejects.toThrow('permission denied');
 });

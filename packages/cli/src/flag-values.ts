@@ -68,3 +68,6 @@ export interface RoutedFlags extends JsonFlag {
 export interface QueryOptions extends RoutedFlags {
   readonly endpoints?: string;
 }
+
+/** Collects the values of a repeatable option. */
+export const again = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];

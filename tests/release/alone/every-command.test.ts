@@ -84,6 +84,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
       'keyspace delete orders --confirm orders',
     ],
     ...['alarm list', 'alarm disarm'],
+    ...['auth role shop --read shop/', 'auth user app --grant shop', 'auth enable', 'auth list'],
     ...['upgrade', 'upgrade finish', 'auth reset --disable', 'secret rotate --step add'],
   ],
 };

@@ -1,10 +1,9 @@
 // Declares `reknit run` and `reknit config`. Their code is loaded when they run.
 
 import type { ReknitCommand } from '../command.js';
-import { oneOf, whole } from '../flag-values.js';
+import { again, oneOf, whole } from '../flag-values.js';
 
 const PID_MAX = 2 ** 22;
-const again = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];
 
 export function addRun(program: ReknitCommand): void {
   program

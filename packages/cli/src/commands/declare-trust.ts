@@ -2,6 +2,7 @@
 
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
+import { again } from '../flag-values.js';
 import type { OutputName } from '../schemas/outputs.js';
 
 const withCluster = (command: ReknitCommand, schema: OutputName): ReknitCommand =>
@@ -29,12 +30,60 @@ on each host, restart one member at a time with --secret-file FILE, and rotate.
 
 Exit codes: 0 done, 1 a member or agent is not ready for the step, 2 wrong usage or --step is needed.`;
 
+function addUsers(auth: ReknitCommand): void {
+  auth
+    .command('enable')
+    .summary('Enable authentication')
+    .description(
+      'Enables authentication, and adds the user root if it is missing. Clients without a user are refused from then on.',
+    )
+    .option('--root-password-file <file>', 'set the password of root to the first line of this file; - is standard input')
+    .queries('auth')
+    .examples('auth enable')
+    .runs(async (options) => (await import('./users.js')).enable(options));
+  auth
+    .command('list')
+    .summary('List the users and roles')
+    .description('Lists the users with their roles, and the roles with their permissions.')
+    .queries('users')
+    .examples('auth list')
+    .runs(async (options) => (await import('./users.js')).list(options));
+  auth
+    .command('user')
+    .summary('Add, change or delete a user')
+    .description(
+      'Changes a user, and adds it if it is missing. Without a password it needs a certificate with its name. As in etcd, one that a client has added with the option no_password never gets a password.',
+    )
+    .argument('<name>', 'the name of the user')
+    .option('--password-file <file>', 'set the password to the first line of this file; - is standard input')
+    .option('--grant <role>', 'give it this role (repeatable)', again)
+    .option('--revoke <role>', 'take this role away (repeatable)', again)
+    .addOption(new Option('--delete', 'delete the user').conflicts(['passwordFile', 'grant', 'revoke']))
+    .queries('auth')
+    .examples('auth user app --password-file app.password --grant shop')
+    .runs(async (name, options) => (await import('./users.js')).user(name, options));
+  auth
+    .command('role')
+    .summary('Add, change or delete a role')
+    .description('Changes a role, and adds it if it is missing. A permission replaces an earlier one for the same prefix.')
+    .argument('<name>', 'the name of the role')
+    .option('--read <prefix>', 'allow only reading the keys with this prefix (repeatable)', again)
+    .option('--write <prefix>', 'allow only writing them (repeatable)', again)
+    .option('--readwrite <prefix>', 'allow both (repeatable)', again)
+    .option('--revoke <prefix>', 'remove the permission for this prefix or key (repeatable)', again)
+    .addOption(new Option('--delete', 'delete the role').conflicts(['read', 'write', 'readwrite', 'revoke']))
+    .queries('auth')
+    .examples('auth role shop --readwrite shop/ --read settings/')
+    .runs(async (name, options) => (await import('./users.js')).role(name, options));
+}
+
 export function addTrust(program: ReknitCommand): void {
   const auth = program
     .command('auth')
-    .summary('Regain access if the root password is lost')
-    .description("Regains access with the cluster's secret. Manage users and roles with etcdctl.")
-    .examples('auth reset --disable');
+    .summary('Manage the users and roles of the store')
+    .description("Manages who may use the store. With the cluster's secret it needs no password.")
+    .examples('auth enable', 'auth list', 'auth reset --disable');
+  addUsers(auth);
   withCluster(auth.command('reset'), 'auth')
     .summary('Set the root password, or disable authentication')
     .description(

@@ -30,22 +30,22 @@ export async function resetAuth(options: ResetOptions): Promise<number> {
   const cluster = findClusterWithSecret(options);
   await (rootPasswordFile === undefined ? disableAuth(cluster) : setRootPassword(cluster, passwordIn(rootPasswordFile)));
   if (options.json === true) jsonDocument<'auth'>({ format: 1, done: disable ? 'disabled' : 'root-password' });
-  const disabled = 'authentication is disabled: every client may read and write until  etcdctl auth enable';
+  const disabled = 'authentication is disabled: every client may read and write until  reknit auth enable';
   succeed(terminalFor(options), disable ? disabled : 'root has the new password');
   return EXIT.ok;
 }
 
-function passwordIn(file: string): string {
+export function passwordIn(file: string, flag: string = '--root-password-file'): string {
   let text: string;
   try {
     text = readFileSync(file === '-' ? 0 : file, 'utf8');
   } catch (error) {
-    throw new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'check --root-password-file', 'invalid', {
+    throw new OperationError(`cannot read ${file}: ${systemReason(error)}`, `check ${flag}`, 'invalid', {
       cause: error,
     });
   }
   const [password = ''] = text.split(/\r?\n/);
   for (const text of passwordWarnings(file === '-' ? 'the input' : file, password)) printLine('stderr', `warning: ${text}`);
   if (password !== '') return password;
-  throw invalidError('the new password is empty', 'write it on the first line of --root-password-file');
+  throw invalidError('the new password is empty', `write it on the first line of ${flag}`);
 }

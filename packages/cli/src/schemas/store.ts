@@ -117,7 +117,20 @@ export const STORE_OUTPUTS = {
     alarms: rows(ALARM, 'those that are raised after the command'),
     disarmed: v.optional(rows(ALARM)),
   }),
-  auth: document('reknit auth reset --json', 'What was reset.', { done: oneOf(['disabled', 'root-password']) }),
+  auth: document('reknit auth enable|user|role|reset --json', 'What was changed.', {
+    done: oneOf(['disabled', 'root-password', 'enabled', 'user', 'role']),
+  }),
+  users: document('reknit auth list --json', 'The users and roles of the store.', {
+    enabled: flag(),
+    users: rows({ name: text(), roles: texts() }),
+    roles: rows({
+      name: text(),
+      grants: rows({
+        use: oneOf(['read', 'write', 'readwrite']),
+        ...optionals({ prefix: text(), key: text('instead of a prefix'), rangeEnd: text('the first key after the range') }),
+      }),
+    }),
+  }),
   check: document('reknit check --json', 'The hash of every replica at one revision, for each keyspace.', {
     verdict: oneOf(VERDICTS, 'different: of any keyspace; incomplete: not all could be compared, or one is damaged (see scrubs)'),
     scrubs: v.optional(rows(SCRUB, 'what each member found when it read all that it has stored')),
