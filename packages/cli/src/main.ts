@@ -3,9 +3,11 @@
 
 import process from 'node:process';
 import { workerData } from 'node:worker_threads';
+import { SAVE_MEMORY_VARIABLE, saveMemory } from '@reknit/runtime/save-memory';
 import { EXIT } from './exit-codes.js';
 import { loadDashboard } from './load-dashboard.js';
 import { packed } from './packed.js';
+import { isSmallDeployment } from './small-deployment.js';
 import { ownVersion } from './version.js';
 
 const given = process.argv.slice(2);
@@ -15,8 +17,10 @@ const [command, ...words] = given.join(' ') === 'help node' ? ['node', '--help']
 async function run(): Promise<number> {
   // An agent starts this script as a thread, for the task of another host.
   if (workerData?.task) return (await packed('tasks', () => import('./tasks.js'))).serveTask(workerData.task).then(() => EXIT.ok);
+  if (command === 'node' && process.env[SAVE_MEMORY_VARIABLE] !== undefined) saveMemory();
   if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words, ownVersion());
   const configFile = command === 'agent' ? agentConfigFile(words.filter((word) => word !== '--json')) : undefined;
+  if (configFile !== undefined && isSmallDeployment(configFile)) saveMemory();
   if (configFile !== undefined)
     return (await packed('agent', () => import('@reknit/host/agent'))).runAgentCommand(configFile, {
       json: words.includes('--json'),

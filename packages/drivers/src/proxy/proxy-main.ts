@@ -1,5 +1,6 @@
 // The program of the components NAME-proxy and NAME-sentinel. Its arguments are its settings as JSON, and its kind unless that is
 // the proxy of a database.
+import { saveMemory } from '@reknit/runtime/save-memory';
 import { startBalancer } from './balancer.js';
 import { LIST_VARIABLE } from './instance-list.js';
 import { Peers, RECORD_VARIABLE } from './peers.js';
@@ -13,6 +14,7 @@ const [json = '', kind = 'proxy'] = process.argv.slice(2);
 const log = (line: string): void => void process.stdout.write(`${new Date().toISOString()} ${line}\n`);
 
 async function runForProgram(): Promise<void> {
+  saveMemory();
   const stop = await startBalancer(JSON.parse(json), process.env[LIST_VARIABLE]!, log);
   process.once('SIGTERM', () => {
     stop();
