@@ -2,12 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient } from '@reknit/client';
 import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { COMMAND_PACE, useBench, type Workbench } from '../support/reknit-command.js';
 
+const LEASE_MS = 10_000;
 const QUICK = { verify: [{ soak: '100ms' }] };
 const redis = (port: number, ...words: readonly string[]): string =>
   execFileSync('redis-cli', ['-h', '127.0.0.1', '-p', `${port}`, ...words], { encoding: 'utf8' }).trim();
@@ -49,6 +51,18 @@ test('a database takes writes before its app starts, and its store shows only wh
   await succeeds(bench, 'pause', 'n1', '--for', '10m');
   process.kill(moved!.process.pid, 'SIGKILL');
   await expect.poll(() => bench.run('status').output, COMMAND_PACE).toContain('n1 is the private store');
+
+  // A new agent cannot learn from the store that this is the primary, and leaves it running.
+  const server = redis(port, 'info', 'server').match(/run_id:\w+/)![0];
+  process.kill(bench.agent(), 'SIGKILL');
+  const from = bench.lines('.reknit/agent/agent.log').length;
+  const said = (): string => bench.lines('.reknit/agent/agent.log').slice(from).join('\n');
+  await expect.poll(said).toContain('agent ready');
+  await sleep(LEASE_MS);
+  expect(redis(port, 'set', 'kept', 'yes')).toBe('OK');
+  await succeeds(bench, 'resume', 'n1');
+  await expect.poll(said).toContain('remains the primary');
+  expect(redis(port, 'info', 'server')).toContain(server);
   // The bench would not find the proxy.
   await succeeds(bench, 'down');
 });
