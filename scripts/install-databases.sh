@@ -26,6 +26,9 @@ from_conda redis-8 redis-server=8
 from_conda valkey-9 valkey-server=9
 # The test of the chart and of the Compose file needs these.
 from_conda kubernetes kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm docker-compose
+# The stacks of tests/release/stacks need these.
+from_conda gitea gitea=1.25
+apt-get install --yes --no-install-recommends celery gunicorn python3-django python3-psycopg2 python3-redis
 
 # The server and its checker are one program, which goes by its name.
 from_debian valkey-8 bookworm-backports valkey-tools

@@ -1,26 +1,14 @@
 // The shortest way from the build to a running package. install.test.ts begins with a clone, and checks the package in detail.
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createClient } from '@reknit/client';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { FIRST_ANSWER, IMPORT, install, ROOT, run, scratch } from '../scenarios/installed-package.js';
+import { FIRST_ANSWER, IMPORT, installBuild, run, scratch } from '../scenarios/installed-package.js';
 import { freePortBlock } from '../support/ports.js';
 
 const project = join(scratch, 'project');
 
-/** `npm pack` rewrites package.json for a moment, which would disturb the other tests. So it runs in a copy. */
-beforeAll(async () => {
-  const copy = join(scratch, 'checkout');
-  const listing = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: ROOT });
-  const built = readdirSync(join(ROOT, 'packages')).flatMap((name) => [`packages/${name}/dist`, `packages/${name}/node_modules`]);
-  const paths = [...`${listing}`.trimEnd().split('\n'), ...built, 'node_modules'].filter((path) => existsSync(join(ROOT, path)));
-  mkdirSync(copy);
-  // This format keeps the exact times of the files, by which the build knows that it is current.
-  const words = ['-o', 'pipefail', '-c', 'tar -c --format=posix -T - | tar -xC "$0"', copy];
-  execFileSync('bash', words, { cwd: ROOT, input: paths.join('\n') });
-  await install(project, '--ignore-scripts', join(copy, (await run(copy, 'npm', 'pack', '--silent')).trim()));
-}, 900_000);
+beforeAll(() => installBuild(project), 900_000);
 
 test('the installed library starts a member', async () => {
   writeFileSync(join(project, 'first.mjs'), IMPORT + FIRST_ANSWER);

@@ -1,6 +1,6 @@
 // What must hold for the package however it was installed, and the means to install it in a scratch directory.
-import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -43,6 +43,19 @@ export async function packAndInstall(clone: string, project: string): Promise<vo
   await run(clone, 'npm', 'ci', '--ignore-scripts', ...QUIET);
   const tarball = (await run(clone, 'npm', 'pack', '--silent')).trim();
   await install(project, '--ignore-scripts', join(clone, tarball));
+}
+
+/** Installs what is built here. `npm pack` rewrites package.json for a moment, which would disturb other tests, so it runs in a copy. */
+export async function installBuild(project: string, ...others: string[]): Promise<void> {
+  const copy = join(scratch, 'checkout');
+  const listing = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: ROOT });
+  const built = readdirSync(join(ROOT, 'packages')).flatMap((name) => [`packages/${name}/dist`, `packages/${name}/node_modules`]);
+  const paths = [...`${listing}`.trimEnd().split('\n'), ...built, 'node_modules'].filter((path) => existsSync(join(ROOT, path)));
+  mkdirSync(copy);
+  // This format keeps the exact times of the files, by which the build knows that it is current.
+  const words = ['-o', 'pipefail', '-c', 'tar -c --format=posix -T - | tar -xC "$0"', copy];
+  execFileSync('bash', words, { cwd: ROOT, input: paths.join('\n') });
+  await install(project, '--ignore-scripts', join(copy, (await run(copy, 'npm', 'pack', '--silent')).trim()), ...others);
 }
 
 /** These tools have 300 packages, which not every `npm ci` should have to install. */
