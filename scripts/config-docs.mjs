@@ -37,23 +37,58 @@ export function jsonSchemaOf({ shape }) {
 }
 
 /** Lists the fields below a part of the schema. A definition with fields of its own is listed once, and linked to. */
-export function* fieldsOf(node, path) {
-  for (const choice of node.anyOf ?? []) yield* fieldsOf(choice, path);
+export function* fieldsOf(node, path, alternatives = [node]) {
+  const maps = node.anyOf?.filter((choice) => choice.properties !== undefined);
+  for (const choice of node.anyOf ?? []) yield* fieldsOf(choice, path, maps);
   if (node.items !== undefined) yield* fieldsOf(node.items, `${path}[]`);
   if (typeof node.additionalProperties === 'object') yield* fieldsOf(node.additionalProperties, `${path}.NAME`);
   for (const [key, field] of Object.entries(node.properties ?? {})) {
     const name = path === '' ? key : `${path}.${key}`;
-    yield { name, field, isRequired: node.required?.includes(key) && node.anyOf === undefined };
+    yield { name, field, isRequired: alternatives.every((each) => each.required?.includes(key)) && node.anyOf === undefined };
     yield* fieldsOf(field, name);
   }
 }
 
 const SECTIONS = {
   component: 'A component',
+  upstreamFile: 'A file of upstreams',
   timedCommand: 'A command with a timeout',
   tls: 'TLS of a probe',
   storedValue: 'A stored value',
 };
+
+/** The kinds read these fields themselves, so the schema lacks them. A test compares the names with those of each kind. */
+const DATABASE_FIELDS = {
+  postgres: [
+    ['data', 'text', 'required', 'The data directory, relative to `cwd`. It must not be a mount point.'],
+    ['bin', 'text', '', 'The directory of `postgres` and its tools. By default Reknit looks for the version of the data.'],
+    ['settings', 'map', '', 'Settings of `postgresql.conf`.'],
+    ['databases', 'list, map', '', 'The databases to create.'],
+    ['databases.NAME.owner', 'text', '', 'The role that owns it. The default is the name of the database.'],
+    [
+      'databases.NAME.passwordVariable',
+      'text',
+      '',
+      "The variable of the component's environment with the password of a new owner.",
+    ],
+    ['hba', 'list', '', 'Lines for `pg_hba.conf`.'],
+  ],
+  redis: [
+    ['data', 'text', 'required', 'The data directory, relative to `cwd`. Each instance needs its own.'],
+    ['bin', 'text', '', 'The directory of `redis-server` or `valkey-server`. The default is the `PATH`.'],
+    ['settings', 'map', '', 'Directives of `redis.conf`. A list repeats its directive.'],
+  ],
+};
+
+const TABLE_HEAD = ['| field | value | default | meaning |', '|---|---|---|---|'];
+
+const databaseSection = ([driver, rows]) =>
+  [
+    `## driver: ${driver}\n`,
+    `[This kind](${driver}.md) has the fields of [a component](#a-component) except \`command\`, and these:\n`,
+    ...TABLE_HEAD,
+    ...rows.map(([name, ...cells]) => `| \`${name}\` | ${cells.join(' | ')} |`),
+  ].join('\n');
 
 /** Names the forms that a value may have. */
 function formsOf(node, $defs) {
@@ -83,7 +118,7 @@ function tableOf(node, $defs) {
     const fallback = [...defaults].join(' or ');
     return `| \`${name}\` | ${[...forms].join(', ')} | ${fallback} | ${[...texts].join(' ')} |`;
   });
-  return ['| field | value | default | meaning |', '|---|---|---|---|', ...lines].join('\n');
+  return [...TABLE_HEAD, ...lines].join('\n');
 }
 
 export function referenceOf({ $defs, ...root }) {
@@ -91,9 +126,10 @@ export function referenceOf({ $defs, ...root }) {
   return `${[
     '# The fields of reknit.yaml',
     '<!-- `npm run docs` generates this page from packages/config/src/schema. -->',
-    'This page lists every field. [reknit.yaml](reknit-yaml.md) explains them with examples. `[]` stands for an entry of a list.',
+    'This page lists every field. [reknit.yaml](reknit-yaml.md) explains them with examples. `[]` stands for an entry of a list. A probe has exactly one of `http`, `tcp`, `grpc` and `command`.',
     `## The top level\n\n${tableOf(root, $defs)}`,
     ...sections,
+    ...Object.entries(DATABASE_FIELDS).map(databaseSection),
   ].join('\n\n')}\n`;
 }
 

@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 // The schema of reknit.yaml that editors use, held to the parser: what one takes the other takes, as far as a schema can tell.
 import { readFileSync } from 'node:fs';
+import { KINDS } from '@reknit/drivers';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -188,6 +189,21 @@ describe('the schema of reknit.yaml', () => {
     const schema = jsonSchemaOf(REKNIT_SCHEMA);
     expect(fits.schema).toEqual(schema);
     expect(readFileSync(REFERENCE_FILE, 'utf8')).toBe(referenceOf(schema));
+  });
+
+  it('has no field that the reference lacks, and no probe that it calls required', () => {
+    const reference = readFileSync(REFERENCE_FILE, 'utf8');
+    const { $defs } = fits.schema as { $defs: Record<string, { properties?: object }> };
+    for (const { properties = {} } of Object.values($defs))
+      for (const name of Object.keys(properties)) expect(reference).toContain(`| \`${name}\` |`);
+    expect(reference).not.toMatch(/probe\.\w+` .*\| required/);
+  });
+
+  it.each(['postgres', 'redis'])('leaves the fields of %s to a section of the reference', (driver) => {
+    const section = readFileSync(REFERENCE_FILE, 'utf8')
+      .split('## ')
+      .find((text) => text.startsWith(`driver: ${driver}`));
+    expect(section?.match(/(?<=^\| `)\w+(?=`)/gm)).toEqual(Object.keys(KINDS[driver]!.fields));
   });
 
   it('leaves the fields of another kind to that kind', () => {
