@@ -47,3 +47,20 @@ test.each([
     await page.close();
   },
 );
+
+test('on a phone the lab opens on recovery with every button in view, and an approval continues the guide', async () => {
+  const viewport = { width: 360, height: 740 };
+  const { steps } = english.scenes.recovery;
+  const { page, problems } = await openPage(browser, url, { viewport });
+  await page.getByText(steps[0]!).waitFor();
+  for (const button of await page.locator('.faults button').all()) {
+    const { x, y, width, height } = (await button.boundingBox())!;
+    expect(x + width).toBeLessThanOrEqual(viewport.width);
+    expect(y + height).toBeLessThanOrEqual(viewport.height);
+  }
+  await page.getByRole('slider').fill('7000');
+  await page.getByRole('button', { name: english.recovery.labels.approve, exact: true }).click();
+  await page.getByText(steps[5]!).waitFor();
+  expect(problems).toEqual([]);
+  await page.close();
+});

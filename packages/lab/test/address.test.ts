@@ -1,5 +1,16 @@
 import { expect, test } from 'vitest';
-import { type Address, FAULTS_MAX, formatAddress, isGuided, parseAddress, startOf, TIME_MS_MAX } from '../src/model/address.js';
+import {
+  type Address,
+  FAULTS_MAX,
+  formatAddress,
+  isGuided,
+  parseAddress,
+  partAfterApproval,
+  startOf,
+  TIME_MS_MAX,
+  withFault,
+} from '../src/model/address.js';
+import { fault } from '../src/model/faults.js';
 import { computeRun, stopAfter, stopBefore } from '../src/model/run.js';
 import { SCENE_NAMES } from '../src/model/scenes.js';
 
@@ -17,7 +28,7 @@ test.each([
 });
 
 test('an empty address is the first scene, and only an unchanged scene is guided', () => {
-  expect(parsed('')).toEqual(startOf('election'));
+  expect(parsed('')).toEqual(startOf('recovery'));
   const hashes = ['#t=9', '#faults=240.freeze.1%2C480.resume.1', '#seed=2', '#faults=240.freeze.1'];
   expect(hashes.map((hash) => isGuided(parsed(hash)))).toEqual([true, true, false, false]);
 });
@@ -56,4 +67,21 @@ test('a step goes to the next thing that happens, and a step back undoes it', ()
   const run = computeRun(startOf('election'));
   expect([0, 111, 113, 600].map((time) => stopAfter(run, time))).toEqual([111, 116, 116, 600]);
   expect([0, 111, 113, 116].map((time) => stopBefore(run, time))).toEqual([0, 0, 111, 111]);
+});
+
+test("a user's fault cancels the scene's later faults, and keeps the user's own", () => {
+  const once = withFault(startOf('recovery'), fault(9000, 'crash', 1));
+  expect(formatAddress(once)).toBe('#scene=recovery&faults=0.passive,2000.freeze.3,8000.approve.3,9000.crash.1');
+  expect(formatAddress(withFault(once, fault(0, 'fail', 3)))).toBe('#scene=recovery&faults=0.passive,0.fail.3,9000.crash.1');
+});
+
+test("a change of the mode keeps the scene's faults", () => {
+  const start = startOf('recovery');
+  expect(withFault(start, fault(0, 'active')).faults).toEqual(expect.arrayContaining([...start.faults]));
+});
+
+test('only the approval that the guide waits for continues the guide', () => {
+  const acts = [fault(7000, 'approve', 3), fault(7000, 'approve', 2), fault(7000, 'crash', 3)];
+  expect(acts.map((act) => partAfterApproval(startOf('recovery'), act))).toEqual([9700, undefined, undefined]);
+  expect(partAfterApproval(parsed('#scene=recovery&seed=2'), acts[0]!)).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { type Fault, type FaultKind, formatFault, inOrder, parseFault, type Scri
 import { MEMBERS } from './lane-view.js';
 import { SERVICES } from './recovery/recovery-view.js';
 import { RING_MEMBERS } from './ring.js';
-import { SCENE_NAMES, SCENE_SEED, SCENES, type Scene, type SceneName } from './scenes.js';
+import { FIRST_SCENE, SCENE_NAMES, SCENE_SEED, SCENES, type Scene, type SceneName } from './scenes.js';
 
 /** A run of this length with this many faults is computed in a fraction of a second. */
 export const TIME_MS_MAX = 10_000;
@@ -43,6 +43,24 @@ const hasOwnFaults = ({ scene, faults }: Address): boolean => textOf(faults) !==
 /** Whether the run is still the one that the scene's guide describes. */
 export const isGuided = (address: Address): boolean => address.seed === SCENE_SEED && !hasOwnFaults(address);
 
+/** These decide how a failure is repaired, and cause none. */
+const DECISIONS: readonly FaultKind[] = ['active', 'passive', 'approve'];
+
+/** Adds a fault of the user's. It cancels what the scene had yet to do, which would hide its effects. */
+export function withFault(address: Address, added: Fault): Address {
+  const scripted = DECISIONS.includes(added.kind) ? [] : SCENES[address.scene].faults.map(formatFault);
+  const kept = address.faults.filter((each) => each.at <= added.at || !scripted.includes(formatFault(each)));
+  return kept.length < FAULTS_MAX ? { ...address, faults: inOrder([...kept, added]) } : address;
+}
+
+/** If the guide is about to give this approval itself, this returns the time of the part that tells of it. */
+export function partAfterApproval(address: Address, given: Fault): number | undefined {
+  const next = address.faults.find(({ at }) => at > given.at);
+  if (!isGuided(address) || next?.kind !== 'approve') return undefined;
+  const isSame = formatFault(next) === formatFault({ ...given, at: next.at });
+  return isSame ? SCENES[address.scene].steps.find((at) => at >= next.at) : undefined;
+}
+
 export function scriptOf(address: Address): Script {
   const { scene, seed, faults } = address;
   const { model, duration } = SCENES[scene];
@@ -75,6 +93,8 @@ export function parseAddress(hash: string): Address | AddressProblem {
     if (name === undefined || fields.has(name)) return refuse('field', part);
     fields.set(name, value);
   }
+  if (fields.size === 0) return startOf(FIRST_SCENE);
+  // Links to earlier versions may leave this scene out.
   const { scene: word = 'election', seed = `${SCENE_SEED}`, t = '0', faults: list } = Object.fromEntries(fields);
   const scene = SCENE_NAMES.find((name) => name === word);
   if (scene === undefined) return refuse('scene', word);

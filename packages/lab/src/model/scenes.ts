@@ -11,10 +11,25 @@ export interface Scene {
   readonly steps: readonly number[];
 }
 
+export const FIRST_SCENE: SceneName = 'recovery';
+
 /** With this seed n1 times out first, well before the others. */
 export const SCENE_SEED = 1;
 
 export const SCENES: Readonly<Record<SceneName, Scene>> = {
+  recovery: {
+    model: 'recovery',
+    duration: 30_000,
+    faults: [
+      fault(0, 'passive'),
+      fault(2000, 'freeze', 3),
+      fault(8000, 'approve', 3),
+      fault(16_000, 'active'),
+      fault(18_000, 'crash', 2),
+      fault(18_500, 'kill'),
+    ],
+    steps: [0, 2000, 2800, 5500, 7000, 9700, 11_500, 18_400, 18_500, 21_500, 30_000],
+  },
   election: {
     model: 'consensus',
     duration: 600,
@@ -48,19 +63,6 @@ export const SCENES: Readonly<Record<SceneName, Scene>> = {
     steps: [0, 360, 600, 765, 835, 951],
   },
   ring: { model: 'ring', duration: 400, faults: [fault(100, 'join', 5), fault(300, 'leave', 2)], steps: [0, 100, 200, 300] },
-  recovery: {
-    model: 'recovery',
-    duration: 30_000,
-    faults: [
-      fault(0, 'passive'),
-      fault(2000, 'freeze', 3),
-      fault(8000, 'approve', 3),
-      fault(16_000, 'active'),
-      fault(18_000, 'crash', 2),
-      fault(18_500, 'kill'),
-    ],
-    steps: [0, 2000, 2800, 5500, 7000, 9700, 11_500, 18_400, 18_500, 21_500, 30_000],
-  },
   free: { model: 'consensus', duration: 1500, faults: [], steps: [0] },
 };
 

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type AddressProblem, formatAddress, parseAddress, startOf } from '../model/address.js';
-import { SCENE_NAMES } from '../model/scenes.js';
+import { FIRST_SCENE, SCENE_NAMES } from '../model/scenes.js';
 import { pressShortcut } from './action.js';
 import { chinese } from './chinese.js';
 import { english } from './english.js';
@@ -88,7 +88,7 @@ function Refusal({ problem, quote }: AddressProblem): JSX.Element {
     <section class="card refusal" role="alert">
       <h1>{labels.badAddress}</h1>
       <p>{problems[problem](quote)}</p>
-      <a href={formatAddress(startOf('election'))}>{labels.startOver}</a>
+      <a href={formatAddress(startOf(FIRST_SCENE))}>{labels.startOver}</a>
     </section>
   );
 }

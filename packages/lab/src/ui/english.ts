@@ -154,7 +154,7 @@ export const english: Text = {
       tab: 'Recovery',
       title: 'From failure to repair',
       formula: ['A = MTTF / (MTTF + MTTR)', 'MTTR = MTTD + approval + repair'],
-      symbols: 'Each time is a mean over the outages so far, as the clients see them.',
+      symbols: 'MTTR runs from the fault until the service works again. There is no spare, so clients wait just as long.',
       steps: [
         'Clients call web, web calls api, and api calls db. The agent probes all three. Follow the guide with Next, or pick a service and break it yourself.',
         'db freezes. The whole chain fails at once, but the agent does not know it yet.',

@@ -1,7 +1,7 @@
 // The state of an open run: its address, which follows the browser's, and the clock that plays it.
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { type Address, FAULTS_MAX, formatAddress, isGuided, scriptOf, withinRun } from '../model/address.js';
-import { type FaultKind, fault, inOrder } from '../model/faults.js';
+import { type Address, formatAddress, isGuided, partAfterApproval, scriptOf, withFault, withinRun } from '../model/address.js';
+import { type Fault, type FaultKind, fault } from '../model/faults.js';
 import { computeRun, type Run } from '../model/run.js';
 import { SCENES } from '../model/scenes.js';
 
@@ -26,7 +26,7 @@ export interface Session {
   /** Pauses at that time. */
   seek(time: number): void;
   change(parts: Partial<Pick<Address, 'seed' | 'faults'>>): void;
-  /** Adds a fault at the current time. */
+  /** Adds a fault at the current time. The approval that the guide waits for continues the guide instead. */
   inject(kind: FaultKind, ...members: readonly number[]): void;
 }
 
@@ -47,6 +47,8 @@ function useRun(address: Address): Run | undefined {
 export function useSession(first: Address): Session | undefined {
   const [address, setAddress] = useState(first);
   const [wantsPlay, setWantsPlay] = useState(false);
+  // After a jump in time, a playing run goes on from there.
+  const [jumps, setJumps] = useState(0);
   const usualSlowdown = SLOWDOWN_OF[SCENES[first.scene].model];
   const [slowdown, setSlowdown] = useState(usualSlowdown);
   const run = useRun(address);
@@ -72,7 +74,7 @@ export function useSession(first: Address): Session | undefined {
       request = requestAnimationFrame(draw);
     });
     return () => cancelAnimationFrame(request);
-  }, [playing, slowdown, rests]);
+  }, [playing, slowdown, rests, jumps]);
 
   // While the run plays, only a change of its script is written.
   const hash = formatAddress(address);
@@ -97,9 +99,12 @@ export function useSession(first: Address): Session | undefined {
       update(() => ({ time }));
     },
     change: (parts) => update(() => parts),
-    inject: (kind, ...members) =>
-      update(({ faults, time }) =>
-        faults.length < FAULTS_MAX ? { faults: inOrder([...faults, fault(Math.floor(time), kind, ...members)]) } : {},
-      ),
+    inject(kind, ...members) {
+      const faultAt = ({ time }: Address): Fault => fault(Math.floor(time), kind, ...members);
+      const time = partAfterApproval(address, faultAt(address));
+      if (time === undefined) return update((before) => withFault(before, faultAt(before)));
+      update(() => ({ time }));
+      setJumps(jumps + 1);
+    },
   };
 }

@@ -67,7 +67,7 @@ function FaultBar({ session, frame, picked, pick }: Choice & Pick<ViewProps, 'se
   const isAgentDead = frame.agentPid === undefined;
   const canApprove = !isAgentDead && needsApproval(service);
   return (
-    <section class="faults" aria-label={common.faults}>
+    <section class="faults docked" aria-label={common.faults}>
       <fieldset class="segments" aria-label={labels.service}>
         {SERVICES.map((name, place) => (
           <Action key={name} shortcut={`${place + 1}`} pressed={place + 1 === picked} onPress={() => pick(place + 1)}>
