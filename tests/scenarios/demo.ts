@@ -16,6 +16,8 @@ export function testDemo(acts: 1 | 2, ...protocols: readonly string[]): void {
       const ended = await bench.command('demo', '--once', '--acts', `${acts}`, '--seconds', '2', '--protocol', protocol);
       expect(ended, ended.output + ended.errors).toMatchObject({ code: 0 });
       for (const phase of ['detect', 'diagnose', 'recover', 'verify', 'resolved']) expect(ended.output).toContain(phase);
+      expect(ended.output).toMatch(/verify +n\d +resolved: it answers, takes a write/);
+      expect(ended.output).not.toMatch(/\bboot |\bnodes\b|answered well|metrics within|MTTM/);
       expect(ended.output).toMatch(/lost +0/);
       expect(ended.output).toMatch(/linearizable +yes/);
       if (acts === 1) expect(ended.output).not.toContain('db-1');

@@ -346,7 +346,7 @@ function addDemo(program: ReknitCommand): void {
     .command('demo')
     .summary('Watch Reknit repair a cluster and a chain of services')
     .description(
-      'Act 1 starts three nodes under load and kills the leader with SIGKILL. It shows how the agent detects, diagnoses, repairs and verifies the failure, and then checks that no write was lost. In act 2 a chain of three services fails at its far end. The agent names the root cause, and its plan waits for your approval; after 10 s, or without a terminal, the demo approves it. Everything keeps running until Ctrl-C.',
+      'Act 1 starts three members under load and kills the leader with SIGKILL. It shows how the agent detects, diagnoses, repairs and verifies the failure, and then checks that no write was lost. In act 2 a chain of three services fails at its far end. The agent names the root cause, and its plan waits for your approval; after 10 s, or without a terminal, the demo approves it. Everything keeps running until Ctrl-C.',
     )
     .option('--shards', 'instead: five members with 16 shards; one is lost for good, two are added, one is drained; then it ends')
     .option('--once', 'exit after the summary, with 0 only if each failure was repaired, no write was lost and no read was stale')
@@ -354,6 +354,7 @@ function addDemo(program: ReknitCommand): void {
     .option('--seconds <n>', 'seconds of load before the kill (default: 5)', whole('--seconds', 1, 600))
     .protocol()
     .option('--data <dir>', 'the data directory; an earlier demo in it is deleted (default: ".reknit/demo")')
+    .option('--verbose', "print the agent's events and every figure, instead of a line for each step")
     .option('--json', 'print one JSON object per line, the summary last')
     .examples('demo', 'demo --once --seconds 10', 'demo --protocol zab', 'demo --shards')
     .runs(async (options) =>

@@ -36,3 +36,9 @@ test('--json prints one summary for both acts, as its last line', async () => {
   const secondAct = { rootCause: { name: 'descriptors-exhausted' }, approvedBy: 'the demo', restarted: ['db-1'] };
   expect(lines.at(-1)).toMatchObject({ passed: true, lost: 0, secondAct });
 });
+
+test('--verbose prints the members, each check and all four times', async () => {
+  const { output, code } = await bench.command('demo', '--once', '--acts', '1', '--seconds', '1', '--verbose');
+  expect(output).toMatch(/member +pid +role.*identity: .*hash: .*MTTD.*MTTA.*MTTM.*MTTR/s);
+  expect(code).toBe(0);
+});

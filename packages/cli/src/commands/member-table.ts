@@ -26,7 +26,7 @@ export function nodeRows(layout: Layout, members: readonly MemberView[], status:
   });
 }
 
-export function nodeTable(paint: Paint, rows: readonly NodeRow[]): readonly string[] {
+export function nodeTable(paint: Paint, rows: readonly NodeRow[], title = 'node'): readonly string[] {
   const cells = rows.map((row) => [
     paint.bold(row.name),
     String(row.pid ?? '–'),
@@ -34,7 +34,7 @@ export function nodeTable(paint: Paint, rows: readonly NodeRow[]): readonly stri
     row.clientUrl,
     row.peerUrl,
   ]);
-  return titledTable(paint, ['node', 'pid', 'role', 'clients', 'peers'], cells);
+  return titledTable(paint, [title, 'pid', 'role', 'clients', 'peers'], cells);
 }
 
 export function paintRole(paint: Paint, role: MemberRole): string {

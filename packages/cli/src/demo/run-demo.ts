@@ -41,7 +41,8 @@ import { keepProgress, type Terminal, terminalFor } from '../output/terminal.js'
 import { type StopSignal, untilStopped } from '../stop-signal.js';
 import { userName } from '../user-name.js';
 import { SecondAct } from './second-act.js';
-import { showChainSummary, showSummary } from './summary.js';
+import { printStep } from './short-story.js';
+import { type Detail, showChainSummary, showSummary } from './summary.js';
 
 export interface DemoOptions {
   readonly data?: string;
@@ -54,7 +55,9 @@ export interface DemoOptions {
   /** Ends after the summary. */
   readonly once?: boolean;
   readonly json?: boolean;
-  /** How long the healed node must hold. Default: the agent's. */
+  /** Prints the agent's events and every figure, instead of a line for each step. */
+  readonly verbose?: boolean;
+  /** How long the healed member must hold. Default: the agent's. */
   readonly soakMs?: number;
 }
 
@@ -65,6 +68,8 @@ export interface DemoParts {
 
 const DATA_DEFAULT = join('.reknit', 'demo');
 const SECONDS_DEFAULT = 5;
+/** Somebody at a terminal gets this long to read the summary of the first act. */
+const READING_MS = 4000;
 const RESOLVED_WITHIN_MS = 40_000;
 
 export async function runDemo(options: DemoOptions = {}, parts: DemoParts = {}): Promise<number> {
@@ -108,9 +113,12 @@ async function settle(demo: Demo, stop: StopSignal): Promise<void> {
 }
 
 /** Three services fail at once, and all their events would bury the cause. That is shown with the plan, and `--json` has the rest. */
-function isPartOfStory(event: EngineEvent): boolean {
+function isPartOfStory(event: EngineEvent, detail: Detail): boolean {
   const { subject = '', about } = event;
-  if (CALLERS.includes(subject)) return about.kind === 'phase' && ['diagnosed', 'resolved', 'escalated'].includes(about.phase);
+  const phase = about.kind === 'phase' ? about.phase : undefined;
+  if (CALLERS.includes(subject))
+    return phase === 'diagnosed' || phase === 'escalated' || (phase === 'resolved' && detail === 'full');
+  if (subject.startsWith('component/') || (subject === FAR_END && phase === 'awaiting-approval')) return detail === 'full';
   return subject !== FAR_END || (about.kind !== 'decision' && !means(event, 'incident.root-cause'));
 }
 
@@ -124,21 +132,23 @@ interface DemoContext {
 class Demo {
   readonly #scene: DemoContext;
   readonly #seconds: number;
+  readonly #detail: Detail;
   readonly #incidents: IncidentWatch = new IncidentWatch();
   #cluster: SupervisedCluster | undefined;
   #chain: Chain | undefined;
   #invited = false;
   #isStopped = false;
 
-  private constructor(scene: DemoContext, { seconds = SECONDS_DEFAULT }: DemoOptions) {
+  private constructor(scene: DemoContext, { seconds = SECONDS_DEFAULT, verbose }: DemoOptions) {
     this.#scene = scene;
     this.#seconds = seconds;
+    this.#detail = verbose === true ? 'full' : 'short';
   }
 
   static async begin(dataDir: string, options: DemoOptions, scene: DemoContext): Promise<Demo> {
     const demo = new Demo(scene, options);
     const { terminal } = scene;
-    terminal.line(`${terminal.paint.bold('reknit demo')}  act 1, active recovery: three nodes under load lose their leader`);
+    terminal.line(`${terminal.paint.bold('reknit demo')}  act 1, active recovery: three members under load lose their leader`);
     terminal.line();
     await demo.#open(dataDir, options);
     return demo;
@@ -146,12 +156,14 @@ class Demo {
 
   async perform(): Promise<Summary> {
     const first = await this.#loseLeader();
+    const { terminal, json } = this.#scene;
+    if (first.passed && this.#chain !== undefined && terminal.interactive && !json) await sleep(READING_MS);
     // A failure stays the last thing on the screen.
     const secondAct =
       first.passed && !this.#isStopped && this.#chain !== undefined ? await this.#breakChain(this.#chain) : undefined;
     const objections = [...first.objections, ...(secondAct?.objections ?? [])];
     const summary = { ...first, passed: objections.length === 0, objections, ...(secondAct && { secondAct }) };
-    if (this.#scene.json) jsonLine<'demo'>(summary);
+    if (json) jsonLine<'demo'>(summary);
     return summary;
   }
 
@@ -169,13 +181,13 @@ class Demo {
       note: this.#note.bind(this),
     };
     const summary = await new SecondAct(stage).perform();
-    showChainSummary(terminal, summary);
+    showChainSummary(terminal, summary, this.#detail);
     return summary;
   }
 
   async #loseLeader(): Promise<Summary> {
     await this.#cluster!.ready();
-    await this.#showNodes();
+    await this.#showMembers();
     const load = this.#startLoad();
     const endProgress = this.#showProgress(load);
     this.#note(`in ${this.#seconds} s the leader will be killed`);
@@ -213,7 +225,7 @@ class Demo {
     terminal.endProgress();
     if (this.#cluster === undefined) return;
     terminal.line();
-    terminal.line('  Stopping the nodes…');
+    terminal.line('  Stopping the members…');
     await this.#cluster.stop('reknit demo');
     terminal.line('  Stopped.');
   }
@@ -231,7 +243,7 @@ class Demo {
     const { nodes, portStep, clientPort } = LAYOUT_DEFAULTS;
     const firstPort = await freeBlock(clientPort, nodes, portStep);
     const layout = planLayout({ ...LAYOUT_DEFAULTS, protocol, clientPort: firstPort }, 'demo');
-    this.#note(`starting ${nodes} nodes that run ${protocol}; the data is in ${dataDir}`);
+    this.#note(`starting ${nodes} members that run ${protocol}; the data is in ${dataDir}`);
     const watcher = { ...stop.callbacks, onEvent: this.#hear.bind(this), onNote: this.#note.bind(this) };
     if (acts !== 1) this.#chain = await declareChain(dataDir);
     const settings = { soakMs, isDemo: true, faultSwitches: true, components: this.#chain?.components ?? [] };
@@ -244,7 +256,8 @@ class Demo {
     const { terminal, json } = this.#scene;
     this.#incidents.note(event);
     if (json) jsonLine<'demo'>({ kind: 'event', event });
-    else if (this.#invited || isPartOfStory(event)) printEvent(terminal, event);
+    else if (this.#invited || isPartOfStory(event, this.#detail))
+      (this.#detail === 'full' ? printEvent : printStep)(terminal, event);
     const ended = event.about.kind === 'phase' && event.about.phase === 'resolved';
     if (ended && this.#invited && this.#incidents.open.length === 0) void this.invite().catch(() => undefined);
   }
@@ -254,14 +267,13 @@ class Demo {
     else note(this.#scene.terminal, text);
   }
 
-  async #showNodes(): Promise<void> {
+  async #showMembers(): Promise<void> {
     const { terminal, json } = this.#scene;
     const [members, status] = await Promise.all([this.#cluster!.members(), this.#cluster!.agentStatus()]);
     const rows = nodeRows(this.#cluster!.layout, members, status);
     if (json) return jsonLine<'demo'>({ kind: 'ready', nodes: rows, dashboardUrl: status.dashboardUrl });
     terminal.line();
-    for (const line of nodeTable(terminal.paint, rows)) terminal.line(line);
-    terminal.line();
+    if (this.#detail === 'full') for (const line of [...nodeTable(terminal.paint, rows, 'member'), '']) terminal.line(line);
     await this.#showDashboard();
     terminal.line();
   }
@@ -313,7 +325,7 @@ class Demo {
     this.#note(`the load has ended; checking ${plural(load.operations, 'operation')}`);
     const firstAcceptedWriteMs = load.firstAcknowledgedWriteAfter(killed.moment);
     const summary = summarize({ killed, incident, verdict: load.judge(), firstAcceptedWriteMs });
-    if (!this.#scene.json) showSummary(this.#scene.terminal, summary, incident);
+    if (!this.#scene.json) showSummary(this.#scene.terminal, summary, incident, this.#detail);
     return summary;
   }
 }

@@ -19,6 +19,7 @@ interface EmbeddedDemo {
   readonly data?: string;
   readonly once?: boolean;
   readonly json?: boolean;
+  readonly verbose?: boolean;
   readonly createClient?: ClientFactory;
 }
 
@@ -29,16 +30,16 @@ const POLL_EVERY_MS = 20;
 export async function runEmbeddedDemo(demo: EmbeddedDemo): Promise<number> {
   const { terminal, protocol } = demo;
   if (demo.data !== undefined) throw invalidError('without Linux the demo keeps its data in memory', 'leave --data out');
-  terminal.line(`${terminal.paint.bold('reknit demo')}  three nodes under load lose their leader`);
+  terminal.line(`${terminal.paint.bold('reknit demo')}  three members under load lose their leader`);
   terminal.line();
   say(
     demo,
-    `the agent runs only on Linux with /proc, so the nodes run ${protocol} inside this process, in memory, and there is no second act`,
+    `the agent runs only on Linux with /proc, so the members run ${protocol} inside this process, in memory, and there is no second act`,
   );
   await using cluster = await startCluster({ protocol });
   const summary = await loseLeader(cluster, demo);
   if (demo.json === true) jsonLine(summary);
-  else showSummary(terminal, summary, undefined);
+  else showSummary(terminal, summary, undefined, demo.verbose === true ? 'full' : 'short');
   if (demo.once !== true) {
     const { ended } = untilStopped(() => 'nothing keeps running');
     terminal.line('  The cluster runs until Ctrl-C. Try this in another terminal:');
