@@ -1,4 +1,4 @@
-// Fills in what the chapters of docs/guide quote: their programs, what those print, and the figures of docs/bench.md.
+// Fills in what the chapters of docs/guide quote: their programs, what those print before and after the exercise, and the figures of docs/bench.md.
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const PROGRAMS = join(ROOT, 'examples/guide');
 export const GUIDE = join(ROOT, 'docs/guide');
 export const CHAPTERS = readdirSync(GUIDE).flatMap((name) => /^(\d[\w-]+)\.md$/.exec(name)?.[1] ?? []);
 
-/** The row and the columns of bench.md for each row of figures in the last chapter, in order. The row's own link names the section. */
+/** The row and the columns of bench.md for each row of figures in the chapter on the four problems, in order. The row's own link names the section. */
 const FIGURES = [
   ['put, 1 in flight', 'reknit', 'etcd'],
   ['host isolated', 'Reknit', 'Patroni, default'],
@@ -19,6 +19,7 @@ const FIGURES = [
   ['idle', 'reknit', 'etcd', 'etcd-tuned'],
   ['false elections', 'reknit', 'etcd'],
   ['store stopped', 'Reknit', 'Patroni, default', 'Patroni, fastest'],
+  ['put, 100 in flight', 'reknit', 'etcd'],
   ['a member', 'reknit', 'etcd'],
 ]
   .map(([row, ...columns]) => columns.map((column) => ({ row, column })))
@@ -44,9 +45,11 @@ function withFigures(text) {
   });
 }
 
+const sourceOf = (chapter) => readFileSync(join(PROGRAMS, `${chapter}.mjs`), 'utf8');
+
 /** Returns the output by chapter. All programs share one process, because loading Reknit takes longer than any of them. */
-export async function runPrograms(folder = PROGRAMS) {
-  const code = CHAPTERS.map((chapter) => `await import('./${chapter}.mjs'); process.stdout.write('\\f');`).join('');
+async function runModules(specifierOf, folder) {
+  const code = CHAPTERS.map((chapter) => `await import("${specifierOf(chapter)}"); process.stdout.write('\\f');`).join('');
   const options = { cwd: folder, env: { ...process.env, NODE_OPTIONS: '' } };
   const { stdout, stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', code], options);
   if (stderr !== '') throw new Error(stderr);
@@ -54,15 +57,36 @@ export async function runPrograms(folder = PROGRAMS) {
   return Object.fromEntries(CHAPTERS.map((chapter, at) => [chapter, outputs[at]]));
 }
 
+export const runPrograms = (folder = PROGRAMS) => runModules((chapter) => `./${chapter}.mjs`, folder);
+
+/** Returns the URL of the program with the change that the chapter's `diff` block asks for. */
+function exerciseOf(chapter) {
+  const [, before, after] = /^```diff\n- (.*)\n\+ (.*)\n```$/m.exec(readFileSync(pagesOf(chapter)[0], 'utf8')) ?? [];
+  const parts = sourceOf(chapter).split(before);
+  if (parts.length !== 2) throw new Error(`the exercise of ${chapter} must change a text that its program has once`);
+  // A module without a file cannot look up a package.
+  const source = parts
+    .join(after)
+    .replace(/(?<=from ')reknit\/(\w+)/g, (_, name) => pathToFileURL(join(ROOT, `packages/cli/dist/${name}.js`)).href);
+  return `data:text/javascript,${encodeURIComponent(source)}`;
+}
+
+export const runExercises = () => runModules(exerciseOf, PROGRAMS);
+
 export const fenced = (language, text) => `\`\`\`${language}\n${text}\`\`\``;
 
 export const pagesOf = (chapter) => ['.md', '.zh-CN.md'].map((suffix) => join(GUIDE, chapter + suffix));
 
-export const filledIn = (page, { chapter, output }) =>
-  withFigures(readFileSync(page, 'utf8'))
-    .replace(/^```js\n.*?^```$/ms, () => fenced('js', readFileSync(join(PROGRAMS, `${chapter}.mjs`), 'utf8')))
-    .replace(/^```text\n.*?^```$/ms, () => fenced('text', output));
+export function filledIn(page, { chapter, output, answer }) {
+  const texts = [output, answer];
+  return withFigures(readFileSync(page, 'utf8'))
+    .replace(/^```js\n.*?^```$/ms, () => fenced('js', sourceOf(chapter)))
+    .replace(/^```text\n.*?^```$/gms, () => fenced('text', texts.shift()));
+}
 
-if (import.meta.url === pathToFileURL(process.argv[1]).href)
-  for (const [chapter, output] of Object.entries(await runPrograms()))
-    for (const page of pagesOf(chapter)) writeFileSync(page, filledIn(page, { chapter, output }));
+if (import.meta.url === pathToFileURL(process.argv[1]).href) {
+  const [outputs, answers] = [await runPrograms(), await runExercises()];
+  for (const chapter of CHAPTERS)
+    for (const page of pagesOf(chapter))
+      writeFileSync(page, filledIn(page, { chapter, output: outputs[chapter], answer: answers[chapter] }));
+}

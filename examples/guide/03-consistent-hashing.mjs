@@ -5,7 +5,7 @@ const nodes = ['a', 'b', 'c', 'd', 'e'].map((id) => ({ id }));
 const share = (test) => `${Math.round((100 * keys.filter(test).length) / keys.length)} %`;
 const owner = (ring, key) => ring.locate(`cart-${key}`);
 
-console.log(`modulo: e fails, and ${share((key) => key % 5 !== key % 4)} of the keys move`);
+console.log(`modulo: e fails, and ${share((key) => key % nodes.length !== key % (nodes.length - 1))} of the keys move`);
 
 for (const virtualNodes of [1, 2048]) {
   const before = new Ring(nodes, { virtualNodes });

@@ -9,10 +9,14 @@ group.deliver({ only: [] }); // Slot 2 reaches nobody.
 group.propose('n1', 'milk');
 group.deliver({ only: ['n2'] }); // Slot 3 reaches n2, whose answer is lost.
 
-console.log('n1 crashes');
-group.crash('n1');
-for (const peer of ['n2', 'n3']) group.cut('n1', peer);
 group.onMessage = (from, to, { kind, round, entries = [] }) =>
   console.log(`  ${from} → ${to}  ${kind}, ballot ${round}`, ...entries.map(({ index }) => `[slot ${index}]`));
+
+console.log('n1 stalls, and the others give it up');
+for (const name of ['n2', 'n3']) group.replica(name).step({ kind: 'peer-lost', peer: 'n1' });
+group.deliver({ only: ['n2', 'n3'] });
+
+console.log(`n1 wakes up and proposes rice; the proposers are ${group.leaders().join(' and ')}`);
+group.propose('n1', 'rice');
 group.deliver();
 console.log(`${group.leaders()} leads, and has decided:`, ...group.decided('n2'));

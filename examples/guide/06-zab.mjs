@@ -10,7 +10,12 @@ for (const protocol of [zab, raft, paxos]) {
 
   group.crash('n1');
   for (const peer of ['n2', 'n3']) group.cut('n1', peer);
-  if (protocol === zab) group.onMessage = (from, to, { kind }) => console.log(`  ${from} → ${to}  ${kind}`);
+  const trace = protocol === zab ? console.log : () => undefined;
+  group.onMessage = (from, to, { kind, round }) => trace(`  ${from} → ${to}  ${kind}, epoch ${round}`);
+  trace('n1 crashes');
+  group.deliver();
+  trace('a customer orders tea');
+  group.propose(group.leaders()[0], 'tea');
   group.deliver();
   console.log(`${protocol.name}: ${group.leaders()} leads, and has decided:`, ...group.decided('n2'));
 }

@@ -1,13 +1,14 @@
 import { SimulatedService } from 'reknit/concepts';
 
-const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
+const seconds = (ms) => (ms === undefined ? 'unknown' : `${(ms / 1000).toFixed(1)} s`);
 
 for (const mode of ['active', 'passive']) {
   const web = new SimulatedService({ mode });
   await web.run(5000);
   web.freeze();
   await web.run(30_000);
-  if (mode === 'passive') await web.approve();
+  while (web.incident?.plan === undefined) await web.run(100);
+  if (web.incident.phase.kind === 'awaiting-approval') await web.approve();
   await web.run(5000);
 
   const { diagnosis, history, runs, readings, moments, times } = web.incident;

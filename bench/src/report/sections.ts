@@ -173,7 +173,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     title: 'How soon is a failed member detected and repaired?',
     how: [
       '`reknit drill` injects each fault into one of three members under checked load, without telling the agent.',
-      'The times run from the fault until it is detected (MTTD), acted on (MTTA), mitigated (MTTM), and repaired and verified (MTTR).',
+      'The times run from the fault until it is detected (MTTD), acted on (MTTA), mitigated (MTTM), and repaired, so that the member has caught up (MTTR).',
     ].join('\n'),
     render: renderDrill,
   },

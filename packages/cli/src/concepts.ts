@@ -27,6 +27,7 @@ export {
   majorityAvailability,
   type OperationRequest,
   quorumSize,
+  SimulatedMembers,
   SimulatedService,
 } from '@reknit/simulator';
 export { type GroupId, openWal } from '@reknit/wal';

@@ -65,6 +65,7 @@ export { type Availability, availabilityOf, type RecoveryTimes } from './recover
 export { describeReport, describeSummary, type ReplayOptions, replayCommand, reportToJson } from './run/describe.js';
 export { type SeedsSummary, SeedsTotals } from './run/seeds-totals.js';
 export { SHRINK_ATTEMPTS_DEFAULT, type ShrinkLimits, type ShrinkStep, type Shrunk, shrink } from './run/shrink.js';
+export { SimulatedMembers } from './simulated-members.js';
 export { SimulatedService } from './simulated-service.js';
 export type { FinalState } from './workloads/read-back.js';
 export {
