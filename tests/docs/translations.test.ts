@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CHAPTERS } from '../../scripts/guide-docs.mjs';
@@ -20,4 +20,12 @@ const PAGES = ['README', 'docs/tutorial', ...['README', ...CHAPTERS].map((name) 
 
 test.each(PAGES)('the Chinese %s has the same sections, code, links and figures', (page) => {
   expect(outlineOf(`${page}.zh-CN.md`)).toEqual(outlineOf(`${page}.md`));
+});
+
+/** In their place the glossary has 计划, 批准, 无响应, 选定, 提案编号, 断网 and 故障切换. */
+const OTHER_WORDS = /方案|审批|沉默|静默|[被已]决定|提案号|网络隔离|故障转移/g;
+
+test.each(['docs/guide', 'packages/lab/src/ui', 'packages/dashboard/src/text'])('%s uses the words of the glossary', (folder) => {
+  const files = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).filter((file) => /\.(md|ts)$/.test(file));
+  for (const file of files) expect(readFileSync(join(root, folder, file), 'utf8').match(OTHER_WORDS), file).toBeNull();
 });

@@ -139,7 +139,7 @@ export const CONDITIONS = {
   'loss.bring-back': '请恢复主机 {host}，或参见  reknit host replace --help',
   'loss.bring-back-for': '请恢复主机 {host} 以运行 {subjects}，或参见  reknit host replace --help',
   'loss.electing': '{component} 正在选举新的主库',
-  'loss.failed-over': '{component} 已从 {from} 故障转移到 {to}',
+  'loss.failed-over': '{component} 已从 {from} 故障切换到 {to}',
   'loss.member': '成员 {name}',
   'loss.moved': '{name} 已迁至 {host}',
   'loss.moving': '{name} 正在迁往其他主机',

@@ -3,7 +3,7 @@ export const DATABASES = {
   'database.degraded': '{reason}',
   'database.kept-copy': '{reason}',
   'database.more-differences': 'status --json 还列出了 {count} 处此类差异',
-  'database.no-failover': '目前无法故障转移，原因：{reason}',
+  'database.no-failover': '目前无法故障切换，原因：{reason}',
   'database.no-primary': '没有接受写入的主库',
   'database.no-writes': '不接受写入',
   'database.ok': '{reason}',
@@ -26,7 +26,7 @@ export const DATABASES = {
   'role.replica': '副本',
   'role.synchronous': '同步副本',
 
-  'failover.budget-spent': '十分钟内已故障转移 {count} 次，replication.budget 已用完',
+  'failover.budget-spent': '十分钟内已故障切换 {count} 次，replication.budget 已用完',
   'failover.for-instance': '对于 {name}，{reason}',
   'failover.lag': '最接近的副本也落后 {lag}，超过了 maxLag',
   'failover.no-promotable-replica': '没有可提升的副本在从主库复制',
@@ -43,6 +43,6 @@ export const DATABASES = {
   'promotion.awaits-store': '正在等待存储',
   'promotion.blocked': '{reason}',
   'promotion.needs-approval': '提升需要批准，原因：{reason}',
-  'promotion.rejected': '此次故障转移的计划已被拒绝',
+  'promotion.rejected': '此次故障切换的计划已被驳回',
   'promotion.restarted': '它重启过，而运行中的副本数据同样完整',
 } as const;
