@@ -7,8 +7,8 @@ import { root } from './snippets.js';
 
 const RUN_MS_MAX = 180_000;
 
-/** These need servers from Debian or the installed package, and tests in tests/e2e and tests/release run them. The guide has guide.test.ts. */
-const RUN_ELSEWHERE = ['embedded-members', 'guide', 'postgres', 'redis', 'web-stack'];
+/** These need free ports, servers from Debian or the installed package, and tests in tests/e2e and tests/release run them. The guide has guide.test.ts. */
+const RUN_ELSEWHERE = ['chain', 'embedded-members', 'guide', 'postgres', 'redis', 'web-stack'];
 const EXAMPLES = readdirSync(join(root, 'examples')).filter((name) => !RUN_ELSEWHERE.includes(name));
 
 test.each(EXAMPLES)('the tests of the example %s pass', (name) => {

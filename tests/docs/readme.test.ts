@@ -6,10 +6,9 @@ import { root } from './snippets.js';
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const readme = read('README.md');
 
-// tests/e2e/install.test.ts compares the tutorial with the output of a real run.
-test('the diagnosis in the README is the one that the tutorial gets', () => {
-  const [shown] = /^```text\n.*?(?=^```)/ms.exec(readme)!;
-  expect(read('docs/tutorial.md')).toContain(`npx reknit why web\n\`\`\`\n\n${shown}`);
+// tests/release/readme-chain.test.ts compares the answer of `why` with that of a real run.
+test('the declaration in the README is that of examples/chain', () => {
+  expect(readme).toContain(`\`\`\`yaml\n${read('examples/chain/reknit.yaml')}\`\`\``);
 });
 
 test('the commands of the README name files of a clone, and the tarball of this version', () => {
