@@ -70,6 +70,24 @@ test('an endless script is named and passes the probe, also while the server is 
   expect(await probe(a, AbortSignal.timeout(1300)).catch(() => ({ ok: false }))).toMatchObject({ ok: false });
 });
 
+test('a server that is kept busy names the command and its sender, but no argument', async () => {
+  const [a] = await redisInstances();
+  await a.found();
+  const client = a.client();
+  const script = "local began = redis.call('time')[1]; while redis.call('time')[1] == began do end";
+  const keepBusy = (): unknown => client.eval(script, 0, 'opensesame').then(keepBusy, String);
+  keepBusy();
+  await expect
+    .poll(async () => (await a.driver.activity!(call())).slowCommand, PATIENCE)
+    .toEqual({
+      command: 'EVAL',
+      client: expect.stringMatching(/^127[\d.]+:\d+$/),
+      count: expect.any(Number),
+      totalMs: expect.any(Number),
+    });
+  client.disconnect();
+});
+
 test('a replica stays read-only only once no earlier agent can promote it', async () => {
   const [a] = await redisInstances();
   expect(await a.start()).toMatchObject({ staysReadOnly: true });

@@ -113,10 +113,10 @@ class Trace {
   /** Returns all who were heard, and asks the jobs and the other users of the same services for their changes. */
   async #withNeighbours(failing: Witness): Promise<readonly Witness[]> {
     const heard = await Promise.all(this.#asked.values());
-    if (this.#origin.timeline === undefined) return heard;
+    if (this.#origin.timeline === undefined || failing.absence !== undefined) return heard;
     const reach = reachOf(failing, heard);
     const near = this.#fleet.places
-      .filter(({ component }) => !heard.some(({ place, timeline }) => place.component === component && timeline))
+      .filter(({ component }) => !heard.some(({ place, timeline }) => place.component === component && (timeline || !place.job)))
       .filter(
         ({ job, isServing, component, calls }) => job || (isServing && [component, ...calls].some((name) => reach.has(name))),
       )
