@@ -60,6 +60,7 @@ test.each([
   ["a callee's deploy", ERROR, { 'api-1': deploy(0) }, 'api'],
   ['the deploy of another user of its database', ERROR, { 'writer-1': deploy(0) }, 'writer'],
   ['an edit, although it logs nothing', undefined, { 'web-1': edit(0) }, 'web'],
+  ['an edit since which it has never been ready', undefined, { 'web-1': { ...edit(0), until: undefined } }, 'web'],
   ['a migration, minutes before a column is missed', SCHEMA, { 'migrate-1': job(300) }, 'migrate'],
   ['the one of two deploys that it has not survived', ERROR, { 'web-1': deploy(9), 'api-1': deploy(0) }, 'api'],
   ['a deploy since which a file is missing', NO_FILE, { 'web-1': deploy(0) }, 'web'],

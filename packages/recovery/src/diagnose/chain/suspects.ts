@@ -11,6 +11,8 @@ import type { Witness } from './links.js';
 const OVERLAP_MS: Millis = 500;
 /** Every restart fails a few calls, so a failure counts only if it outlasts the change by this. */
 const SETTLING_MS: Millis = 2000;
+/** Most programs are ready within this time. */
+const WARM_UP_MS: Millis = 15_000;
 /** A neighbour's change that the program has survived is suspected for this long, and so is a file that it may not have read. */
 const SOON_MS: Millis = 60_000;
 
@@ -65,10 +67,12 @@ function changesOf(witness: Witness, scene: Scene): readonly Suspect[] {
   const lastWell = wellUntil - onset > SOON_MS ? onset : wellUntil;
   const told = [cause?.summary, ...(cause?.evidence ?? []).flatMap(({ source, text }) => (source === 'history' ? [] : text))];
   const words = new Set(told.join(' ').split(/[^\w.-]+/));
-  const hasOwnFault = witness.signs.state === 'failing' && witness.cause !== undefined;
+  const hasOwnFault = witness.signs.state === 'failing' && (witness.cause !== undefined || cause?.name === 'instance-differs');
   return (witness.timeline?.changes ?? []).flatMap((change) => {
     const { kind, what, from, until = Number.POSITIVE_INFINITY } = change;
-    const isSettled = kind === 'job' || hasOwnFault || failedAt >= until + SETTLING_MS;
+    // A rollout ends a start that never gets ready, but after an edit nothing does.
+    const isStuck = kind === 'edit' && change.until === undefined && failedAt >= from + WARM_UP_MS;
+    const isSettled = kind === 'job' || hasOwnFault || isStuck || failedAt >= until + SETTLING_MS;
     if (!isSettled || from > lastWell + probeEveryMs + SETTLING_MS || lastWell - until > SUSPECTED_MS) return [];
     const isNamed = what.some((name) => /^env\.|^\//.test(name) && words.has(name.replace(/^env\.|^.*\//, '')));
     return { witness, change, relation, isNamed, survivedMs: Math.max(0, lastWell - until) };
