@@ -72,6 +72,24 @@ export function envFileValues(components: readonly ProcessComponent[]): readonly
   return [...distinct.values()].flatMap(envFileEntries).map(([, value]) => value);
 }
 
+/** A URL without a user and a query, whose path has only short words. */
+const PLAIN_URL = /^https?:\/\/[\w.-]+(?::\d+)?(?:\/[a-z_-]{0,15}\d?)*$/;
+
+/**
+ * A variable of one program often holds the address of another. Where a probe is declared with that address it is no secret, and
+ * hiding it would garble every text about that probe.
+ */
+export function withoutOpenAddresses(values: readonly string[], components: readonly ProcessComponent[]): readonly string[] {
+  const probed = components.flatMap(({ detect, ports }) =>
+    detect
+      .flatMap((each) => (each.kind === 'probe' && each.probe.kind === 'http' ? each.probe.url.split('?', 1) : []))
+      .flatMap((url) => [0, ...ports].map((port) => url.replaceAll(`\${port}`, `${port}`)))
+      .filter((url) => PLAIN_URL.test(url)),
+  );
+  // A password may equal a word of the URL.
+  return values.filter((value) => !(/[/:.]|^localhost$/.test(value) && probed.some((url) => url.includes(value))));
+}
+
 const textsIn = (value: unknown): readonly string[] =>
   typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : [String(value)];
 

@@ -5,7 +5,7 @@ import { type BackupSettings, backupCredentials, pageSecrets, readAgentFile } fr
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
 import { readLayout, secretPath } from '../cluster/layout.js';
 import { orElse } from '../common/files.js';
-import { envFileValues, secretValues, spellingsOf } from './redact.js';
+import { envFileValues, secretValues, spellingsOf, withoutOpenAddresses } from './redact.js';
 
 export async function secretsOf(dataDir: string): Promise<readonly string[]> {
   const config = readAgentConfig(dataDir);
@@ -17,9 +17,11 @@ export async function secretsOf(dataDir: string): Promise<readonly string[]> {
   const passwordFile = config?.store?.passwordFile;
   return [
     ...(secret === undefined ? [] : spellingsOf(secret)),
-    ...secretValues(config),
+    ...withoutOpenAddresses(
+      [...secretValues(config), ...envFileValues(configuredComponents(dataDir))],
+      configuredComponents(dataDir),
+    ),
     ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
-    ...envFileValues(configuredComponents(dataDir)),
     ...[config, ...(config?.components ?? [])].flatMap((each) => backupSecrets(each?.backup, environments)),
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
     ...(token === undefined ? [] : [token]),

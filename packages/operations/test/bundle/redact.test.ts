@@ -1,7 +1,7 @@
 import { createRedactor } from '@reknit/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { secretValues, spellingsOf, withoutSecrets } from '../../src/bundle/redact.js';
+import { secretValues, spellingsOf, withoutOpenAddresses, withoutSecrets } from '../../src/bundle/redact.js';
 
 const redacted = (text: string): string => createRedactor([])(text);
 
@@ -91,4 +91,16 @@ test('commands stay whole when a known value is the name of the program', () => 
   expect(redact('run reknit up with reknit-7f3a or password=reknit')).toBe(
     'run reknit up with (left out) or password=(left out)',
   );
+});
+
+test('the address of a declared probe is no secret, but any other value of a variable is', () => {
+  const urls = [
+    `http://127.0.0.1:\${port}/health?key=a.b.c.d`,
+    'http://app:pass.word@10.0.0.1/',
+    'http://10.0.0.2/hook/x7Kq92LmZ',
+  ];
+  const components = [{ ports: [3001], detect: urls.map((url) => ({ kind: 'probe', probe: { kind: 'http', url } })) }];
+  const open = ['http://127.0.0.1:3001/', 'http://127.0.0.1:3001/health', '127.0.0.1:3001', '127.0.0.1', '/health'];
+  const secret = [...urls.slice(1), 'pass.word', 'a.b.c.d', 'health', 'http://127.0.0.1:3001/other', 'https://private.example/'];
+  expect(withoutOpenAddresses([...open, ...secret], components as never)).toEqual(secret);
 });
