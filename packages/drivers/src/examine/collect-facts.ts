@@ -95,6 +95,7 @@ export class FactCollection {
       isDatabase: view.managed.component.replication !== undefined,
       about: request.about,
       caller: request.caller,
+      excessiveBytes: request.excessiveBytes,
       onset,
       clockOffsetMs: request.clockOffsetMs,
       startedAt: this.run.startedAt,
@@ -121,6 +122,7 @@ export class FactCollection {
       this.#collectProcess(descriptors).then(() => this.#collectHost()),
     );
     await this.#step('its log', this.#collectErrors(mounts));
+    this.#add({ history: recorder.withErrorsRead(this.#facts.history) });
     await Promise.all([
       process,
       this.#step('its files and disks', this.#collectFiles(mounts)).then(() => this.#collectTimeline(mounts)),

@@ -100,6 +100,7 @@ export class Recorder {
     const lastGood = hasServed(ended) ? { startedAt: ended.startedAt, component: ended.component } : ended.lastGood;
     ended.to = view.managed.outputFrom;
     this.previous = ended;
+    if (!ended.isEndedByAgent) this.logs.errors.noteUnwell(suspectSince(ended));
     this.run = { startedAt: this.#stamp(), component, from, lastGood };
     this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd);
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
@@ -172,6 +173,13 @@ export class Recorder {
   /** Returns the history with a sample of this moment. */
   historyUntilNow(pids: readonly number[], probe: AskedProbe | undefined): readonly HistorySample[] {
     return [...this.history, this.#measure(pids, probe).sample].slice(-SAMPLES_MAX);
+  }
+
+  /** The sample of the present moment was taken before the log was read, so it lacks the newest errors. */
+  withErrorsRead(history: readonly HistorySample[]): readonly HistorySample[] {
+    const { errorsPerMinute } = this.#measure([], undefined).sample;
+    const { errorsPerMinute: _unread, ...last } = history.at(-1)!;
+    return [...history.slice(0, -1), { ...last, ...(errorsPerMinute !== undefined && { errorsPerMinute }) }];
   }
 
   /** Describes the last new errors since it became well, oldest first. They are not redacted yet. */

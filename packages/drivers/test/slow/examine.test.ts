@@ -315,3 +315,9 @@ test('a stale socket is not taken for one of the same name in another directory'
   const examination = await examineExit(bench, `echo "Error: listen EADDRINUSE: address already in use ${stale}"; exit 1`);
   expect(examination?.rootCause?.name).toBe('stale-lock-file');
 });
+
+test('a measured excess over limits.memory is the cause, and memory is not ruled out', async () => {
+  const examination = await running().driver.examine(SUBJECT, { onset: 0, excessiveBytes: 2e8 });
+  expect(examination?.rootCause).toMatchObject({ name: 'out-of-memory', confidence: 'confirmed', restartCures: true });
+  expect(examination?.ruledOut).toBeUndefined();
+});

@@ -228,6 +228,10 @@ function askDriver(host: HostContext, subject: string, request: ExaminationReque
       ...request,
       ...host.tracing?.context(subject),
       earlier,
+      excessiveBytes: host
+        .signals(subject)
+        .filter((each) => each.kind === 'metric')
+        .find(({ name, breached }) => breached && name === 'limits.memory')?.value,
       failingDependencies: failingDependencies(host, subject),
     });
   } catch (error) {

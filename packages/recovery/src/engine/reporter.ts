@@ -6,6 +6,7 @@ import { commandByHand, lastWordsOf } from '../model/advice.js';
 import { formatSeconds } from '../model/format.js';
 import { BACKUP_SUBJECT, enter, type Incident, isClosed, isFinal } from '../model/incident.js';
 import { compareProgress } from '../model/merge-incidents.js';
+import type { RootCause } from '../model/root-cause.js';
 import { Publisher } from '../report/incidents/publisher.js';
 import { endOf, type Notice, Pager, type PageScope, withRootCause } from '../report/pages/pager.js';
 import { unpublishedIncidents } from '../state/journal/backlog.js';
@@ -25,6 +26,8 @@ export interface PageScreen {
   scopeOf(page: Page): PageScope;
   /** A page is held in the journal until `Pager.release` is called. */
   onHeld(): void;
+  /** Rewords a recorded cause that the conditions contradict. */
+  asOfNow(cause: RootCause): RootCause;
   /** Whether the conditions contradict an announcement that its subject is healthy again. */
   isStillUnwell(page: Page): boolean;
 }
@@ -176,11 +179,15 @@ export class Reporter {
     const isFirst = this.#host.journal.memory.unresolvedPages.get(id)?.held ?? !this.#host.journal.memory.unresolvedPages.has(id);
     if (this.screen === undefined || scope !== undefined || !isEscalation || !isFirst)
       return this.pager.page({
-        ...withRootCause(page, scope === undefined ? incident.rootCause : undefined),
+        ...withRootCause(page, scope === undefined ? this.#causeOf(incident) : undefined),
         ...(scope ?? this.screen?.scopeOf(page)),
       });
     this.pager.page({ ...page, held: true });
     this.screen.onHeld();
+  }
+
+  #causeOf({ rootCause }: Incident): RootCause | undefined {
+    return rootCause && (this.screen?.asOfNow(rootCause) ?? rootCause);
   }
 
   /** Announces the end of a page, if the incident has an open one. */

@@ -100,6 +100,8 @@ export interface ExaminationRequest {
   readonly startError?: string | undefined;
   /** The entries of its `dependsOn` that the engine knows to be down or failing. */
   readonly failingDependencies?: readonly string[] | undefined;
+  /** Its memory, if the agent has measured that it stays above `limits.memory`. */
+  readonly excessiveBytes?: number | undefined;
   /** It is examined for a caller that gets errors, or that waits. It may itself be well. */
   readonly caller?: 'fails' | 'waits' | undefined;
   /** The cause of its last incident, which may still hold. */

@@ -114,3 +114,11 @@ export async function site({
     },
   };
 }
+
+/** The programs are started, but not repaired. */
+export async function observedSite(options: Options = {}) {
+  let mode: Policy['mode'] = 'active';
+  const made = await site({ ...options, policy: () => ({ mode }) });
+  mode = 'observe';
+  return made;
+}

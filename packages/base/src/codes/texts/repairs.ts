@@ -6,7 +6,7 @@ export const REPAIRS = {
   'restraint.as-declared': 'as declared',
   'restraint.back-off': 'the next start comes in {duration} (back-off)',
   'restraint.by-fault-class': 'a fault of this class is only repaired after an approval',
-  'restraint.cause-gone': 'the cause is gone, and it is restarted unless it recovers by itself',
+  'restraint.cause-gone': 'it is restarted soon, unless it recovers by itself',
   'restraint.cooldown': 'the cooldown after its repair ({fault}) lasts another {seconds} s',
   'restraint.data-loss':
     'setting its data aside {loss}; first run  {command} , or accept the loss with  reknit repair {subject} --force',

@@ -6,7 +6,7 @@ export const REPAIRS = {
   'restraint.as-declared': '按声明',
   'restraint.back-off': '{duration} 后再次启动（退避）',
   'restraint.by-fault-class': '此类故障须经批准才会修复',
-  'restraint.cause-gone': '原因已消除，若未自行恢复则会重启',
+  'restraint.cause-gone': '若未自行恢复，稍后会重启',
   'restraint.cooldown': '上次修复（{fault}）后的冷却期还剩 {seconds} 秒',
   'restraint.data-loss':
     '移走它的数据会造成丢失（{loss}）；请先运行  {command} ，或用  reknit repair {subject} --force  接受丢失',

@@ -225,6 +225,8 @@ export interface CauseFacts {
   readonly isService?: boolean;
   /** The process in question has never been well. */
   readonly failedAtStart: boolean;
+  /** Its memory, if that stays above a `limits.memory` which no cgroup enforces. */
+  readonly excessiveBytes?: number | undefined;
   readonly probe?:
     | {
         readonly outcome: ProbeOutcome;

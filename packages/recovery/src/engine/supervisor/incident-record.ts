@@ -3,7 +3,7 @@
 import { assert } from '@reknit/base';
 import { codeAndValues, joined, means, said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { isSpecific } from '../../diagnose/chain/links.js';
+import { explainsLess, isSpecific } from '../../diagnose/chain/links.js';
 import { diagnose } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import type { Action, Foresight } from '../../model/actions.js';
@@ -145,11 +145,18 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
     step.self.incident = withoutCause;
     return change(step, {}, 'the cause of its later exits is unknown');
   }
+  // The errors of a removed cause stay in the log, where nothing confirms them any more. Only an exit gives fresh last words.
+  const hasExited = step.state.kind !== 'living' && step.memory.exits.at(-1)?.exit?.code !== undefined;
+  if (known !== undefined && !isSymptom(known) && isSymptom(rootCause) && !hasExited) return;
   if (rootCause !== undefined && (known === undefined || replaces(rootCause, known))) {
     change(step, { rootCause });
     publish(step, 'progress', say('incident.root-cause', { subject: step.subject, cause: sayRootCause(rootCause) }));
   }
 }
+
+/** These say how a program fails, but not why. */
+const isSymptom = (cause: RootCause | undefined): boolean =>
+  cause?.confidence === 'likely' && (cause.name === 'new-error' || cause.name === 'not-listening');
 
 /** With these, another missing name is another fault. A missing file is left out, because its path may differ at each request. */
 const MISSING_BY_NAME: readonly string[] = ['missing-variable', 'missing-module', 'missing-library', 'missing-program'];
@@ -168,6 +175,13 @@ export function traced(step: Step, id: string, tracedCause: RootCause): void {
   if (incident?.id !== id || isPlannedChange(incident)) return;
   const rankOf = ({ chain = [], confidence }: RootCause): number => 2 * chain.length + Number(confidence === 'confirmed');
   const known = incident.tracedCause;
+  // An error that is left over from a removed cause must not hide that cause.
+  const best = known ?? incident.rootCause;
+  if (isSpecific(best) && !isSymptom(best) && isSymptom(tracedCause) && (tracedCause.chain ?? tracedCause.change) === undefined)
+    return;
+  const namesChange = tracedCause.change !== undefined && known?.change === undefined;
+  if (namesChange && (known?.name === tracedCause.name || !isSpecific(known))) return change(step, { tracedCause });
+  if (known?.change !== undefined && tracedCause.change === undefined && explainsLess(tracedCause, known)) return;
   const gain = rankOf(tracedCause) - (known === undefined ? -1 : rankOf(known));
   if (gain > 0 || (gain === 0 && known?.name !== tracedCause.name && isSpecific(tracedCause))) change(step, { tracedCause });
 }

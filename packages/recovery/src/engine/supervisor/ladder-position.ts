@@ -65,7 +65,9 @@ function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
   if (isOfHost && view.canMove(open?.id, 'controller')) return [['relocate'], ['restart'], ['page']];
   if (outsideCause !== undefined) return TRIAL;
   // A cause in its own process is not shared, however many others fail at that time. A single instance is its own trial.
-  const isOwn = open?.rootCause?.restartCures === true || (findings?.answersBadly === true && view.peers().length === 0);
+  const isOwn =
+    [open, findings].some((each) => each?.rootCause?.restartCures) ||
+    (findings?.answersBadly === true && view.peers().length === 0);
   if (verdict !== 'correlated' || !allowsTrials(policy) || (trial === undefined && !isOwn)) return undefined;
   const facts = open?.diagnosis?.facts;
   const blamesChange = facts !== undefined && justChanged(facts) && view.driverCan('roll-back');

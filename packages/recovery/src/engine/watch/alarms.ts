@@ -4,13 +4,12 @@
 // A supervisor's page for a failure that it cannot repair is held in the journal while another page covers its cause.
 
 import type { Millis } from '@reknit/base';
-import { isSpecific } from '../../diagnose/chain/links.js';
 import type { FleetLink } from '../../fleet/fleet-link.js';
 import { BACKUP_SUBJECT, isAboutCondition, isClosed, isFinal } from '../../model/incident.js';
-import type { RootCause } from '../../model/root-cause.js';
 import { BACKUP_ID, describeState, type HealthCondition } from '../../report/health/condition.js';
 import { deriveConditions } from '../../report/health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../report/health/evidence.js';
+import { asOfNow } from '../../report/health/outdated-causes.js';
 import {
   describeEffects,
   describeEnd,
@@ -37,7 +36,9 @@ import type { HostContext } from '../host-context.js';
 import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
 import { ForeignAlarms } from './foreign-alarms.js';
+import { LateCauses } from './late-causes.js';
 import { conditionIdOf, ownAlarms, type Scope, scopeOf } from './own-alarms.js';
+import { isUnverified, probationMs } from './probation.js';
 
 /** A proposal reaches the other hosts at once. This is a little less than the time until the next review. */
 const PROPOSAL_MS: Millis = 400;
@@ -71,14 +72,6 @@ interface Proposal {
 
 const pageScope = ({ conditions, isOutage }: Scope): PageScope => ({ conditions, ...(isOutage ? { outage: true } : {}) });
 
-function isBetterCause(cause: RootCause, { rootCause: told }: Pick<Page, 'rootCause'>): boolean {
-  if (told === undefined || told.name === cause.name) return told === undefined;
-  // The page stands for the whole chain, so it must name what is found there.
-  if (cause.chain !== undefined && (cause.chain.at(-1)?.component !== told.chain?.at(-1)?.component || isSpecific(cause)))
-    return true;
-  return told.chain === undefined && told.confidence === 'likely' && cause.confidence === 'confirmed';
-}
-
 const memberReports = ({ hosts }: HealthEvidence): readonly SubjectReport[] =>
   hosts.flatMap(({ report }) => report?.subjects.filter(({ component }) => component === undefined) ?? []);
 
@@ -91,6 +84,7 @@ export class Alarms {
   shared: readonly Alarm[] = [];
   readonly #options: AlarmsOptions;
   readonly #foreign: ForeignAlarms = new ForeignAlarms();
+  readonly #lateCauses: LateCauses;
   #episodes: Episodes = new Map();
   /** The conditions at the last review. */
   #conditions: readonly HealthCondition[] = [];
@@ -108,10 +102,12 @@ export class Alarms {
   constructor(options: AlarmsOptions) {
     const { host, reporter } = options;
     this.#options = options;
+    this.#lateCauses = new LateCauses(options);
     reporter.screen = {
       scopeOf: (page) => this.#scopeOfUnheld(page),
+      asOfNow: (cause) => asOfNow(cause, this.#conditions),
       onHeld: () => host.runtime.clock.soon(() => host.hasEnded || this.review()),
-      isStillUnwell: (page) => this.#isStillUnwell(page.subject) || this.#isStillOut(page),
+      isStillUnwell: (page) => this.#isStillUnwell(page.subject) || this.#isStillOut(page) || this.#mayRelapse(page),
     };
   }
 
@@ -133,7 +129,10 @@ export class Alarms {
     const others = evidence.hosts.filter(({ isLocal }) => isLocal !== true);
     const foreign = this.#foreign.look(others, { name, canPage: reporter.pager.hasChannels }, now);
     const own = ownAlarms(host, reporter.pager, conditions);
-    const open = [...own, ...foreign.open];
+    const isComplete = others.every(isReporting);
+    const cleared = [...own, ...foreign.open, ...foreign.inherited].filter((alarm) => isCleared(alarm, conditions, isComplete));
+    this.#clearedSince = new Map(cleared.map(({ incident }) => [incident, this.#clearedSince.get(incident) ?? now]));
+    const open = [...own, ...foreign.open].filter((alarm) => !this.#isOnProbation(alarm, now));
     const fresh = open.filter(({ incident }) => !this.#open.some((known) => known.incident === incident));
     this.#open = open;
     this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open }, fresh);
@@ -141,11 +140,11 @@ export class Alarms {
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
     this.#dropOutdated(evidence);
     this.#releaseHeld(review, manner);
-    this.#sendLateCauses(conditions);
+    this.#lateCauses.review(conditions);
     this.#sendKeptCopies(conditions);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
     this.#proposals = review.proposals;
-    this.#endCleared([...own, ...foreign.inherited], review, others.every(isReporting));
+    this.#endCleared([...own, ...foreign.inherited], review);
     const proposed = [...review.proposals.values()].map(({ alarm }) => alarm);
     const shared = [...ownAlarms(host, reporter.pager, conditions), ...proposed, ...foreign.inherited];
     const isNews = JSON.stringify(shared) !== JSON.stringify(this.shared);
@@ -218,28 +217,13 @@ export class Alarms {
     const scope = scopeOf(host, subject, conditions);
     if (!this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review)) return;
     const found = host.examinations?.explanationOf(subject) ?? host.journal.memory.incidents.get(incident)?.rootCause;
-    const rootCause = withChain(found, own, conditions);
+    const rootCause = withChain(found && asOfNow(found, conditions), own, conditions);
     const worded = withRootCause(withRefusal(page, own, conditions, this.#options.evidence()), rootCause);
     const losses = describeLosses(conditions.filter(({ id }) => scope.conditions.includes(id)));
     reporter.pager.release(
       { ...worded, text: `${worded.text}${describeEffects(effectsOf(own, conditions))}${losses}` },
       pageScope(scope),
     );
-  }
-
-  /** A page does not wait for its cause. One that is found later, or that corrects a guess, follows under the same incident. */
-  #sendLateCauses(conditions: readonly HealthCondition[]): void {
-    const { host, reporter, incidents } = this.#options;
-    for (const page of [...host.journal.memory.unresolvedPages.values()]) {
-      const lead = conditions.find(({ id }) => id === page.conditions?.[0]);
-      const incident = host.journal.memory.incidents.get(page.incident);
-      if (lead === undefined || lead.expected || incident === undefined || isFinal(incident)) continue;
-      const rootCause = isAboutCondition(incident) ? rootCauseOf(lead, conditions) : (incident.tracedCause ?? incident.rootCause);
-      if (rootCause === undefined || !isBetterCause(rootCause, page) || (page.outage && !lead.outage)) continue;
-      const scope = { ...pageScope({ conditions: page.conditions ?? [], isOutage: page.outage === true }), rootCause };
-      reporter.page(incident, describeProblem(lead, conditions), `${rootCause.confidence}-cause`, page.next, scope);
-      if (isAboutCondition(incident) && isBetterCause(rootCause, incident)) incidents.noteRootCause(incident, rootCause);
-    }
   }
 
   /** An open page covers all that is wrong with a database, but a copy that is kept later needs a decision of its own. */
@@ -303,12 +287,26 @@ export class Alarms {
     return held !== true && own?.roles !== undefined && own.outage === true;
   }
 
-  /** @param isComplete all hosts report */
-  #endCleared(alarms: readonly Alarm[], { now, conditions }: Review, isComplete: boolean): void {
-    const cleared = alarms.filter((alarm) => isCleared(alarm, conditions, isComplete));
-    this.#clearedSince = new Map(cleared.map(({ incident }) => [incident, this.#clearedSince.get(incident) ?? now]));
-    for (const alarm of cleared)
-      if (now - (this.#clearedSince.get(alarm.incident) ?? now) >= SETTLED_MS) this.#end(alarm, describeEnd(alarm, conditions));
+  /** A new agent may be asked before its first review. */
+  #mayRelapse({ incident }: Page): boolean {
+    const { host, evidence } = this.#options;
+    return probationMs(host, incident, this.#conditions.length > 0 ? this.#conditions : deriveConditions(evidence())) > 0;
+  }
+
+  /** A page that only waits for a relapse holds back no other page. */
+  #isOnProbation({ incident, subject, isOutage }: Alarm, now: Millis): boolean {
+    if (!isOutage || now - (this.#clearedSince.get(incident) ?? now) <= SETTLED_MS) return false;
+    return subject.startsWith('component/') || probationMs(this.#options.host, incident, this.#conditions) > 0;
+  }
+
+  #endCleared(alarms: readonly Alarm[], { now, conditions }: Review): void {
+    const { host } = this.#options;
+    for (const alarm of alarms) {
+      const clearedMs = now - (this.#clearedSince.get(alarm.incident) ?? now);
+      if (clearedMs < SETTLED_MS || clearedMs < probationMs(host, alarm.incident, conditions)) continue;
+      const lead = conditions.find(({ id }) => id === alarm.conditions[0]);
+      if (!isUnverified(host, lead)) this.#end(alarm, describeEnd(alarm, conditions));
+    }
   }
 
   #end(alarm: Alarm, text: string): void {

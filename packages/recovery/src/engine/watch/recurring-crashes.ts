@@ -36,7 +36,10 @@ export function recurringCrashes(
     span: describeAge(spanMs),
     exit: sayExit(last.patient.exit),
   });
-  return { problem: { ...problem, next: `reknit incident ${last.id}` }, rootCause: last.rootCause ?? series.at(-2)?.rootCause };
+  return {
+    problem: { ...problem, next: `reknit incident ${last.id}` },
+    rootCause: series.findLast(({ rootCause }) => rootCause)?.rootCause,
+  };
 }
 
 /** A deploy or a restart by hand may have removed the cause, and an escalation has had its page. The count begins anew. */

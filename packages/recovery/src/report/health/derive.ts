@@ -9,6 +9,7 @@ import { fallBackConditions } from './fall-backs.js';
 import { withHostLosses } from './host-loss.js';
 import { agentConditions, certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
+import { withCausesAsOfNow } from './outdated-causes.js';
 import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
 import { withRootCauses } from './root-causes.js';
@@ -28,7 +29,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
     ...stored,
     ...evidence.hosts.flatMap((host) => agentConditions(host, evidence)),
     ...proxies,
-    ...withRootCauses(components, subjects),
+    ...withCausesAsOfNow(withRootCauses(components, subjects)),
     ...backups,
     ...revisionConditions(evidence),
     ...fallBackConditions(evidence),

@@ -217,12 +217,12 @@ export class Pager {
     this.#timer = runtime.clock.after(backOffMs(RETRY_MS, this.#failures - 1), () => this.begin());
   }
 
-  /** The delivered pages of incidents that are open and that nobody has acknowledged. */
+  /** The delivered pages of incidents and outages that are open and that nobody has acknowledged. */
   #openPages(): readonly Page[] {
     const { unresolvedPages, incidents } = this.#options.journal.memory;
     return [...unresolvedPages.values()].filter((page) => {
       const incident = incidents.get(page.incident);
-      if (incident === undefined || isFinal(incident) || incident.acknowledged !== undefined) return false;
+      if (incident === undefined || (isFinal(incident) && !page.outage) || incident.acknowledged !== undefined) return false;
       return page.held !== true && this.stageOf(page) === 'sent';
     });
   }

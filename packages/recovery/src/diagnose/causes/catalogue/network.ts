@@ -307,9 +307,12 @@ export const dependencyDown: CauseEntry = {
     'cause.dependency-down.drops': '{service} drops connections',
     'cause.dependency-down.errors': '{service} answers with errors',
     'cause.dependency-down.rate-limit': '{service} applies a rate limit',
+    'cause.dependency-down.serves': 'calls to {name} have failed, although {name} serves now',
     'cause.dependency-down.unreachable': '{service} is down or unreachable',
     'fix.dependency-down': 'start that service, or correct its address and the firewall',
     'fix.dependency-down.component': 'repair {name} first; see  reknit why {name}',
+    'fix.dependency-down.serves':
+      'check the address that is used for {name}, the network, and its last change in  reknit history',
     'fix.dependency-down.errors': 'look at the log and the limits of that service',
   },
 };

@@ -61,7 +61,7 @@ export const outOfMemory: CauseEntry = {
   location: 'process',
   afterChange: 'own',
   meaning: 'The program has reached the limit of its heap, its cgroup or the host.',
-  confirmedBy: 'the kernel has killed it, its runtime has aborted, or its cgroup is full',
+  confirmedBy: 'the kernel has killed it, its runtime has aborted, or it has reached its limit',
   clue: anyOf(
     /\bENOMEM\b|out of memory|MemoryError(?!: unable to create)|(?:cannot|can't|failed to|unable to|could not) allocate/,
     /bad_alloc|allocation (?:of \d+ bytes )?failed|memory (?:size of \d+ bytes )?exhausted|insufficient memory|OutOfMemoryException/,
@@ -79,6 +79,12 @@ export const outOfMemory: CauseEntry = {
   fromState(facts) {
     const evidence = memoryEvidence(facts);
     if (facts.exit?.oomKilled) return { summary: say('cause.out-of-memory.killed'), support: 'confirmed', evidence };
+    if (facts.excessiveBytes !== undefined)
+      return {
+        summary: say('cause.out-of-memory.over-limit', { used: formatBytes(facts.excessiveBytes) }),
+        support: 'confirmed',
+        evidence,
+      };
     const killed = killedWorkers(facts);
     if (killed !== undefined) return killed;
     return isNearLimit(facts.process?.memory)
@@ -90,6 +96,7 @@ export const outOfMemory: CauseEntry = {
     'cause.out-of-memory.at-limit': 'its memory is at the limit',
     'cause.out-of-memory.heap': 'it ran out of heap memory',
     'cause.out-of-memory.killed': 'it ran out of memory, and the kernel killed it',
+    'cause.out-of-memory.over-limit': 'it uses {used} of memory, more than its limits.memory allows',
     'cause.out-of-memory.workers': 'its workers run out of memory, and the kernel kills them',
     'fix.out-of-memory': 'look for a leak, or raise the limit (limits.memory, or the heap size of its runtime)',
   },

@@ -64,6 +64,11 @@ export class ErrorHistory {
     }
   }
 
+  /** The process has exited by itself. That it still ran after its last errors does not make them usual. */
+  noteUnwell(since: number): void {
+    for (const period of this.#periods) if (period.to > since) period.wasWell = false;
+  }
+
   /** Returns the errors that are new or much more frequent since then, the latest first. */
   newSince(since: number): readonly LoggedError[] {
     return [...this.#templates.values()].flatMap((template) => this.#ifNew(template, since) ?? []).reverse();

@@ -1,0 +1,34 @@
+// The history of a program without a probe, by a clock of the test's own.
+import { errorBlocksIn } from '@reknit/recovery/causes';
+import { expect, test } from 'vitest';
+import { Recorder, suspectSince } from '../src/examine/recorder.js';
+import type { SubjectView } from '../src/examine/subject-view.js';
+
+const managed = { component: { detect: [], policy: {} }, instance: { detect: [], log: {} } };
+const view = { managed, logFile: `${import.meta.dirname}/absent.log`, pids: () => [] } as unknown as SubjectView;
+
+test('the error before each exit stays new, while one that the program survives is usual', () => {
+  let now = 0;
+  const recorder = new Recorder(view, {} as never, () => now);
+  const [routine, fatal] = ['Error: no news', 'TypeError: amount is undefined'].map((line) => errorBlocksIn([line])[0]!);
+  for (const _crash of [1, 2, 3, 4]) {
+    for (const second of [1, 2, 3, 4, 5, 6, 7, 8]) {
+      now += 1000;
+      recorder.logs.errors.add(second === 6 ? [routine!, fatal!] : [routine!], now);
+      recorder.checkProbes(view, true);
+    }
+    const since = suspectSince(recorder.run);
+    recorder.noteStart(view);
+    expect([routine, fatal].map((block) => recorder.logs.errors.isUsual(block!, since))).toEqual([true, false]);
+  }
+});
+
+test('the last sample counts the errors that the examination has read', async () => {
+  let now = 10_000;
+  const recorder = new Recorder(view, {} as never, () => now);
+  await recorder.sample(view, []);
+  now += 3000;
+  const history = recorder.historyUntilNow([], undefined);
+  recorder.logs.errorCount += 30;
+  expect(recorder.withErrorsRead(history).at(-1)?.errorsPerMinute).toBe(600);
+});
