@@ -127,6 +127,7 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
     },
     onProgress: progressPrinter(terminal, () => cancelCommand),
+    onFailingCaller: (warning) => note(terminal, warning),
     onAgentLost: () => note(terminal, 'the agent has exited; waiting for the next agent to continue the change'),
   };
 }

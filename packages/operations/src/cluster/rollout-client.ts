@@ -1,13 +1,17 @@
-import { isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import { type AgentConnection, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import type { HealthCondition } from '@reknit/recovery';
 import type { FleetAnswer } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import { warningsOfCallers } from './failing-callers.js';
 import { follow } from './follow.js';
 import type { Site } from './site.js';
 
 export interface RolloutCallbacks {
   readonly onProgress?: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
   readonly onAgentLost?: () => void;
+  /** Gets a warning for each caller that has begun to fail during a rollout that succeeds. */
+  readonly onFailingCaller?: (warning: string) => void;
 }
 
 type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined };
@@ -39,15 +43,28 @@ function describeEnd({ steps = [], cancelledBy, phase }: Rollout): string {
   return `the rollout ${end}; see  reknit status`;
 }
 
+/** The outcome of a rollout stands even if the agent cannot tell these. */
+const conditionsAt = (agent: AgentConnection): Promise<readonly HealthCondition[]> =>
+  agent.why().then(
+    ({ conditions = [] }) => conditions,
+    () => [],
+  );
+
 /** @returns the rollout as it has ended */
-export function followRollout(site: Site, begun: Rollout, { onProgress, onAgentLost }: RolloutCallbacks): Promise<Rollout> {
+export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCallbacks): Promise<Rollout> {
+  const { onProgress, onAgentLost, onFailingCaller } = callbacks;
+  let before: Promise<readonly HealthCondition[]> | undefined;
   return follow(site, {
     name: `revision ${begun.revision}`,
     begun,
     async *watch(agent) {
+      before ??= onFailingCaller && conditionsAt(agent);
       for (let report = await agent.rollout(0); ; report = await agent.rollout(report.sequence)) {
         const rollout = rolloutIn(report, begun);
         onProgress?.(rollout, report);
+        if (before !== undefined && isApplied(rollout))
+          for (const warning of warningsOfCallers(rollout, { before: await before, after: await conditionsAt(agent) }))
+            onFailingCaller?.(warning);
         yield rollout;
         if (!isUnderWay(rollout)) return;
       }
