@@ -59,12 +59,15 @@ test('the graph marks the failing path and its root in both languages, until the
     await expect
       .poll(() => page.locator('.call-graph [data-state=root] text').allTextContents(), PATIENT)
       .toEqual(['stock', label]);
-    const rightEdge = () => page.locator('.call-graph [data-state=root]').evaluate((box) => box.getBoundingClientRect().right);
+    const rightEdge = () => page.locator('.call-graph svg').evaluate((box) => box.getBoundingClientRect().right);
     await expect.poll(rightEdge, PATIENT).toBeLessThan(page.viewportSize()!.width);
     const widths = await page
       .locator('.call-graph a')
       .evaluateAll((boxes: SVGAElement[]) => boxes.map((box) => box.getBBox().width));
     expect(new Set(widths).size, 'no name sticks out of its box').toBe(1);
+    await expect
+      .poll(() => page.locator('.incidents > li:has(.effects)').allInnerTexts(), PATIENT)
+      .toEqual([expect.stringMatching(/^stock-1.*orders-1.*shop-1/s)]);
     await expectAccessible(page);
   }
 

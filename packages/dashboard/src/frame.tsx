@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useFleet } from './fleet.js';
+import { outagesOf } from './outages.js';
 import { Command } from './parts/basics.js';
 import { Icon, type IconName } from './parts/icon.js';
 import { componentLink, type Route } from './route.js';
@@ -88,7 +89,7 @@ function Navigation({ route }: { route: Route }): JSX.Element {
   return (
     <nav ref={bar}>
       {link('overview', 'Overview')}
-      {link('incidents', 'Incidents', overview.open.length)}
+      {link('incidents', 'Incidents', outagesOf(overview.open).length)}
       {link('approvals', 'Approvals', approvalsOf(overview).length)}
       {link('actions', 'Action log')}
       {overview.conditions.some(({ kind }) => kind === 'store') && (

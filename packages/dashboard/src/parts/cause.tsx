@@ -45,15 +45,24 @@ export function CauseSummary(cause: RootCause): JSX.Element {
   );
 }
 
+export function Cause({ rootCause }: { rootCause: RootCause | undefined }): JSX.Element | null {
+  if (rootCause === undefined) return null;
+  return (
+    <>
+      <p>
+        <CauseSummary {...rootCause} />
+      </p>
+      <CauseDetails {...rootCause} />
+    </>
+  );
+}
+
 export function CauseCard({ rootCause }: { rootCause: RootCause | undefined }): JSX.Element | null {
   if (rootCause === undefined) return null;
   return (
     <Card title={t('Root cause')}>
       <div class="body stack">
-        <p>
-          <CauseSummary {...rootCause} />
-        </p>
-        <CauseDetails {...rootCause} />
+        <Cause rootCause={rootCause} />
       </div>
     </Card>
   );

@@ -3,16 +3,34 @@
 import type { Incident } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useFleet } from '../fleet.js';
+import { bestCauseOf } from '../outages.js';
 import { translated } from '../text/coded.js';
 import { clock, duration } from '../text/format.js';
 import { t } from '../text/translate.js';
 import { ActionButton } from './action-button.js';
-import { Fact } from './basics.js';
+import { Fact, Notice } from './basics.js';
 
-export function Plan({ incident: { plan } }: { incident: Incident }): JSX.Element | null {
+/** The plan stays on offer, because the program may need its restart once the cause is removed. */
+function Caveat({ incident }: { incident: Incident }): JSX.Element | null {
+  const cause = bestCauseOf(incident);
+  const first = incident.plan?.steps.find(({ skipped }) => skipped === undefined);
+  if (incident.phase.kind !== 'awaiting-approval' || first?.action !== 'restart') return null;
+  if (cause?.confidence !== 'confirmed' || cause.restartCures) return null;
+  return (
+    <Notice tone="warn">
+      <span>
+        {t('A restart does not remove the cause. First: {step}', { step: translated(cause.nextStep, cause.coded?.nextStep) })}
+      </span>
+    </Notice>
+  );
+}
+
+export function Plan({ incident }: { incident: Incident }): JSX.Element | null {
+  const { plan } = incident;
   if (plan === undefined) return null;
   return (
     <>
+      <Caveat incident={incident} />
       <ol class="plan">
         {plan.steps.map(({ text, rung = 0, skipped, ...step }, index) => (
           <li key={index} class={skipped === undefined ? '' : 'muted'}>

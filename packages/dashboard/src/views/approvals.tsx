@@ -3,7 +3,9 @@ import type { IncidentRow } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useAnswer } from '../api/use-answer.js';
 import { useFleet } from '../fleet.js';
+import { bestCauseOf, outagesOf } from '../outages.js';
 import { Ago, Card, Command, Empty, Heading, Loaded } from '../parts/basics.js';
+import { Cause } from '../parts/cause.js';
 import { Decision, Plan } from '../parts/plan.js';
 import { incidentLink } from '../route.js';
 import { translated } from '../text/coded.js';
@@ -11,7 +13,7 @@ import { t } from '../text/translate.js';
 import { approvalsOf } from '../verdict.js';
 
 export function Approvals(): JSX.Element {
-  const waiting = approvalsOf(useFleet().overview);
+  const waiting = outagesOf(approvalsOf(useFleet().overview)).flatMap(({ lead, effects }) => [lead, ...effects]);
   return (
     <>
       <Heading title={t('Approvals')} about={t('These repairs start only after a person has approved them.')} />
@@ -41,6 +43,7 @@ function Approval({ row: { id, change, subject, verdict, evidence, coded, onset 
         <Loaded answer={answer}>
           {({ incident }) => (
             <>
+              <Cause rootCause={bestCauseOf(incident)} />
               <Plan incident={incident} />
               <Decision incident={incident} />
             </>

@@ -35,6 +35,15 @@ export function IncidentView({ id, theme }: { id: string; theme: string }): JSX.
 function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: string }): JSX.Element {
   const { id, subject, phase, diagnosis, request, moments, times, acknowledged, release } = incident;
   const isFinal = phase.kind === 'resolved' || phase.kind === 'expired';
+  const isAsking = phase.kind === 'awaiting-approval';
+  const plan = incident.plan && (
+    <Card title={t('Plan')}>
+      <div class="body stack">
+        <Plan incident={incident} />
+        <Decision incident={incident} />
+      </div>
+    </Card>
+  );
   return (
     <>
       <Heading
@@ -57,6 +66,7 @@ function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: strin
         </CopyButton>
       </Heading>
       <CauseCard rootCause={incident.tracedCause ?? incident.rootCause} />
+      {isAsking && plan}
       {phase.kind !== 'resolved' && <Now incident={incident} next={next} />}
       <dl class="tiles figures">
         {TIMES.map(([name, text]) => (
@@ -72,14 +82,7 @@ function Detail({ incident, next, logs, theme }: IncidentDetail & { theme: strin
       <div class="columns">
         <TimeLine incident={incident} />
         <div class="stack">
-          {incident.plan && (
-            <Card title={t('Plan')}>
-              <div class="body stack">
-                <Plan incident={incident} />
-                <Decision incident={incident} />
-              </div>
-            </Card>
-          )}
+          {!isAsking && plan}
           {isFailover(incident) ? <Election incident={incident} /> : <Evidence incident={incident} />}
         </div>
       </div>

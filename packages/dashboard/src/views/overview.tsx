@@ -114,14 +114,14 @@ function Host({ host }: { host: HostView }): JSX.Element {
 
 function Recent(): JSX.Element {
   const { incidentVersion, overview } = useFleet();
-  const answer = useAnswer('GET /api/incidents', { limit: 2 * RECENT_INCIDENTS }, { version: incidentVersion });
+  const answer = useAnswer('GET /api/incidents', { limit: 5 * RECENT_INCIDENTS }, { version: incidentVersion });
   return (
     <Card title={t('Earlier incidents')} aside={<a href="#/incidents">{t('Show all')}</a>}>
       <Loaded answer={answer}>
         {({ incidents }) => {
           const closed = incidents.filter(({ id }) => !overview.open.some((open) => open.id === id));
           if (closed.length === 0) return <Empty icon="incidents" title={t('None so far')} />;
-          return <IncidentList incidents={closed.slice(0, RECENT_INCIDENTS)} />;
+          return <IncidentList incidents={closed} limit={RECENT_INCIDENTS} />;
         }}
       </Loaded>
     </Card>

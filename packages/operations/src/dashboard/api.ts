@@ -132,7 +132,8 @@ export interface RolloutView extends Progress {
 
 export type EventLine = Omit<EngineEvent, 'about'> & { readonly incident?: string | undefined };
 
-export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request' | 'rootCause'> {
+export interface IncidentRow
+  extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request' | 'rootCause' | 'tracedCause'> {
   readonly onset: number;
   /** The fault class, `failover` or `fenced`. */
   readonly verdict?: string | undefined;

@@ -128,6 +128,7 @@ function rowOf(incident: Incident): IncidentRow {
     times,
     ...(request && { request }),
     ...(incident.rootCause && { rootCause: incident.rootCause }),
+    ...(incident.tracedCause && { tracedCause: incident.tracedCause }),
     onset: moments.onset,
     verdict: verdictOf(incident),
     evidence: cause.kind === 'root' ? cause.evidence : `follows incident ${cause.id}`,
