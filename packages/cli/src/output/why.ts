@@ -62,7 +62,7 @@ function findings(paint: Paint, { conditions = [], examinations = [], notices = 
     if (loss !== undefined) return [[`  ${paint.bold(describeState(condition))}`, ...lossLines(paint, loss)]];
     const isLink = problems.some(
       ({ rootCause: other }) =>
-        other?.summary === rootCause?.summary &&
+        other?.name === rootCause?.name &&
         other?.chain?.slice(1).some(({ component }) => component === condition.name) &&
         other.chain.length > (rootCause?.chain?.length ?? 0),
     );
