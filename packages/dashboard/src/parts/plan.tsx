@@ -15,11 +15,11 @@ function Caveat({ incident }: { incident: Incident }): JSX.Element | null {
   const cause = bestCauseOf(incident);
   const first = incident.plan?.steps.find(({ skipped }) => skipped === undefined);
   if (incident.phase.kind !== 'awaiting-approval' || first?.action !== 'restart') return null;
-  if (cause?.confidence !== 'confirmed' || cause.restartCures) return null;
+  if (cause === undefined || cause.restartCures || cause.name === 'new-error') return null;
   return (
     <Notice tone="warn">
       <span>
-        {t('A restart does not remove the cause. First: {step}', { step: translated(cause.nextStep, cause.coded?.nextStep) })}
+        {t('A restart does not remove this cause. First: {step}', { step: translated(cause.nextStep, cause.coded?.nextStep) })}
       </span>
     </Notice>
   );

@@ -236,7 +236,7 @@ export const CHINESE = {
   Approve: '批准',
   Reject: '驳回',
   Reason: '原因',
-  'A restart does not remove the cause. First: {step}': '重启无法消除原因。请先：{step}',
+  'A restart does not remove this cause. First: {step}': '重启无法消除原因。请先：{step}',
   'Carry out this plan for {name}?': '对 {name} 执行此计划？',
   'Reject the plan for {name}?': '驳回 {name} 的修复计划？',
   'Reknit will not repair it. It still recognises and verifies a manual repair.':
