@@ -147,6 +147,10 @@ export class Examiner {
   async examine(subject: string, request: ExaminationRequest): Promise<Examination> {
     // One that has never run under this agent has no changes.
     if (request.about === 'changes' && !this.#recorders.has(subject)) return { at: this.#stamp(), unavailable: [], history: [] };
+    return await this.#examine(subject, request);
+  }
+
+  async #examine(subject: string, request: ExaminationRequest): Promise<Examination> {
     try {
       const view = this.#viewOf(subject);
       const neighbours = (): readonly Neighbour[] =>
