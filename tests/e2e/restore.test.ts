@@ -44,6 +44,7 @@ it('the gateway streams the same format', async () => {
 it('a member is replaced only when it is stopped, with --force, and by a whole snapshot', async () => {
   const restore = (snapshot: string, ...more: string[]) => bench.run('restore', snapshot, '--data-dir', 'source', ...more);
   expectFailure(restore(file, '--force'), 2, 'is in use');
+  expectFailure(restore('db'), 2, 'or a database with --component');
   await source.kill('SIGTERM');
   expectFailure(restore(file), 2, 'add --force');
 

@@ -1,4 +1,5 @@
 // Prepares a local cluster or one member from a snapshot file.
+import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
@@ -49,6 +50,8 @@ export async function restoreFromFile(
     onProgress: (done, total) => onProgress(`restoring ${formatBytes(total)}: ${Math.floor((100 * done) / total)} %`),
   };
   try {
+    // Somebody who has named a database instead of a file must not be told to stop the deployment.
+    accessSync(file);
     return await (dataDir === undefined
       ? restoreLocalCluster(source, options)
       : restoreMember(source, resolve(dataDir), options));
