@@ -44,3 +44,10 @@ test('the name, labels, environment, affinity and account reach the pods, and le
     spec: { affinity, serviceAccountName: 'etcd', containers: [{ envFrom, env: expect.arrayContaining([variable]) }] },
   });
 });
+
+test('a backup folder must lie on a lasting volume', () => {
+  for (const values of [{ backup: { to: '/backup/store' } }, { backup: '/tmp/b' }, { backup: '/backups', backupClaim: 'nfs' }])
+    expect(() => render(values)).toThrow('is on no lasting volume');
+  for (const values of [{ backup: { to: '/backup/store' }, backupClaim: 'nfs' }, { backup: 's3://bucket/store' }])
+    expect(render(values).template.spec.containers[0].args.join()).toContain('/store');
+});

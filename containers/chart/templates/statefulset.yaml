@@ -93,6 +93,12 @@ spec:
             # DNS learns the address of a new pod late. Peers also prove the secret.
             - --peer-skip-client-san-verification
             {{- with .Values.backup }}
+            {{- $to := . }}
+            {{- if kindIs "map" . }}{{ $to = toString .to }}{{ end }}
+            {{- $volumes := ternary "^/var/lib/reknit(/|$)" "^(/var/lib/reknit|/backup)(/|$)" (empty $.Values.backupClaim) }}
+            {{- if and (hasPrefix "/" $to) (not (regexMatch $volumes $to)) }}
+            {{- fail (printf "the backup folder %s is on no lasting volume: set backupClaim and choose a folder below /backup, or name a bucket" $to) }}
+            {{- end }}
             - {{ printf "--continuous-backup=%s" (toJson .) | quote }}
             {{- end }}
             {{- if not (regexMatch "(?i)auto.compaction.retention" (toJson (list .Values.flags .Values.extraEnv))) }}
