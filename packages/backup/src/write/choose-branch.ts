@@ -232,7 +232,7 @@ function refusal({ place }: Storage, newest: Branch, { cluster, revision }: Sour
   return new BackupError(
     'other-cluster',
     `${place} holds ${cause}. Nothing is written there. If this cluster lost its data, restore them with \`reknit restore --from\`. ` +
-      'Otherwise give it its own destination, or continue in this one with `reknit backup now --new-branch`.',
+      'Otherwise give it its own destination, or continue in this one with `reknit backup now --new-branch`. Without an agent, add `--storage DESTINATION`.',
   );
 }
 

@@ -37,6 +37,8 @@ const ATTEMPT = { timeoutMs: 5000 };
 /** @param given the survivor's name or id @throws OperationError */
 export async function recoverFromSurvivor(given: string, options: SurvivorOptions): Promise<SurvivorOutcome> {
   const access = findCluster(options.endpoints);
+  // An unreadable secret file must be named before a member refuses the caller for lack of it.
+  const resort = lastResortOf(secretOf(access));
   const [before, listed] = await withClient(options, (client) =>
     Promise.all([client.configuration.show(), client.cluster.memberList({ linearizable: false })]),
   );
@@ -44,7 +46,6 @@ export async function recoverFromSurvivor(given: string, options: SurvivorOption
   const members = listed.members.flatMap(({ name, clientURLs: [clientUrl] }) => (clientUrl ? [{ name, clientUrl }] : []));
   const survivor = members.find((member) => member.name === name);
   if (survivor === undefined) throw invalidError(`${given} has never served`, 'name a member that runs with its data');
-  const resort = lastResortOf(secretOf(access));
   const recovery = new UnsafeRecovery({ disk: createNodeDisk(), ask: httpTo(access).ask, resort, members });
   const plan = await recovery.foresee(survivor);
   if (plan.kind === 'refused') throw new OperationError(plan.reason, 'nothing was changed; see  reknit member list');
