@@ -140,3 +140,9 @@ it('the printed command starts the cluster, also if a flag has overridden the fi
   await bench.startProgram('sh', '-c', `exec "$0" "$1" ${words}`, process.execPath, LAUNCHER).said(/Ctrl-C stops/);
   expect(await read(port)).toMatchObject({ keys: 100 });
 });
+
+it('a first start that waits names the members that it lacks', async () => {
+  const [first] = (await planMembers(2)).members;
+  await first.spawn().logged('needs all its members');
+  expect(first.output).toContain('"missing":"n2"');
+});

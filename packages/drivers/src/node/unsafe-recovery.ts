@@ -65,7 +65,8 @@ export class UnsafeRecovery {
     const asked = await Promise.all(this.#options.members.map((member) => this.#ask(member)));
     const own = asked.find((each) => each.clientUrl === clientUrl)?.report;
     const refuse = (reason: string): Foresight => ({ kind: 'refused', reason });
-    if (own === undefined) return refuse(`${name} does not report which data it holds`);
+    if (own === undefined)
+      return refuse(`${name} does not report which data it holds, so choose a member that runs with its data`);
     const reports = asked.flatMap(({ report }) => (report?.branch === own.branch ? [report] : []));
     const served = reports.find(({ hasQuorum }) => hasQuorum);
     if (served !== undefined) return refuse(`${served.name} has a leader that a majority confirms`);

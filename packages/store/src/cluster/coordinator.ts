@@ -30,6 +30,8 @@ import { vouch } from './vouch.js';
 const JOIN_STEP_WITHIN: Millis = 3000;
 /** A member that has told news can link and compare its history within this time. */
 const NEWS_LAST: Millis = 5000;
+/** Founders that are started together have linked by then. */
+const FOUNDERS_AWAITED_FOR: Millis = 5000;
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
@@ -62,6 +64,7 @@ export class ClusterCoordinator {
   readonly #genesis: GenesisRound;
   readonly #selfChecks: SelfChecks | undefined;
   #checkNewsAt: Millis = 0;
+  #foundersDueAt: Millis | undefined;
 
   constructor(host: CoordinatorHost) {
     const { runtime, self, directory, membership, groups, links, failed } = host;
@@ -109,7 +112,18 @@ export class ClusterCoordinator {
     this.#genesis.remind();
     this.forks.tick(own);
     this.#checkNews(own);
+    this.#nameMissingFounders(own);
     this.#selfChecks?.tick(own);
+  }
+
+  #nameMissingFounders(own: Millis): void {
+    const { groups, links, runtime } = this.#host;
+    this.#foundersDueAt ??= own + FOUNDERS_AWAITED_FOR;
+    if (groups.started || own < this.#foundersDueAt) return;
+    this.#foundersDueAt = Number.POSITIVE_INFINITY;
+    const missing = this.#others().flatMap(({ nodeId, name }) => (links.isUp(nodeId) ? [] : name));
+    if (missing.length > 0)
+      runtime.log.log('info', 'the first start of a new or restored cluster needs all its members', { missing: missing.join() });
   }
 
   readonly #isEmpty = (): boolean => {
