@@ -80,7 +80,8 @@ const PLAIN_URL = /^https?:\/\/[\w.-]+(?::\d+)?(?:\/[a-z_-]{0,15}\d?)*$/;
  * hiding it would garble every text about that probe.
  */
 export function withoutOpenAddresses(values: readonly string[], components: readonly ProcessComponent[]): readonly string[] {
-  const probed = components.flatMap(({ detect, ports }) =>
+  // The stored configuration may leave out what has a default.
+  const probed = components.flatMap(({ detect = [], ports = [] }) =>
     detect
       .flatMap((each) => (each.kind === 'probe' && each.probe.kind === 'http' ? each.probe.url.split('?', 1) : []))
       .flatMap((url) => [0, ...ports].map((port) => url.replaceAll(`\${port}`, `${port}`)))
