@@ -246,7 +246,7 @@ class MishapRun {
 
   /** Only a backup helps a database whose every copy is damaged, or was left in the middle of a rewind. */
   get #isBeyondRepair(): boolean {
-    const copies = this.site.hosts.filter(({ database }) => database.data !== 'absent');
+    const copies = this.site.hosts.filter(({ database }) => database.data === 'present' || database.data === 'broken');
     return copies.length > 0 && copies.every(({ database }) => database.isDamaged || database.data === 'broken');
   }
 

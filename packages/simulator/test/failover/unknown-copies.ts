@@ -320,6 +320,20 @@ export const UNKNOWN_COPY_SCENARIOS = {
     await site.settle();
     demand(site.primary === late && site.approvals === 0, 'it is promoted');
   }),
+  'the only copy that is left is damaged, and says what a person can do': scenario(
+    RESTORING,
+    async (site) => {
+      const last = site.primary;
+      powerOffAll(site);
+      for (const { database } of replicas(site)) database.wipe();
+      last.database.exchangeFiles({ ...last.database.files, isDamaged: true });
+      for (const host of site.hosts) host.startAgent();
+      await site.world.run(60_000);
+      demand(nobodyWrites(site) && last.database.log.length > 0, 'no empty copy replaces it');
+      demand(/repair its files or restore a backup/.test(last.report?.whyNotPromoted ?? ''), 'it names the cure');
+    },
+    'as it is',
+  ),
   'restored replicas do not go on without the last primary': scenario(RESTORING, async (site) => {
     powerOffAll(site);
     for (const host of replicas(site)) host.startAgent();

@@ -239,6 +239,8 @@ function judge(ballot: Comparison, name: string, observation: Observation | unde
 function judgeWithData(ballot: Comparison, name: string, observation: Observation): Judgement {
   const { record } = ballot;
   const resumes = observation.canResume === true && (record === undefined || isLastPrimary(record, name, observation));
+  if (observation.role === 'stopped' && observation.isDamaged === true)
+    return unfit('has damaged data: unless another copy is sound, repair its files or restore a backup');
   if (observation.role !== (resumes ? 'stopped' : 'replica'))
     return unfit(`is ${observation.role === 'primary' ? 'not fenced' : observation.role}`);
   if (observation.upstream !== undefined) return unfit('has not left the last primary yet');
