@@ -262,6 +262,13 @@ describe('pages', () => {
     expect(kindsOf({ ...story, pages: [...STORE_LOST.pages!, ...paged(['component/orders'], 220, 310)] })).toEqual([]);
   });
 
+  test('a broken version is another cause than the lost store', () => {
+    const story = { ...STORE_LOST, pages: [...STORE_LOST.pages!, ...paged(['component/orders'], 120, 215)] };
+    const steps = { ...STORE_LOST.steps, 108: { kind: 'cancel', component: 'orders', how: 'hang' } } as const;
+    expect(kindsOf(story)).toContain('duplicate-page');
+    expect(kindsOf({ ...story, steps })).not.toContain('duplicate-page');
+  });
+
   test('a page is resolved when its outage ends, neither before nor long after', () => {
     expect(kindsOf({ ...BROKEN, pages: paged(['component/orders'], 112, 150) })).toEqual(['false-resolved']);
     expect(kindsOf({ ...BROKEN, pages: paged(['component/orders'], 112, 400) })).toEqual(['missing-resolved']);

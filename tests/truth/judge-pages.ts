@@ -152,12 +152,12 @@ const mustHandOver = (timeline: Timeline, id: string, { from, to }: Moment): boo
     .faultsDuring({ from: from - DECLARED.startWithinMs, to })
     .every(({ stopped }) => stopped.length < timeline.history.hosts.length);
 
-const commandsAround = (timeline: Timeline, id: string, { from, to }: Moment) =>
+const commandsAround = (timeline: Timeline, id: string, { from, to }: Span) =>
   timeline.commandsDuring({ from: from - DECLARED.startWithinMs, to }, componentOf(id));
 
 /** A broken version does fail, so it may be paged. It need not be, because the command tells the operator. */
-const isDeployedBroken = (timeline: Timeline, id: string, moment: Moment): boolean =>
-  commandsAround(timeline, id, moment).some((step) => 'how' in step);
+const isDeployedBroken = (timeline: Timeline, id: string, span: Span): boolean =>
+  commandsAround(timeline, id, span).some((step) => 'how' in step);
 
 const REPLACES = ['start', 'scale-back', 'restart', 'apply', 'rollback', 'restart-instance', 'recreate', 'switchover'];
 
@@ -359,7 +359,9 @@ function hasSameCause(timeline: Timeline, id: string, earlier: ReceivedPage, at:
   const ids = idsOf(earlier);
   const isExplained = causesOf(timeline, id, since[0]!).some((cause) => ids.includes(cause));
   // A fault of its own is another cause than the lost store or host, even if that page listed the condition.
-  if (faults.some((each) => ownFault(each) !== '') && kindOf(id) !== 'host') return ids.includes(id) && !isExplained;
+  const hasBrokenVersion = kindOf(id) === 'component' && isDeployedBroken(timeline, id, { from: earlier.receivedAt, to: at });
+  const hasOwnFault = hasBrokenVersion || faults.some((each) => ownFault(each) !== '');
+  if (hasOwnFault && kindOf(id) !== 'host') return ids.includes(id) && !isExplained;
   return ids.includes(id) || (isExplained && id !== 'store' && kindOf(id) !== 'host');
 }
 

@@ -16,6 +16,8 @@ import {
 const CANCEL_AFTER_MS = 5000;
 /** The operator stops watching a command after this time. */
 const PATIENCE_MS = 150_000;
+/** A restart goes on without its terminal, and a second one is refused until it has ended. */
+const RESTART_ENDS_MS = 90_000;
 const LOOK_EVERY_MS = 500;
 
 /** What the operator knows without asking Reknit. */
@@ -66,6 +68,7 @@ export class Operator {
     for (const host of [...hosts.slice(first), ...hosts.slice(0, first)]) {
       if (outcome !== 'away' || !isReachable(host)) continue;
       outcome = await this.unlessAway(host, () => this.#world.command(host, next));
+      if (outcome === 'away' && next.name === 'restart') await this.#world.wait(RESTART_ENDS_MS);
       // A second rollback would undo the first.
       if (next.name === 'rollback') next = { name: 'apply', fleet: true };
     }
