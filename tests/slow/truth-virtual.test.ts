@@ -1,10 +1,12 @@
 // The truth checker in virtual time. `npm run soak:truth` runs many more seeds.
+import { stopInstances } from '@reknit/operations/stop-start';
 import { expect, test } from 'vitest';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
 import { drawPlan, planOf } from '../truth/plan.js';
 import { OPERATIONS, type Round } from '../truth/rounds.js';
 import { runVirtual, withNonsense } from '../truth/virtual/index.js';
+import { VirtualWorld } from '../truth/virtual/virtual-world.js';
 import { drawWalk } from '../truth/walk.js';
 import { type Deployment, fleetOn, type History, HOSTS, hasDatabase, type Plan, type Step, UNMIGRATED } from '../truth/world.js';
 
@@ -203,6 +205,22 @@ test('a stopped component stays down when an agent is killed right after the com
     { step: { kind: 'kill-agent', host: 'b' }, holdMs: 22_000 },
   ];
   expect((await expectTruth({ ...fleetOn('external'), seed: 1, steps })).pages).toEqual([]);
+});
+
+test('a stop says so if the store could not be told', async () => {
+  const world = new VirtualWorld({ ...fleetOn('external'), seed: 1, steps: [] });
+  const stop = (name: string) => world.runOn('a', () => stopInstances(name, { by: 'operator' }));
+  const run = async () => {
+    await world.start();
+    await world.wait(15_000);
+    expect(await stop('orders')).toEqual([{ name: 'orders-1', outcome: 'stopped' }]);
+    await world.apply({ kind: 'lose-store' });
+    expect(await stop('web-1')).toMatchObject([
+      { outcome: 'stopped', detail: expect.stringContaining('could not be saved in the store') },
+    ]);
+    expect((await world.look()).serving).not.toHaveProperty('web-1');
+  };
+  await world.time.during(run()).finally(() => world.time.during(world.close()));
 });
 
 test('a failing migration is paged by the next agent if the first was killed while it ran', async () => {
