@@ -334,6 +334,25 @@ export const UNKNOWN_COPY_SCENARIOS = {
     },
     'as it is',
   ),
+  'a watermark from before the last term does not keep a volume that appears over a new copy': scenario(STRICT, async (site) => {
+    const memories = new Map(site.hosts.map((host) => [host, host.memory]));
+    site.switchOver(site.primary);
+    await failsOver(site, 10_000);
+    await site.settle();
+    await site.world.run(3000);
+    const old = site.primary;
+    judged(site);
+    for (const { name } of replicas(site)) site.clients.lagging.add(name);
+    await site.world.run(500);
+    powerOffAll(site);
+    const { files } = old.database;
+    old.memory = memories.get(old)!;
+    old.database.wipe();
+    await site.settle();
+    old.database.exchangeFiles(files);
+    await site.world.run(20_000);
+    demand(!isKept(old) && pagesOf(site, old) === 1, 'it is set aside, and pages once');
+  }),
   'restored replicas do not go on without the last primary': scenario(RESTORING, async (site) => {
     powerOffAll(site);
     for (const host of replicas(site)) host.startAgent();

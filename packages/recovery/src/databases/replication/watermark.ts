@@ -47,10 +47,14 @@ function acknowledgedBy({ record, joining }: Term, { extent, replicas, synchrono
 /** The watermark may have moved on by the time that a late volume is judged. */
 function witnessPromotion(step: Step): void {
   const { watermark, memory } = step.self;
-  const last = step.record?.promotions?.at(-1);
+  const { promotions = [] } = step.record ?? {};
+  const last = promotions.at(-1);
   if (last?.needsWitness !== true || last.fork === undefined || memory.witnessed === last.epoch) return;
   const agrees = watermark !== undefined && watermark.epoch < last.epoch && isWithin(watermark.position, [last.fork]);
-  if (agrees || reliesOnWitness(last, watermark, memory.clearedIn)) step.remember({ witnessed: last.epoch });
+  // One that an earlier promotion had reached says nothing about this one, so it counts as none.
+  const forks = promotions.slice(0, -1).flatMap(({ fork }) => fork ?? []);
+  const telling = watermark !== undefined && isWithin(watermark.position, forks) ? undefined : watermark;
+  if (agrees || reliesOnWitness(last, telling, memory.clearedIn)) step.remember({ witnessed: last.epoch });
 }
 
 /**
