@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { CAUSES, type CauseFacts, findRootCause } from '@reknit/recovery/causes';
 import { expect, test } from 'vitest';
 import { SETS } from '../src/causes/sets.js';
+import { partsOf } from './partial-facts.js';
 
 const DIRECTORY = new URL('../results/causes/', import.meta.url);
 const FAULTS = Object.values(SETS).flat();
@@ -51,4 +52,9 @@ test('no advice deletes or kills unless its cause is confirmed', () => {
   );
   for (const { nextStep } of [...CAUSES, ...unproven])
     expect(nextStep).not.toMatch(/\b(?:rm|remove(?! the {2}&)|delete|kill|stop|end it|restart |chmod|evict|pg_terminate)/);
+});
+
+test.each(RECORDINGS)('the facts of $name name no other cause if some are missing', ({ name, facts }) => {
+  const allowed = [...FAULTS.find((fault) => fault.name === name)!.expected, 'new-error', 'unknown'];
+  for (const [missing, rest] of partsOf(facts)) expect(allowed, missing).toContain(findRootCause(rest)?.name ?? 'unknown');
 });

@@ -2,9 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
-import { replay } from '../src/causes/chains/replay.js';
-import { isRight } from '../src/causes/chains/score.js';
+import { type Recorded, replay } from '../src/causes/chains/replay.js';
+import { isFalselyConfirmed, isHarmful, isMisleading, isRight } from '../src/causes/chains/score.js';
 import { loadSets } from '../src/causes/chains/sets.js';
+import { partsOf } from './partial-facts.js';
 
 const DIRECTORY = new URL('../results/chains/', import.meta.url);
 const SCENARIOS = [...(await loadSets()).values()].flat();
@@ -14,4 +15,22 @@ test.each(readdirSync(DIRECTORY))('the facts in %s lead to the root of the chain
   const cause = await replay(recording);
   expect(isRight(SCENARIOS.find(({ name }) => name === basename(file, '.json'))!, cause), cause?.summary).toBe(true);
   expect(cause?.confidence).toBe(confidence);
+});
+
+test.each(readdirSync(DIRECTORY))('the facts in %s do not mislead if some are missing, or a host is late', async (file) => {
+  const recording: readonly Recorded[] = JSON.parse(readFileSync(new URL(file, DIRECTORY), 'utf8')).recording;
+  const scenario = SCENARIOS.find(({ name }) => name === basename(file, '.json'))!;
+  const check = (cause: Awaited<ReturnType<typeof replay>>, what: string): void => {
+    // That a callee fails its own probes is known without an examination.
+    const isPlainFact = /^cause\.chain\.(?:failing|absent)$/.test(cause?.chain?.at(-1)?.code ?? '') && !cause?.change;
+    if (cause === undefined || isPlainFact) return;
+    const isWrong = isMisleading(scenario, cause, 'final') || isHarmful(scenario, cause) || isFalselyConfirmed(scenario, cause);
+    expect(isWrong, `${what}: ${cause.summary}`).toBe(false);
+  };
+  for (const [at, one] of recording.entries()) {
+    const { subject, about } = one.facts;
+    if (at > 0) check(await replay(recording, [subject]), `${subject} is late`);
+    for (const [missing, facts] of about === undefined ? partsOf(one.facts) : [])
+      check(await replay(recording.with(at, { ...one, facts })), `${subject} without ${missing}`);
+  }
 });

@@ -1,4 +1,5 @@
 // Traces a failure again from recorded facts, without any server.
+import { say } from '@reknit/base/codes';
 import type { RootCause } from '@reknit/recovery';
 import {
   type CauseFacts,
@@ -16,8 +17,11 @@ export interface Recorded {
   readonly facts: CauseFacts;
 }
 
-/** @param recording one examination of each instance, that of the symptom first */
-export async function replay(recording: readonly Recorded[]): Promise<RootCause | undefined> {
+/**
+ * @param recording one examination of each instance, that of the symptom first
+ * @param late the instances whose hosts do not answer in time
+ */
+export async function replay(recording: readonly Recorded[], late: readonly string[] = []): Promise<RootCause | undefined> {
   const places = recording.map(
     ({ host, component, facts }): Place => ({
       subject: facts.subject,
@@ -36,6 +40,12 @@ export async function replay(recording: readonly Recorded[]): Promise<RootCause 
   );
   const testify = (place: Place): Testimony => {
     const { facts } = recording[places.indexOf(place)]!;
+    if (late.includes(place.subject))
+      return {
+        signs: { state: place.isServing || place.job ? 'passing' : 'failing', clues: [], isWaiting: false, isPartial: true },
+        leads: [],
+        absence: say('term.no-answer', { host: place.host }),
+      };
     return testimonyOf({ rootCause: findRootCause(facts), outlook: outlookOf(facts) }, place, places)!;
   };
   const origin = { ...testify(places[0]!), place: places[0]! };

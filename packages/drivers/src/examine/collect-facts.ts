@@ -121,7 +121,7 @@ export class FactCollection {
       'its processes',
       this.#collectProcess(descriptors).then(() => this.#collectHost()),
     );
-    await this.#step('its log', this.#collectErrors(mounts));
+    if (!(await this.#step('its log', this.#collectErrors(mounts)))) this.#add({ isLogUnread: true });
     this.#add({ history: recorder.withErrorsRead(this.#facts.history) });
     await Promise.all([
       process,
@@ -130,6 +130,8 @@ export class FactCollection {
     ]);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
     for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
+    // A lane that hangs answers at once, and with nothing.
+    if (LOCAL.stuckOn !== undefined) this.#add({ isPartial: true });
     return withEarlierFacts(this.#facts, recorder.lastFiles);
   }
 
@@ -144,13 +146,16 @@ export class FactCollection {
     this.#facts = { ...this.#facts, ...facts };
   }
 
-  async #step(what: string, work: Promise<void>): Promise<void> {
+  /** Returns whether it has finished in time. */
+  async #step(what: string, work: Promise<void>): Promise<boolean> {
     const outcome = await within(
       this.#deadline - performance.now(),
       work.then(() => '', String),
     );
-    if (outcome === undefined) this.#add({ isPartial: true });
-    if (outcome !== '') this.unavailable.push(`${what}: ${outcome ?? 'not read in time'}`);
+    if (outcome === '') return true;
+    this.#add({ isPartial: true });
+    this.unavailable.push(`${what}: ${outcome ?? 'not read in time'}`);
+    return false;
   }
 
   #noteProbe(): void {

@@ -186,6 +186,7 @@ export class Examiner {
         ...(!isOwnEnd && { outlook }),
         ...(ruledOut && { ruledOut }),
         ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
+        ...(facts.isPartial && { isPartial: true }),
         ...(facts.hidesCrash && { hidesCrash: true }),
         ...(facts.hasNewSettings && { hasNewSettings: true }),
         ...(facts.probe?.outcome === 'bad' && { answersBadly: true }),
@@ -193,7 +194,7 @@ export class Examiner {
         history: facts.history,
       };
     } catch (error) {
-      return { at: this.#stamp(), unavailable: [`all facts: ${messageOf(error)}`], history: [] };
+      return { at: this.#stamp(), isPartial: true, unavailable: [`all facts: ${messageOf(error)}`], history: [] };
     }
   }
 

@@ -2,7 +2,7 @@
 // start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
 import { type Millis, messageOf } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { explainsLess } from '../diagnose/chain/links.js';
+import { explainsLess, isSpecific } from '../diagnose/chain/links.js';
 import type { Question } from '../diagnose/chain/testimony.js';
 import { sameProcess } from '../model/incident.js';
 import type { Examination, ExaminationRequest, RootCause } from '../model/root-cause.js';
@@ -25,6 +25,8 @@ const REMEMBERED_MS: Millis = 15_000;
 const RESTART_MS: Millis = 30_000;
 /** A trace that could not look everywhere refutes nothing, and overloaded hosts are slow just when it matters. */
 const UNREFUTED_MS: Millis = 120_000;
+/** A partial examination of an exit is repeated this often, with a pause that doubles. What the exit has left behind fades. */
+const REPEATS_MAX = 5;
 
 /** One failure of a subject, from its first sign until the subject is well and has no incident. */
 interface Failure {
@@ -36,6 +38,10 @@ interface Failure {
   /** What is being examined, and the number of its first examination. */
   topic: { readonly name: string; readonly first: number };
   latest?: Examination;
+  /** When the cause in `latest` was found, and the topic that it is about. */
+  found?: { readonly at: number; readonly topic: string };
+  /** The last exit, while it has had only partial examinations. No probe would bring another one about. */
+  unfinished?: { readonly end: End; readonly repeats: number } | undefined;
   /** The one that traces use. It is `latest`, unless that has lost sight of a cause in the subject itself. */
   telling?: Examination;
   /** When it was last well, which may be long before its probes are found to fail. */
@@ -85,12 +91,19 @@ export class Examiner implements Examinations {
     if (!this.#hasFailingProcess(supervisor)) {
       const isOver = (supervisor.incident ?? supervisor.handedOver ?? supervisor.refusal) === undefined;
       if (isOver && supervisor.state.kind !== 'halted') this.#failures.delete(supervisor);
+      else if (failure !== undefined) this.#repeatIfDue(supervisor, failure);
     } else if (failure?.topic.name !== topicOf(supervisor, {}) || this.#host.stamp() - failure.askedAt >= EXAMINE_EVERY_MS)
       void this.examine(supervisor, {});
   }
 
+  #repeatIfDue(supervisor: Supervisor, { unfinished, askedAt }: Failure): void {
+    if (unfinished === undefined || processOf(supervisor.state) !== undefined) return;
+    const { end, repeats } = unfinished;
+    if (this.#host.stamp() - askedAt >= EXAMINE_EVERY_MS * 2 ** repeats) void this.examine(supervisor, end, repeats + 1);
+  }
+
   /** Resolves once the supervisor has the result. */
-  async examine(supervisor: Supervisor, end: End): Promise<void> {
+  async examine(supervisor: Supervisor, end: End, repeats = 0): Promise<void> {
     const { subject, state } = supervisor;
     const now = this.#host.stamp();
     const incident = supervisor.incident ?? supervisor.handedOver;
@@ -104,8 +117,13 @@ export class Examiner implements Examinations {
     failure.askedAt = now;
     if (failure.topic.name !== topic.name) failure.topic = topic;
     this.#failures.set(supervisor, failure);
-    const examination = await answer;
+    const told = await answer;
     if (number < failure.answered || this.#host.hasEnded) return;
+    const isUnfinished = told.isPartial && (end.exit ?? end.startError) !== undefined && repeats < REPEATS_MAX;
+    failure.unfinished = isUnfinished ? { end, repeats } : undefined;
+    const kept = unrefutedCause(failure, told, topic.name);
+    const examination = kept === undefined ? told : { ...told, rootCause: kept };
+    if (kept === undefined) failure.found = { at: told.at, topic: topic.name };
     failure.answered = number;
     failure.latest = examination;
     failure.process = processOf(state);
@@ -205,11 +223,24 @@ export class Examiner implements Examinations {
     const answer = askDriver(host, subject, request);
     if (answer === undefined) return undefined;
     return new Promise((resolve) => {
-      const giveUp = (reason: string): void => resolve({ at: host.stamp(), unavailable: [reason], history: [] });
+      const giveUp = (reason: string): void => resolve({ at: host.stamp(), isPartial: true, unavailable: [reason], history: [] });
       const deadline = host.runtime.clock.after(EXAMINATION_MS_MAX, () => giveUp('the examination has timed out'));
       void answer.then(resolve, () => giveUp('the examination has failed')).then(() => deadline.cancel());
     });
   }
+}
+
+/** Returns the cause that an earlier examination has found, if this one has merely not got that far. */
+function unrefutedCause(
+  { latest, found }: Failure,
+  { isPartial, rootCause, at }: Examination,
+  topic: string,
+): RootCause | undefined {
+  const known = latest?.rootCause;
+  if (!isPartial || found?.topic !== topic || at - found.at >= UNREFUTED_MS) return undefined;
+  // A kill says nothing about the next exit.
+  if (known === undefined || known.name === 'signalled' || rootCause?.confidence === 'confirmed') return undefined;
+  return isSpecific(rootCause) ? undefined : known;
 }
 
 /** A process that has just been restarted has not met its fault yet. That must not shift the blame to whatever it calls. */

@@ -16,7 +16,7 @@ export function nextCommand(incident: Incident): string | undefined {
 
 export function sayRootCause({ summary, confidence, code, values }: RootCause): Said {
   const cause = said({ text: summary, code, values });
-  if (code === 'cause.new-error.unknown') return cause;
+  if (code === 'cause.new-error.unknown' || code === 'cause.chain.unexamined') return cause;
   return say(confidence === 'confirmed' ? 'term.confirmed' : 'term.likely', { cause });
 }
 

@@ -195,6 +195,8 @@ export interface Examination {
   readonly hidesCrash?: true;
   /** Its process answers the probe with an error. */
   readonly answersBadly?: true;
+  /** It ran out of time or failed, so it refutes nothing. */
+  readonly isPartial?: true;
   /** The facts that could not be collected, each with the reason. */
   readonly unavailable: readonly string[];
   /** At most 60 samples of the last minutes, oldest first. They span restarts. */

@@ -50,6 +50,8 @@ export async function site({
   isPartial,
 }: Options = {}) {
   const causes = new Map<string, RootCause>();
+  /** The programs whose examinations run out of time, and find nothing. */
+  const late = new Set<string>();
   const notices: SubjectNotice[] = [];
   const pages: Page[] = [];
   const outlookOf = (subject: string): Outlook => ({
@@ -68,11 +70,12 @@ export async function site({
       const { clock } = made.world;
       if (subject === stuck) return;
       clock.after(examinationMs, () => {
-        const rootCause = causes.get(subject);
+        const rootCause = late.has(subject) ? undefined : causes.get(subject);
         resolve({
           at: clock.wall(),
           unavailable: [],
           history: [{ at: clock.wall(), descriptors: 7 }],
+          ...(late.has(subject) && { isPartial: true }),
           ...(rootCause && { rootCause }),
           ...(callees && { outlook: outlookOf(subject) }),
           ...(hidesCrash && { hidesCrash }),
@@ -102,6 +105,7 @@ export async function site({
   return {
     ...made,
     causes,
+    late,
     notices,
     pages,
     pass: (seconds: number) => world.clock.advance(seconds * 1000),

@@ -5,6 +5,7 @@ export const CAUSES = {
   'cause.chain.failing': 'it fails too, and the cause is unknown',
   'cause.chain.second': 'a second cause is in {instance}: {cause}',
   'cause.chain.slow': 'it is much slower than usual, and the cause is unknown',
+  'cause.chain.unexamined': 'the cause is unknown: its calls to {instance} fail, which could not be examined in time',
   'cause.missing-interpreter': 'the interpreter {name} is missing',
   'cause.missing-interpreter.unnamed': 'an interpreter that it needs is missing',
   'cause.refuses-callers': 'it logs that it refuses its callers ({cause})',

@@ -14,6 +14,7 @@ export const CAUSES = {
   'cause.chain.failing': '它也出现故障，原因未知',
   'cause.chain.second': '另一个原因在 {instance}：{cause}',
   'cause.chain.slow': '它比平时慢得多，原因未知',
+  'cause.chain.unexamined': '原因未知：对 {instance} 的调用失败，但未能及时检查该实例',
   'cause.clock-skew': '所在主机的时钟{offset}',
   'cause.clock-skew.host': '主机 {host} 的时钟{offset}',
   'cause.corrupt-data': '{path} 已损坏',

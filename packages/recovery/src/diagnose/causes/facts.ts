@@ -267,8 +267,10 @@ export interface CauseFacts {
   /** It is examined for a caller that gets errors, or that waits. */
   readonly caller?: 'fails' | 'waits' | undefined;
   readonly onset?: number | undefined;
-  /** Some collectors ran out of time. */
+  /** Some collectors ran out of time, or failed. */
   readonly isPartial?: boolean;
+  /** That of its log was one of them, so `errors` may lack the newest. */
+  readonly isLogUnread?: boolean;
   readonly startedAt?: number;
   /** When it last passed its probes, with this process or an earlier one. */
   readonly wellUntil?: number | undefined;

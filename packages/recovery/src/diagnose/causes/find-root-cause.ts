@@ -60,7 +60,22 @@ export interface Candidate {
 export function findBest(collected: CauseFacts): Candidate | undefined {
   const facts = withRelevantErrors(collected);
   const all = ENTRIES.flatMap((entry) => candidatesOf(entry, facts));
-  return all.map((each) => inViewOf(all, each, facts)).sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
+  return all
+    .map((each) => inViewOf(all, each, facts))
+    .filter((each) => !facts.isPartial || standsWithoutTheRest(each, facts))
+    .sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
+}
+
+/**
+ * What a log says, or what is merely guessed, holds only while no fact refutes or outranks it. If facts are missing, only a
+ * measurement names a cause, and the error is quoted otherwise.
+ */
+function standsWithoutTheRest({ entry, finding: { support }, error }: Candidate, { isLogUnread }: CauseFacts): boolean {
+  if (entry === newError) return true;
+  // The log may tell of a bug that has nothing to do with the dependency.
+  if (isLogUnread && error === undefined && entry.location === 'dependency') return false;
+  // A deadlock is inferred from the connections that were not seen.
+  return support === 'confirmed' || (support === 'observed' && entry !== deadlock);
 }
 
 /** Returns undefined if the cause is unknown. */

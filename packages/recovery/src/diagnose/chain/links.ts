@@ -90,6 +90,8 @@ export function strengthOf(link: Link, root: RootCause, agoMs: Millis): 'firm' |
     if (usesAny(lead, sessions.blocked)) return 'firm';
     return usesAny(lead, sessions.all) || !caller.signs.isWaiting ? undefined : 'possible';
   }
+  // The caller may have a reason of its own, which its examination did not get to.
+  if (!isEcho && !pointsTo(link) && caller.signs.isPartial) return undefined;
   if (!isEcho && !pointsTo(link))
     return troubleMs - agoMs <= TOLERATED_MS && agoMs - troubleMs <= LATER_MS ? 'possible' : undefined;
   // A callee that passes its probes may have had its problem for long, and without harm.
@@ -126,9 +128,22 @@ export const isAbout = (link: Link): boolean =>
   link.lead.isKnown &&
   pointsTo(link);
 
+/** True if the caller points to a callee that passes its probes, and that was not examined far enough to show more. */
+export const endsUnseen = (link: Link): boolean =>
+  link.callee.signs.isPartial === true && link.callee.signs.state === 'passing' && pointsTo(link);
+
+/** Takes the place of a caller's guess about such a callee, whose own examination would have settled the matter. */
+export function unknownBehind({ caller: { cause }, callee }: Link): RootCause | undefined {
+  if (cause?.location !== 'dependency' || cause.confidence === 'confirmed' || VERDICTS.has(cause.name)) return undefined;
+  const { subject, host } = callee.place;
+  const summary = say('cause.chain.unexamined', { instance: nameOf(callee) });
+  return { ...likely('new-error', summary, say('fix.chain.look', { subject, host })), evidence: cause.evidence };
+}
+
 /** Finds a fault between the two: the caller does not get through, although the callee is well on its own host. */
 export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): RootCause | undefined {
-  const { state, ownCause, isLoopbackOnly, upMs = 0 } = callee.signs;
+  const { state, ownCause, isLoopbackOnly, isPartial, upMs = 0 } = callee.signs;
+  if (isPartial) return undefined;
   if (state === 'failing' || callee.absence !== undefined || ownCause === 'shows' || callee.cause?.name === 'overloaded')
     return undefined;
   const ends = { from: caller.place.host, to: callee.place.host };

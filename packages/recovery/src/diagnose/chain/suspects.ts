@@ -5,7 +5,7 @@ import { type RecentChange, SUSPECTED_MS } from '../../model/changes.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { CauseEntry } from '../causes/cause-entry.js';
 import { CAUSES } from '../causes/find-root-cause.js';
-import type { Witness } from './links.js';
+import { isSpecific, type Witness } from './links.js';
 import type { Lead } from './testimony.js';
 
 /** A probe that was under way at a change may still pass. */
@@ -33,6 +33,8 @@ export interface Scene {
   /** The component that holds the lock, or most of the connections. */
   readonly consumer: string | undefined;
   readonly agoMs: Millis;
+  /** An examination at the root ran out of time, and may have missed the real cause. */
+  readonly isPartial: boolean;
 }
 
 export interface Suspect {
@@ -143,6 +145,7 @@ function canExplain(suspect: Suspect, scene: Scene): boolean {
   const { witness, relation, isNamed } = suspect;
   if (!mayFollowChange(scene.cause) || scene.failing.absence !== undefined) return false;
   if (witness.place.component === scene.consumer || (isNamed && relation === 'own')) return true;
+  if (scene.isPartial && !isSpecific(scene.cause)) return false;
   return isAbrupt(suspect) ? explainsAtOnce(suspect, scene) : explainsLater(suspect, scene);
 }
 
@@ -159,14 +162,13 @@ function explainsAtOnce({ witness, change, relation }: Suspect, { cause, consume
 }
 
 /** The symptom's probes have passed with this change, so it is blamed only for what takes time or a rare request to show. */
-function explainsLater({ witness, change, relation, survivedMs }: Suspect, { cause, consumer, failing, path }: Scene): boolean {
+function explainsLater({ witness, change, relation, survivedMs }: Suspect, { cause, consumer, isPartial, path }: Scene): boolean {
   const rule = ruleFor(cause);
   const isOwnCode = relation === 'own' && (change.kind !== 'edit' || change.writtenAt !== undefined);
   if (cause?.name === 'schema-mismatch') return relation === 'job';
   if (relation === 'job' && !isAboutData(cause)) return false;
   if (rule === 'own' || cause?.name === 'pool-exhausted') return isOwnCode && consumer === undefined;
-  // An examination that ran out of time may have missed the real cause.
-  if (rule !== 'any' || failing.signs.isPartial) return false;
+  if (rule !== 'any' || isPartial) return false;
   return isOwnCode || (survivedMs <= SOON_MS && !(relation === 'user' && path.includes(witness)));
 }
 

@@ -8,6 +8,7 @@ import { explanationOf, system } from '../causes/cause-entry.js';
 import { mechanismBeside, withBlame } from './blame.js';
 import { type Consumer, changeOf, compareWithSiblings, consumerOf, OF_CALLERS, wrongClockAmong } from './comparisons.js';
 import {
+  endsUnseen,
   faultBetween,
   generalFixOf,
   isAbout,
@@ -17,6 +18,7 @@ import {
   nameOf,
   strengthOf,
   symptomOf,
+  unknownBehind,
   usesAny,
   type Witness,
 } from './links.js';
@@ -46,6 +48,8 @@ interface Path {
   /** The one whose words the cause has. */
   readonly teller: Witness;
   readonly isFirm: boolean;
+  /** It might go on into a callee that was not examined in time. */
+  readonly isCutShort?: boolean;
 }
 
 const summaryOf = (cause: RootCause): Said => ({ text: cause.summary, ...codeAndValues(cause) });
@@ -85,7 +89,8 @@ class Trace {
     const [siblings, consumer] = await Promise.all([this.#siblingsOf(root), found && this.#consumerOf(root, found)]);
     const compared = compareWithSiblings(root, siblings);
     const isUnknown = found === undefined || found.code === 'cause.new-error.unknown' || found.code === 'cause.chain.failing';
-    const mechanism = isUnknown && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
+    const mechanism =
+      isUnknown && !root.signs.isPartial && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
     const { witnesses = [origin], teller = origin, isFirm = true } = path ?? {};
     const failing = root.signs.state === 'failing' ? root : teller;
     const scene: Scene = {
@@ -95,6 +100,7 @@ class Trace {
       heard: mayFollowChange(mechanism) ? await this.#withNeighbours(failing) : [],
       consumer: consumer?.component,
       agoMs: this.#agoMs,
+      isPartial: failing.signs.isPartial === true || path?.isCutShort === true,
     };
     const suspects = suspectsIn(scene);
     const cause = suspects[0] ? mechanismBeside(suspects[0], scene) : mechanism;
@@ -145,9 +151,14 @@ class Trace {
     const branches = (await Promise.all(heard)).flat();
     const deeper = branches.flatMap(({ paths }) => paths).sort((a, b) => rankOf(b) - rankOf(a));
     if (deeper.length > 0) return deeper.slice(0, BRANCHES_MAX);
-    const cause = caller.cause ?? (trail.length > 1 ? symptomOf(caller) : undefined);
+    const unseen = branches.find(({ link }) => endsUnseen(link))?.link;
+    // That a callee has run out of something may be the doing of its callers, which are still compared.
+    const unknown = unseen && !OF_CALLERS.has(caller.cause?.name ?? '') ? unknownBehind(unseen) : undefined;
+    const cause = unknown ?? caller.cause ?? (trail.length > 1 ? symptomOf(caller) : undefined);
     const meant = branches.flatMap(({ link }) => (isAbout(link) ? link.callee : [])).slice(0, 1);
-    return cause === undefined ? [] : [{ witnesses: [...trail, ...meant], cause, teller: caller, isFirm: true }];
+    return cause === undefined
+      ? []
+      : [{ witnesses: [...trail, ...meant], cause, teller: caller, isFirm: true, isCutShort: unseen !== undefined }];
   }
 
   async #pathsThrough(link: Link, trail: readonly Witness[]): Promise<readonly Path[]> {

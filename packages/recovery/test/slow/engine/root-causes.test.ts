@@ -19,6 +19,30 @@ it('an incident follows the faults of a deployment as they are corrected one by 
   }
 });
 
+describe('an examination that runs out of time', () => {
+  it('does not count as the end of a known cause', async () => {
+    const { fail, pass, late, restarted, conditionOf } = await site();
+    fail('n1', DISK);
+    await pass(30);
+    late.add('n1');
+    await pass(60);
+    expect(conditionOf('n1')?.rootCause).toEqual(DISK);
+    expect(restarted()).toEqual([]);
+  });
+
+  it('is repeated for a program that has exited and stays down', async () => {
+    const { crash, pass, late, causes, conditionOf } = await site({ policy: () => ({ restart: 'never' }) });
+    causes.set('n1', DISK);
+    late.add('n1');
+    crash();
+    await pass(8);
+    expect(conditionOf('n1')?.rootCause).toBeUndefined();
+    late.clear();
+    await pass(15);
+    expect(conditionOf('n1')?.rootCause).toEqual(DISK);
+  });
+});
+
 describe('a confirmed cause that would keep the next process from starting', () => {
   it('gets one page and no restart, each time that it comes', async () => {
     const { fail, pass, restarted, pages, ill, causes } = await site();

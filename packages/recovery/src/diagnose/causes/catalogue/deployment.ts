@@ -364,7 +364,8 @@ export const newError: CauseEntry = {
   afterChange: 'any',
   meaning: 'No other cause fits, but the program logs an error that it did not log while it was healthy.',
   clue: /./,
-  fromError(error, { changes: [change], caller }) {
+  fromError(error, { changes, caller, isPartial }) {
+    const change = isPartial ? undefined : changes[0];
     // A server that turns its callers away often logs no more than a warning.
     const isHarmless = error.severity === 'remark' && (caller === undefined || error.count < 3);
     if (isHarmless || error.source === 'probe' || error.headline.startsWith(SERVER_ERROR)) return undefined;
