@@ -47,6 +47,29 @@ test('edited code counts once the workers are replaced', () => {
   expect(log.ofService([], [CODE])).toMatchObject([{ from: 10_000, until: 12_000 }]);
 });
 
+function deployed(log: ChangeLog, at: number, version: string): ChangeLog {
+  log.noteStart(at, '/srv', version);
+  log.noteService(at + 2000, [1], at + 2000);
+  return log;
+}
+
+test('a deploy is proven once the program has clients a minute later', () => {
+  const log = deployed(deployed(new ChangeLog(), 0, 'old'), 20_000, 'new');
+  log.noteClients(50_000);
+  expect([log.isUntried([DEPLOY]), log.ofService([DEPLOY], [])[0]?.isProven]).toEqual([true, undefined]);
+  log.noteClients(90_000);
+  expect([log.isUntried([DEPLOY]), log.ofService([DEPLOY], [])[0]?.isProven]).toEqual([false, true]);
+});
+
+test('a rollback is not suspected, and neither is the deploy of a proven version', () => {
+  const log = deployed(new ChangeLog(), 0, 'old');
+  expect(deployed(deployed(new ChangeLog(), 0, 'new'), 20_000, 'old').isUntried([])).toBe(false);
+  log.noteClients(90_000);
+  deployed(deployed(log, 100_000, 'new'), 200_000, 'old');
+  const again = { ...DEPLOY, from: 199_000, until: 210_000 };
+  expect([log.isUntried([again]), log.ofService([again], [])[0]?.isProven]).toEqual([false, true]);
+});
+
 test('what a start script writes is no edit', () => {
   expect(startedAt(0, 9000, 20_000).ofService([], [CODE])).toEqual([]);
 });

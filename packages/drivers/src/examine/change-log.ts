@@ -5,6 +5,8 @@ const STARTS_MAX = 24;
 const EDITS_MAX = 8;
 /** A start script writes its settings within this time. A job is looked at this often. */
 const BRIEF_MS = 1000;
+/** A process that is well and has clients at this age has proven what it was started with. */
+const PROVEN_MS = 60_000;
 
 interface Start {
   readonly from: number;
@@ -12,6 +14,9 @@ interface Start {
   until?: number | undefined;
   /** Its working directory, or where that link led. */
   readonly directory: string;
+  /** It is the same for equal declarations and releases. */
+  readonly version: string | undefined;
+  isProven?: true;
 }
 
 export interface Edit {
@@ -33,9 +38,30 @@ export class ChangeLog {
     return this.#starts[0]?.from ?? Number.POSITIVE_INFINITY;
   }
 
-  noteStart(from: number, directory: string): void {
+  /**
+   * False if its present process has been well with clients, or was started by the return to an earlier version.
+   * @param deploys a rollback is none of them
+   */
+  isUntried(deploys: readonly RecentChange[] | undefined): boolean {
+    const [before, start] = [this.#starts.at(-2), this.#starts.at(-1)!];
+    if (start.isProven) return false;
+    if (deploys === undefined || before === undefined || before.version === start.version) return true;
+    return deploys.length > 0 && !this.#isProven(start);
+  }
+
+  #isProven(start: Start | undefined): boolean {
+    return start !== undefined && this.#starts.some(({ isProven, version }) => isProven && version === start.version);
+  }
+
+  /** It is well at this moment, and has clients. */
+  noteClients(at: number): void {
+    const start = this.#starts.at(-1)!;
+    if (at - (start.until ?? at) >= PROVEN_MS) start.isProven = true;
+  }
+
+  noteStart(from: number, directory: string, version?: string): void {
     const starts = this.#starts;
-    starts.push({ from, directory });
+    starts.push({ from, directory, version });
     this.#workers = undefined;
     this.#aliveAt = from;
     if (starts.length <= STARTS_MAX) return;
@@ -89,7 +115,10 @@ export class ChangeLog {
     const what = deploy.what.filter((name) => !name.startsWith('/'));
     const start = this.#startIn(deploy);
     if (what.length === 0 || (start ?? deploy.until) === undefined) return [];
-    return [{ ...deploy, what, from: (start ?? deploy).from, until: start?.until ?? deploy.until }];
+    const isProven = this.#isProven(start);
+    return [
+      { ...deploy, what, from: (start ?? deploy).from, until: start?.until ?? deploy.until, ...(isProven && { isProven }) },
+    ];
   }
 
   #ofEdit({ path, at, isLive }: Edit, deploys: readonly RecentChange[]): readonly RecentChange[] {
@@ -98,11 +127,12 @@ export class ChangeLog {
     const start = this.#starts.find(({ from }) => from > at);
     // A process that has exited before it was ready has had its effect too.
     const started = start && { from: start.from, until: start.until ?? this.#starts[this.#starts.indexOf(start) + 1]?.from };
+    const proof = start?.isProven && { isProven: true };
     const edit = { kind: 'edit', what: [path] } as const;
     return [
       ...(isLive ? [{ ...edit, from: at, until: at }] : []),
       ...[reload, started].flatMap((read) =>
-        read ? { ...edit, from: Math.max(at, read.from), until: read.until, writtenAt: at } : [],
+        read ? { ...edit, from: Math.max(at, read.from), until: read.until, writtenAt: at, ...(read === started && proof) } : [],
       ),
     ];
   }

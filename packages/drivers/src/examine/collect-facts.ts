@@ -22,7 +22,6 @@ import {
   withEarlierFacts,
 } from '@reknit/recovery/causes';
 import { resolveAccount } from '../process/accounts.js';
-import { digestOf } from '../process/change-history.js';
 import type { ProcessComponent } from '../process/component.js';
 import { probedPort } from '../process/heartbeat.js';
 import { startObstacle } from '../process/start-obstacle.js';
@@ -36,7 +35,7 @@ import { LOCAL, REMOTE, within } from './lanes.js';
 import { isBelow, type Mount, readMounts } from './mounts.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
-import { hasServed, type Recorder, type Run, suspectSince } from './recorder.js';
+import { hasServed, type Recorder, type Run, suspectSince, versionOf } from './recorder.js';
 import { compareSockets } from './socket-facts.js';
 import type { AskedProbe, SubjectView } from './subject-view.js';
 
@@ -273,10 +272,9 @@ export class FactCollection {
     recorder.lastFiles = { at, paths, disks: this.#facts.disks };
     if (errors.length === 0 && this.#facts.caller === undefined) return;
     const { startedAt, component } = this.run;
-    const lastGood = failedAtStart || at - startedAt < SUSPECTED_MS ? this.run.lastGood : undefined;
-    const isRedeclared =
-      lastGood !== undefined &&
-      (digestOf(lastGood.component) !== digestOf(component) || lastGood.component.release !== component.release);
+    const isSuspected = at - startedAt < SUSPECTED_MS && recorder.changes.isUntried(this.#request.deploys);
+    const lastGood = failedAtStart || isSuspected ? this.run.lastGood : undefined;
+    const isRedeclared = lastGood !== undefined && versionOf(lastGood.component) !== versionOf(component);
     const files = await collectChanges(lastGood?.startedAt ?? since, paths, scope);
     this.#add({ changes: [...(isRedeclared ? [{ what: 'its declaration', at: startedAt }] : []), ...files] });
   }

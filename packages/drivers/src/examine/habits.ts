@@ -31,6 +31,8 @@ export class Habits {
   /** Where it listens or has listened: a caller may still use an earlier address. */
   listens: readonly string[] = [];
   ports: readonly number[] = [];
+  /** Clients were connected to it at the last survey. */
+  hasClients = false;
   #listeners: string | undefined;
   /** Its working directory with links resolved. */
   realCwd: string | undefined;
@@ -68,7 +70,8 @@ export class Habits {
     if (this.#unfinished === undefined) return;
     const { at, waits, descriptors } = this.#unfinished;
     this.#unfinished = undefined;
-    const { listening, outgoing } = ownSockets(sockets, descriptors);
+    const { listening, outgoing, incoming } = ownSockets(sockets, descriptors);
+    this.hasClients = incoming.length > 0;
     this.#note({ at, waits, connections: outgoing.map(({ remote }) => remote) });
     const listeners = [descriptors[0]?.pid, ...listening.map(({ target }) => target)].join();
     if (listeners === this.#listeners && this.listens.length > 0) return;

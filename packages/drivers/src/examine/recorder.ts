@@ -13,6 +13,7 @@ import {
   Rhythms,
   Trend,
 } from '@reknit/recovery/causes';
+import { digestOf } from '../process/change-history.js';
 import type { ProcessComponent } from '../process/component.js';
 import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
@@ -59,6 +60,8 @@ export interface Run {
   readonly lastGood: Pick<Run, 'startedAt' | 'component'> | undefined;
 }
 
+export const versionOf = (component: ProcessComponent): string => `${digestOf(component)} ${component.release}`;
+
 export class Recorder {
   readonly logs: LogWatch = new LogWatch();
   readonly habits: Habits = new Habits();
@@ -90,7 +93,7 @@ export class Recorder {
     this.#instruments = instruments;
     this.#stamp = stamp;
     this.run = { startedAt: stamp(), component: managed.component, from: ownOutputFrom(managed), lastGood: undefined };
-    this.changes.noteStart(this.run.startedAt, managed.component.release ?? managed.instance.cwd);
+    this.changes.noteStart(this.run.startedAt, managed.component.release ?? managed.instance.cwd, versionOf(managed.component));
   }
 
   /** It does no I/O, because it is part of the start after a crash. */
@@ -103,7 +106,7 @@ export class Recorder {
     this.previous = ended;
     if (!ended.isEndedByAgent) this.logs.errors.noteUnwell(suspectSince(ended));
     this.run = { startedAt: this.#stamp(), component, from, lastGood };
-    this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd);
+    this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd, versionOf(component));
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
     this.logs.rhythms = new Rhythms();
     this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
@@ -141,6 +144,7 @@ export class Recorder {
     this.noteProgress(pids);
     const isWell = pids.length > 0 && this.run.well !== undefined && (probe?.answer.outcome ?? 'good') === 'good';
     if (isWell && probe !== undefined) this.#noteLatency(probe.tookMs);
+    if (isWell && this.habits.hasClients) this.changes.noteClients(at);
     if (isWell && at >= this.#surveyAt) {
       this.#surveyAt = at + Math.min(at - (this.#firstWellAt ?? at), SURVEY_EVERY_MS_MAX);
       const mounts = mountsNow();

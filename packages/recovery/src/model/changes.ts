@@ -18,6 +18,8 @@ export interface RecentChange {
   readonly rollback?: OpenSet<'host' | 'fleet'> | undefined;
   /** Its rollout may still go back by itself, and a rollback would then undo the revision before it. */
   readonly isRollingOut?: boolean | undefined;
+  /** The program has been well for a while with it, and had clients. That may have been the last time that it was deployed. */
+  readonly isProven?: boolean | undefined;
 }
 
 /** The changes of one instance, beside the times of its probes. */

@@ -67,6 +67,7 @@ test.each([
   ["a callee's deploy, and not the job of the same release", ERROR, { 'api-1': deploy(0), 'migrate-1': job(0) }, 'api'],
   ['the job of its own release for a missing column', SCHEMA, { 'web-1': deploy(0), 'migrate-1': job(0) }, 'migrate'],
   ['a job that it has survived, for an error about data', REJECTED, { 'migrate-1': job(45) }, 'migrate'],
+  ['a proven deploy that it has not survived this time', ERROR, { 'web-1': deploy(0, { isProven: true }) }, 'web'],
   ['a deploy since which a file is missing', NO_FILE, { 'web-1': deploy(0) }, 'web'],
   ['a variable that the cause names', NO_FILE, { 'web-1': deploy(90, { what: ['env.PAGE'] }) }, 'web'],
 ])('it blames %s', async (_, cause, changes, component) => {
@@ -76,6 +77,7 @@ test.each([
 test.each([
   ['the deploy of an unrelated program', ERROR, { 'blog-1': deploy(0) }],
   ['a deploy of an hour ago', ERROR, { 'web-1': deploy(3600) }],
+  ['a deploy with which it has served clients', ERROR, { 'web-1': deploy(300, { isProven: true }) }],
   ['a deploy after the onset', ERROR, { 'web-1': deploy(-10) }],
   ["a callee's deploy that it has survived for minutes", ERROR, { 'api-1': deploy(300) }],
   ['a callee that is still starting', ERROR, { 'api-1': deploy(0, { until: undefined }) }],

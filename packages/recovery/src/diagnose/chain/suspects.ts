@@ -169,6 +169,8 @@ function explainsLater({ witness, change, relation, survivedMs }: Suspect, { cau
   if (relation === 'job' && !isAboutData(cause)) return false;
   if (rule === 'own' || cause?.name === 'pool-exhausted') return isOwnCode && consumer === undefined;
   if (rule !== 'any' || isPartial) return false;
+  // Clients would have met an error of the change long ago.
+  if (change.isProven && relation === 'own') return false;
   return isOwnCode || (survivedMs <= SOON_MS && !(relation === 'user' && path.includes(witness)));
 }
 
