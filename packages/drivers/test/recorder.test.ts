@@ -32,3 +32,21 @@ test('the last sample counts the errors that the examination has read', async ()
   recorder.logs.errorCount += 30;
   expect(recorder.withErrorsRead(history).at(-1)?.errorsPerMinute).toBe(600);
 });
+
+test.each([
+  ['good', 100_000],
+  ['bad', 5000],
+])('a program whose last probe before an orderly stop was %s counts as well until %i', (outcome, expected) => {
+  let now = 0;
+  const probed = { ...view, managed: { ...managed, instance: { detect: [{ kind: 'probe', probe: {} }], log: {} } } } as never;
+  const recordOf = () => {
+    const at = performance.now();
+    return { askedAt: at, answer: { outcome }, good: { from: at - 9000, to: at - (outcome === 'good' ? 0 : 5000) } };
+  };
+  const recorder = new Recorder(probed, { recordOf } as never, () => now);
+  now = 10_000;
+  recorder.noteEnding(probed);
+  now = 100_000;
+  recorder.noteStart(probed);
+  expect(recorder.wellUntil).toBeCloseTo(expected, -3);
+});

@@ -115,7 +115,7 @@ export class Examiner {
   /** The agent is about to stop or kill this process. */
   noteEnding(subject: string, { pid }: ProcessIdentity): void {
     const recorder = this.#recorders.get(subject);
-    if (recorder !== undefined && this.#options.processOf(subject)?.pid === pid) recorder.run.isEndedByAgent = true;
+    if (recorder !== undefined && this.#options.processOf(subject)?.pid === pid) recorder.noteEnding(this.#viewOf(subject));
   }
 
   notices(subject: string): readonly SubjectNotice[] {

@@ -53,6 +53,8 @@ export interface Run {
   readyAt?: number;
   /** Such an exit has no cause of its own, so the last one that was found stands. */
   isEndedByAgent?: true;
+  /** It passed its probes until the agent stopped it. */
+  wasWellAtStop?: boolean;
   lastCause?: RootCause | undefined;
   /** The last reading of its settings and scripts. */
   files?: { readonly at: number; readonly texts: Promise<ReadonlyMap<string, string>> };
@@ -106,12 +108,21 @@ export class Recorder {
     this.previous = ended;
     if (!ended.isEndedByAgent) this.logs.errors.noteUnwell(suspectSince(ended));
     this.run = { startedAt: this.#stamp(), component, from, lastGood };
+    // An orderly stop is no failure, however long it lasts. One that follows begins with this start.
+    if (ended.wasWellAtStop) this.wellUntil = this.run.startedAt;
     this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd, versionOf(component));
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
     this.logs.rhythms = new Rhythms();
     this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
     this.#surveyAt = 0;
     this.#firstWellAt = undefined;
+  }
+
+  /** The agent is about to stop or kill its process. */
+  noteEnding(view: SubjectView): void {
+    if (this.run.isEndedByAgent) return;
+    this.run.isEndedByAgent = true;
+    this.run.wasWellAtStop = this.checkProbes(view, true)?.answer.outcome === 'good';
   }
 
   get isYoung(): boolean {

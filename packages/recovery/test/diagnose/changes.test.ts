@@ -43,6 +43,7 @@ const ERROR = own('new-error', say('cause.new-error.unknown', { error: '404' }))
 const REJECTED: RootCause = { ...ERROR, evidence: [{ source: 'log', text: 'null value violates not-null constraint' }] };
 const NO_FILE = own('missing-file', say('cause.missing-file', { name: '($PAGE)' }));
 const FULL = own('disk-full', say('cause.disk-full', { mount: '/' }));
+const LOGIN = own('credentials-rejected', say('cause.credentials-rejected', { service: 'db' }));
 const SCHEMA = own('schema-mismatch', say('cause.schema-mismatch'));
 
 function testify(place: Place, change: RecentChange | undefined, cause?: RootCause): Testimony {
@@ -68,6 +69,7 @@ test.each([
   ['the job of its own release for a missing column', SCHEMA, { 'web-1': deploy(0), 'migrate-1': job(0) }, 'migrate'],
   ['a job that it has survived, for an error about data', REJECTED, { 'migrate-1': job(45) }, 'migrate'],
   ['a proven deploy that it has not survived this time', ERROR, { 'web-1': deploy(0, { isProven: true }) }, 'web'],
+  ['an edit that it read just before a login was refused', LOGIN, { 'web-1': { ...edit(5), writtenAt: 1 } }, 'web'],
   ['a deploy since which a file is missing', NO_FILE, { 'web-1': deploy(0) }, 'web'],
   ['a variable that the cause names', NO_FILE, { 'web-1': deploy(90, { what: ['env.PAGE'] }) }, 'web'],
 ])('it blames %s', async (_, cause, changes, component) => {
@@ -78,6 +80,7 @@ test.each([
   ['the deploy of an unrelated program', ERROR, { 'blog-1': deploy(0) }],
   ['a deploy of an hour ago', ERROR, { 'web-1': deploy(3600) }],
   ['a deploy with which it has served clients', ERROR, { 'web-1': deploy(300, { isProven: true }) }],
+  ['an edit, minutes before a login was refused', LOGIN, { 'web-1': { ...edit(300), writtenAt: 1 } }],
   ['a deploy after the onset', ERROR, { 'web-1': deploy(-10) }],
   ["a callee's deploy that it has survived for minutes", ERROR, { 'api-1': deploy(300) }],
   ['a callee that is still starting', ERROR, { 'api-1': deploy(0, { until: undefined }) }],

@@ -167,6 +167,8 @@ function explainsLater({ witness, change, relation, survivedMs }: Suspect, { cau
   const isOwnCode = relation === 'own' && (change.kind !== 'edit' || change.writtenAt !== undefined);
   if (cause?.name === 'schema-mismatch') return relation === 'job';
   if (relation === 'job' && !isAboutData(cause)) return false;
+  // A program may pass a probe or two before it first logs in with what it has read at its start.
+  if (cause?.name === 'credentials-rejected') return isOwnCode && change.kind === 'edit' && survivedMs <= WARM_UP_MS;
   if (rule === 'own' || cause?.name === 'pool-exhausted') return isOwnCode && consumer === undefined;
   if (rule !== 'any' || isPartial) return false;
   // Clients would have met an error of the change long ago.
