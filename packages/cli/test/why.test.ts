@@ -38,3 +38,24 @@ it('tells the last failure of a program that is healthy again', async () => {
   await pass(40);
   expect(printed(agent.engine.why('n1'))).toMatch(/all quiet.*\n\n {2}n1 last failed at .*: it leaks descriptors/);
 });
+
+it('tells of a healthy program that its change is suspected of breaking another', async () => {
+  const { fail, pass, agent } = await site();
+  fail('n1', { ...DISK, change: { kind: 'deploy', component: 'n2' } });
+  await pass(20);
+  const text = printed(agent.engine.why('n2'));
+  expect(text).toMatch(/n1 is down: .*a change of n2 is suspected of breaking n1/s);
+  expect(text).not.toContain('all quiet');
+  expect(printed(agent.engine.why('n3'))).toContain('all quiet');
+});
+
+it('prints a cause with much evidence in six lines, and the rest on request', async () => {
+  const { fail, pass, agent } = await site();
+  const facts = [1, 2, 3, 4, 5].map((number) => ({ source: 'system', text: `fact ${number}` }));
+  fail('n1', { ...DISK, evidence: [...facts, { source: 'history', text: 'the deploy was 9 s ago' }] });
+  await pass(20);
+  const [block] = printed(agent.engine.why('n1')).split('\n\n');
+  expect(block?.split('\n')).toHaveLength(6);
+  expect(block).toContain('the deploy was');
+  expect(printed(agent.engine.why('n1'), showWhyInFull)).toContain('fact 5');
+});

@@ -9,6 +9,7 @@ import {
   isAboutCondition,
   isPlannedChange,
   problemsAmong,
+  type RootCause,
   type Why,
 } from '@reknit/recovery';
 import { causeLines, labelledLines, lossLines, noticeLines } from './causes.js';
@@ -19,14 +20,27 @@ import type { Paint, Terminal } from './terminal.js';
 /** Somebody who asks within this time after a failure probably asks about it. */
 const RECENT_MS = 24 * 3_600_000;
 
+/** With the answer and the next step, this makes six lines. */
+const EVIDENCE_MAX = 4;
+/** The links of a chain take lines of their own. */
+const CHAIN_EVIDENCE_MAX = 3;
+
 export function showWhy(terminal: Terminal, answer: Why): void {
   const { paint } = terminal;
   const blocks = [
-    ...findings(paint, answer),
+    ...findings(paint, answer, abridged),
     [...(answer.brief ?? answer.now), ...unknownCauses(answer)].map((sentence) => `  ${sentence}`),
     lastFailure(paint, answer),
   ];
   for (const line of blocks.flatMap((block) => (block.length === 0 ? [] : ['', ...block])).slice(1)) terminal.line(line);
+}
+
+/** Keeps the first line of each source before any second one. What was ruled out matters only while nothing is blamed. */
+function abridged(cause: RootCause): RootCause {
+  const all = cause.evidence.filter(({ code }) => code !== 'evidence.ruled-out' || cause.change === undefined);
+  const firsts = all.filter(({ source }, at) => all.findIndex((each) => each.source === source) === at);
+  const kept = [...new Set([...firsts, ...all])].slice(0, cause.chain === undefined ? EVIDENCE_MAX : CHAIN_EVIDENCE_MAX);
+  return { ...cause, evidence: all.filter((each) => kept.includes(each)) };
 }
 
 /** What was not checked matters only while a failure is unexplained. */
@@ -55,7 +69,11 @@ function lastFailure(paint: Paint, { at, incidents, conditions = [] }: Why): rea
 }
 
 /** Returns the blocks that come first. A component's cause is shown once, however many of its instances have it. */
-function findings(paint: Paint, { conditions = [], examinations = [], notices = [] }: Why): readonly (readonly string[])[] {
+function findings(
+  paint: Paint,
+  { conditions = [], examinations = [], notices = [] }: Why,
+  shown: (cause: RootCause) => RootCause,
+): readonly (readonly string[])[] {
   const problems = problemsAmong(conditions);
   const ofProblems = problems.flatMap((condition) => {
     const { rootCause, loss } = condition;
@@ -66,11 +84,11 @@ function findings(paint: Paint, { conditions = [], examinations = [], notices = 
         other?.chain?.slice(1).some(({ component }) => component === condition.name) &&
         other.chain.length > (rootCause?.chain?.length ?? 0),
     );
-    return rootCause === undefined || isLink ? [] : [causeLines(paint, describeState(condition), rootCause)];
+    return rootCause === undefined || isLink ? [] : [causeLines(paint, describeState(condition), shown(rootCause))];
   });
   const ofInstances = examinations.flatMap(({ subject, rootCause }) => {
     const isShown = conditionsNamed(problems, subject).some((each) => each.rootCause?.name === rootCause?.name);
-    return rootCause === undefined || isShown ? [] : [causeLines(paint, subject, rootCause)];
+    return rootCause === undefined || isShown ? [] : [causeLines(paint, subject, shown(rootCause))];
   });
   const ofLogs = examinations.flatMap(({ subject, newErrors }) => {
     if (newErrors === undefined || notices.some((each) => each.subject === subject && each.kind === 'error-surge')) return [];
@@ -94,7 +112,7 @@ function examinationNotes({ examinations = [] }: Why): readonly string[] {
 export function showWhyInFull(terminal: Terminal, answer: Why): void {
   const { paint } = terminal;
   const { now, decisions, incidents } = answer;
-  for (const block of findings(paint, answer)) for (const line of [...block, '']) terminal.line(line);
+  for (const block of findings(paint, answer, (cause) => cause)) for (const line of [...block, '']) terminal.line(line);
   for (const sentence of now) terminal.line(`  ${paint.bold(sentence)}`);
   for (const note of examinationNotes(answer)) terminal.line(`  ${paint.dim(note)}`);
   const rows = [...decisions.map(decisionRow), ...incidents.map(incidentRow)].sort((left, right) => left.at - right.at);

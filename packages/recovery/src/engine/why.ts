@@ -71,7 +71,8 @@ interface Known {
 export function whyOf(known: Known, subject?: string): Why {
   const { memory, at, since } = known;
   const named = subject === undefined ? known.conditions : conditionsNamed(known.conditions, known.conditionId ?? subject);
-  const conditions = [...new Set(named.flatMap((condition) => causeChain(condition, known.conditions)))];
+  const broken = brokenBy(named, known.conditions);
+  const conditions = [...new Set([...named, ...broken].flatMap((condition) => causeChain(condition, known.conditions)))];
   // The name of a component or of a condition stands for all that belongs to it.
   const isWhole = known.conditionId === undefined || known.conditionId === `component/${subject}`;
   const belongs = (of: string): boolean => isWhole && conditionsNamed(named, of).length > 0;
@@ -88,7 +89,7 @@ export function whyOf(known: Known, subject?: string): Why {
       concerns(name) &&
       known.status.subjects.some((each) => each.subject === name && each.state !== 'elsewhere'));
   const describe = (form: Form): readonly string[] =>
-    situation({ ...known, conditions }, concerns, at - lastNews, form).map((sentence) =>
+    [...broken.map(describeSuspicion), ...situation({ ...known, conditions }, concerns, at - lastNews, form)].map((sentence) =>
       sentence.replace(/; next: {2}reknit why(?: (\S+))?$/, (advice, name?: string) => (isCovered(name) ? '' : advice)),
     );
   const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
@@ -104,6 +105,17 @@ export function whyOf(known: Known, subject?: string): Why {
     ...(restraints.length > 0 && { restraints }),
   };
 }
+
+/** Returns the other components whose failure is put down to a change of one of these. */
+const brokenBy = (changed: readonly HealthCondition[], all: readonly HealthCondition[]): readonly HealthCondition[] =>
+  problemsAmong(all).filter(
+    (each) =>
+      !changed.includes(each) &&
+      changed.some(({ kind, name }) => kind === 'component' && name === each.rootCause?.change?.component),
+  );
+
+const describeSuspicion = ({ name, rootCause }: HealthCondition): string =>
+  `a change of ${rootCause?.change?.component} is suspected of breaking ${name}`;
 
 const isQuiet = ({ incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
   (incident ?? escalated ?? heldBy ?? slow) === undefined;
