@@ -1,5 +1,12 @@
 // Prints a root cause, a notice or the loss of a host in the same way for every command: a headline, and labelled lines below it.
-import { describeHostLoss, describeRootCause, type HostLoss, type RootCause, type SubjectNotice } from '@reknit/recovery';
+import {
+  describeHostLoss,
+  describeRootCause,
+  type HostLoss,
+  namesIn,
+  type RootCause,
+  type SubjectNotice,
+} from '@reknit/recovery';
 import type { Paint } from './terminal.js';
 
 type Row = readonly [label: string, text: string];
@@ -9,7 +16,7 @@ export const evidenceRows = ({
   nextStep,
   chain = [],
 }: Pick<RootCause, 'evidence' | 'nextStep' | 'chain'>): readonly Row[] => [
-  ...chain.map(({ subject, host, text }): Row => [`${subject} on ${host}`, text]),
+  ...namesIn(chain).map((name, at): Row => [name, chain[at]!.text]),
   ...evidence.map(({ source, text }): Row => [source, text]),
   ['to fix', nextStep],
 ];

@@ -126,7 +126,7 @@ const headerSources: Schema<HeaderSources> = {
 const headers = field(omitEmpty(named('headers', headerSources)), 'The headers of the request.');
 const resolved = field(
   flag,
-  'With `true` it is notified when any incident is resolved, and with `false` never. The default is `true` for PagerDuty and Alertmanager, and else for outages only.',
+  'With `true` it is notified when any incident is resolved, and with `false` never. The default is `true` for PagerDuty and Alertmanager, and else for outages and failed jobs only.',
 );
 
 const quotes = field(

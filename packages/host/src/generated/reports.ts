@@ -416,6 +416,7 @@ export const RECENT_CHANGE = v.object({
   revision: v.optional(time),
   rollback: v.optional(text),
   isRollingOut: v.optional(v.boolean()),
+  isProven: v.optional(v.boolean()),
 });
 
 export const TIMELINE = v.object({

@@ -53,6 +53,10 @@ export class Reporter {
       runtime,
       journal,
       channels: options.pages ?? [],
+      isJob: (subject) =>
+        host.driver.subjects.some(
+          (each) => host.policy(each).oneShot === true && [each, `component/${host.policy(each).group}`].includes(subject),
+        ),
       onTold: ({ subject, incident }, text) => this.tell(subject, `${subject}: ${text} (incident ${incident})`),
     });
     this.#publisher = new Publisher(runtime.clock, store, {
@@ -186,7 +190,8 @@ export class Reporter {
     this.screen.onHeld();
   }
 
-  #causeOf({ rootCause }: Incident): RootCause | undefined {
+  #causeOf({ rootCause: own, tracedCause }: Incident): RootCause | undefined {
+    const rootCause = tracedCause?.change === undefined ? own : tracedCause;
     return rootCause && (this.screen?.asOfNow(rootCause) ?? rootCause);
   }
 

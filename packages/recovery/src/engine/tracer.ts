@@ -193,10 +193,8 @@ export class Tracer implements Tracing {
   #places(): readonly ReportedPlace[] {
     const now = this.#options.host.stamp();
     if (this.#known !== undefined && now - this.#known.at < PLACES_FRESH_MS) return this.#known.places;
-    const all = this.#options
-      .hosts()
-      .flatMap(placesOn)
-      .sort((a, b) => Number(a.isHeard) - Number(b.isHeard));
+    const hosts = this.#options.hosts();
+    const all = hosts.flatMap((host) => placesOn(host, hosts.length)).sort((a, b) => Number(a.isHeard) - Number(b.isHeard));
     this.#known = { at: now, places: [...new Map(all.map((each) => [each.subject, each])).values()] };
     return this.#known.places;
   }
@@ -205,7 +203,7 @@ export class Tracer implements Tracing {
 const toldAt = (now: number, testimony: Testimony): Testimony =>
   testimony.timeline ? { ...testimony, timeline: { ...testimony.timeline, now } } : testimony;
 
-function placesOn(host: HostEvidence): readonly ReportedPlace[] {
+function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace[] {
   const { subjects = [], replicas = [] } = host.report ?? {};
   const isHeard = isReporting(host);
   return subjects.flatMap((report) => {
@@ -214,7 +212,20 @@ function placesOn(host: HostEvidence): readonly ReportedPlace[] {
     const isReplica = replicas.some((each) => each.subject === subject && each.term === undefined);
     const isServing = isHeard && activity === 'serving';
     const job = isJob ? (activity === 'failing' ? 'failed' : 'sound') : undefined;
-    return { subject, component, host: host.name, listens, calls, standsFor, job, isServing, isReplica, isHeard, report };
+    return {
+      subject,
+      component,
+      host: host.name,
+      isOnlyHost: hostCount === 1,
+      listens,
+      calls,
+      standsFor,
+      job,
+      isServing,
+      isReplica,
+      isHeard,
+      report,
+    };
   });
 }
 

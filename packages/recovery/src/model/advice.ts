@@ -2,7 +2,7 @@
 
 import { means, type Said, said, say, type Wording } from '@reknit/base/codes';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
-import type { RootCause } from './root-cause.js';
+import type { ChainLink, RootCause } from './root-cause.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */
 export function nextCommand(incident: Incident): string | undefined {
@@ -24,7 +24,13 @@ export const describeRootCause = (cause: RootCause): string => sayRootCause(caus
 
 /** Returns a sentence to append to a page, or nothing. */
 export const describeChain = (cause: RootCause | undefined): string =>
-  cause?.chain === undefined ? '' : `. Chain: ${cause.chain.map(({ subject, host }) => `${subject} on ${host}`).join(' → ')}`;
+  cause?.chain === undefined ? '' : `. Chain: ${namesIn(cause.chain).join(' → ')}`;
+
+/** The hosts are named only if the chain crosses from one to another. */
+export function namesIn(chain: readonly ChainLink[]): readonly string[] {
+  const isOnOneHost = chain.every(({ host }) => host === chain[0]?.host);
+  return chain.map(({ subject, host }) => (isOnOneHost ? subject : `${subject} on ${host}`));
+}
 
 /** The command for a subject that was given up. A restart of a job whose change was undone is refused, so its log comes first. */
 const commandAfter = (reason: Wording, subject: string): string =>
@@ -39,8 +45,13 @@ export function commandByHand(incident: Incident, reason: Wording): string {
   const verdict = diagnosis?.verdict;
   if (DAMAGED_DATA.has(verdict)) return 'reknit check';
   if (NOT_CURED_BY_RESTART.has(verdict)) return 'reknit status';
-  return isRestartInVain(incident, reason) ? `reknit why ${subject}` : commandAfter(reason, subject);
+  const command = isRestartInVain(incident, reason) ? `reknit why ${subject}` : commandAfter(reason, subject);
+  return commandInViewOf(incident.tracedCause ?? incident.rootCause, command, subject);
 }
+
+/** A restart undoes no change. `why` gives the way back together with its warnings, which a bare command would lack. */
+export const commandInViewOf = (cause: RootCause | undefined, command: string, subject: string): string =>
+  cause?.change !== undefined && command === `reknit restart ${subject}` ? `reknit why ${subject}` : command;
 
 /** The program still runs, and a restart has not helped or would not. One that was given up after its exits does need a start. */
 function isRestartInVain({ diagnosis, runs }: Incident, reason: Wording): boolean {

@@ -182,3 +182,9 @@ test.each([
 ])('a deploy that was undone is no longer suspected (%#)', (undoing) => {
   expect(deploysAfter(rollout(2), rollout(3), undoing)).toEqual([]);
 });
+
+test.each([deploy(0), edit(0)])('the advice for a change of kind $kind names the host only in a fleet', async (change) => {
+  const alone = PLACES.map((place) => ({ ...place, isOnlyHost: true }));
+  expect((await trace(ERROR, { 'web-1': change }))?.nextStep).toMatch(/ on a\b/);
+  expect((await trace(ERROR, { 'web-1': change }, alone))?.nextStep).not.toMatch(/ on a\b/);
+});

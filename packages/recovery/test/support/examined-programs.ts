@@ -37,6 +37,8 @@ interface Options {
   /** Its examinations never end. */
   readonly stuck?: string;
   readonly isPartial?: boolean;
+  /** Its channel does not say whether it wants to hear of an end. */
+  readonly hasPlainChannel?: boolean;
 }
 
 /** By default there are three programs with one instance each. A restart destroys the evidence of a cause inside the process. */
@@ -48,6 +50,7 @@ export async function site({
   callees,
   stuck,
   isPartial,
+  hasPlainChannel,
 }: Options = {}) {
   const causes = new Map<string, RootCause>();
   /** The programs whose examinations run out of time, and find nothing. */
@@ -98,7 +101,7 @@ export async function site({
     {
       recordsElsewhere: true,
       hasHealth: true,
-      pages: [{ name: 'test', resolved: true, send: async (page) => void pages.push(page) }],
+      pages: [{ name: 'test', resolved: hasPlainChannel ? undefined : true, send: async (page) => void pages.push(page) }],
     },
   );
   const { world, ill } = made;

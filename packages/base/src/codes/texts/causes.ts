@@ -11,6 +11,7 @@ export const CAUSES = {
   'cause.refuses-callers': 'it logs that it refuses its callers ({cause})',
 
   'fix.chain.look': 'check host {host}, and there run  reknit why {subject}',
+  'fix.chain.look-here': 'see  reknit why {subject}',
   'fix.chain.there': 'for {instance}: {step}',
   'fix.chain.withheld': 'for the details, run  reknit why {subject}  on host {host}',
   'fix.notice.descriptors': 'look for files or connections that it does not close',

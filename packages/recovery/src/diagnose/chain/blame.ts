@@ -33,8 +33,9 @@ export function mechanismBeside(suspect: Suspect, scene: Scene): RootCause {
 
 function wayBack(suspect: Suspect, { heard }: Scene): readonly Said[] {
   const { kind, revision, rollback, isRollingOut, from } = suspect.change;
-  const { component, host } = suspect.witness.place;
+  const { component, host, isOnlyHost } = suspect.witness.place;
   if (kind === 'job') return [say('fix.recent-change.job', { component })];
+  if (kind !== 'deploy' && isOnlyHost) return [say('fix.recent-change.edit-here', { file: fileOf(suspect), component })];
   if (kind !== 'deploy') return [say('fix.recent-change.edit', { file: fileOf(suspect), component, host })];
   const jobs = heard.filter(({ timeline }) =>
     timeline?.changes.some((each) => each.kind === 'job' && (each.from >= from || each.revision === revision)),
@@ -44,7 +45,9 @@ function wayBack(suspect: Suspect, { heard }: Scene): readonly Said[] {
       ? say('fix.recent-change.earlier', { revision })
       : rollback === 'fleet'
         ? say('fix.recent-change.fleet', { revision })
-        : say('fix.recent-change.deploy', { revision, host });
+        : isOnlyHost
+          ? say('fix.recent-change.deploy-here', { revision })
+          : say('fix.recent-change.deploy', { revision, host });
   const names = [...new Set(jobs.map(({ place }) => place.component))];
   const step = isRollingOut ? say('fix.recent-change.rolling-out', { revision, step: undo }) : undo;
   return names.length === 0 ? [step] : [say('fix.recent-change.migrated', { jobs: names }), step];

@@ -43,8 +43,11 @@ export function explainsLess(cause: RootCause | undefined, known: RootCause): bo
   return (cause?.chain?.length ?? 0) < (known.chain?.length ?? 0);
 }
 
-export const nameOf = ({ place: { subject, host } }: Pick<Witness, 'place'>): Message =>
-  say('instance.on-host', { subject, host });
+export const nameOf = ({ place: { subject, host, isOnlyHost } }: Pick<Witness, 'place'>): Message | string =>
+  isOnlyHost ? subject : say('instance.on-host', { subject, host });
+
+const lookAt = ({ subject, host, isOnlyHost }: Place): Message =>
+  isOnlyHost ? say('fix.chain.look-here', { subject }) : say('fix.chain.look', { subject, host });
 
 /** The step of the catalogue, which only looks. A custom driver's cause has none. */
 export function generalFixOf({ name }: RootCause): Message | undefined {
@@ -135,9 +138,8 @@ export const endsUnseen = (link: Link): boolean =>
 /** Takes the place of a caller's guess about such a callee, whose own examination would have settled the matter. */
 export function unknownBehind({ caller: { cause }, callee }: Link): RootCause | undefined {
   if (cause?.location !== 'dependency' || cause.confidence === 'confirmed' || VERDICTS.has(cause.name)) return undefined;
-  const { subject, host } = callee.place;
   const summary = say('cause.chain.unexamined', { instance: nameOf(callee) });
-  return { ...likely('new-error', summary, say('fix.chain.look', { subject, host })), evidence: cause.evidence };
+  return { ...likely('new-error', summary, lookAt(callee.place)), evidence: cause.evidence };
 }
 
 /** Finds a fault between the two: the caller does not get through, although the callee is well on its own host. */
@@ -161,7 +163,7 @@ export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): Roo
 
 /** Returns what is wrong with an instance whose own cause is unknown. */
 export function symptomOf({ signs: { state }, absence, place }: Witness): RootCause | undefined {
-  const nextStep = say('fix.chain.look', { subject: place.subject, host: place.host });
+  const nextStep = lookAt(place);
   if (state === 'passing') return undefined;
   if (state === 'slow') return likely('dependency-slow', say('cause.chain.slow'), nextStep);
   return likely(

@@ -10,6 +10,8 @@ export interface Place {
   readonly subject: string;
   readonly component: string;
   readonly host: string;
+  /** The deployment has no other host, so texts leave its name out. */
+  readonly isOnlyHost?: boolean | undefined;
   readonly listens: readonly string[];
   /** The components that it depends on, or was seen to call. */
   readonly calls: readonly string[];

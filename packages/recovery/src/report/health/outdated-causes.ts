@@ -17,7 +17,9 @@ const partOf = ({ values }: Coded, name: string): Coded => (values?.[name] ?? {}
 function calledDown(words: Coded): unknown {
   if (words.code === 'cause.dependency-down') return words.values?.name;
   if (words.code === 'cause.dependency-down.unreachable') return partOf(words, 'service').values?.name;
-  return OF_INSTANCE.has(partOf(words, 'cause').code) ? partOf(words, 'instance').values?.subject : undefined;
+  if (!OF_INSTANCE.has(partOf(words, 'cause').code)) return undefined;
+  // On a single machine an instance is named without its host.
+  return partOf(words, 'instance').values?.subject ?? words.values?.instance;
 }
 
 /** While its component is degraded, a single instance may well be down. */

@@ -4,7 +4,7 @@
 import { backOffMs, type Millis } from '@reknit/base';
 import type { Coded, Said } from '@reknit/base/codes';
 import type { Runtime, Timer } from '@reknit/runtime';
-import { describeChain, describeRootCause } from '../../model/advice.js';
+import { commandInViewOf, describeChain, describeRootCause } from '../../model/advice.js';
 import { isFinal } from '../../model/incident.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { JournalEntry, Page } from '../../state/journal/entries.js';
@@ -15,7 +15,7 @@ import { retryAfterOf } from './refusal.js';
 export interface PageChannel {
   /** The name for `why` and the log. */
   readonly name: string;
-  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage only. */
+  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage, or of a job's failure. */
   readonly resolved?: boolean | undefined;
   /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
   readonly needsRepeats?: boolean | undefined;
@@ -42,6 +42,8 @@ export interface PagerOptions {
   readonly journal: Journal;
   /** Every page goes to all of these channels. */
   readonly channels: readonly PageChannel[];
+  /** A job serves nobody, so its failure is what an outage is to a service. */
+  readonly isJob?: (subject: string) => boolean;
   readonly onTold: (page: Page, text: string) => void;
 }
 
@@ -62,11 +64,17 @@ export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | '
   resolved: true,
 });
 
-/** Puts the root cause in front of a supervisor's page. */
-export const withRootCause = (page: Page, rootCause: RootCause | undefined): Page =>
-  rootCause === undefined
-    ? page
-    : { ...page, rootCause, text: `${describeRootCause(rootCause)}; ${page.text}${describeChain(rootCause)}` };
+/** Puts the subject and its root cause in front of a supervisor's page. */
+export function withRootCause(page: Page, rootCause: RootCause | undefined): Page {
+  if (rootCause === undefined) return page;
+  const { subject, text, next } = page;
+  return {
+    ...page,
+    rootCause,
+    text: `${subject}: ${describeRootCause(rootCause)}; ${text}${describeChain(rootCause)}`,
+    ...(next !== undefined && { next: commandInViewOf(rootCause, next, subject) }),
+  };
+}
 
 /** An alert is routed by what is wrong at the root, whichever host reports it. */
 const codeAtRoot = (cause: RootCause | undefined): string | undefined =>
@@ -268,10 +276,11 @@ export class Pager {
   /** Returns true once every channel has accepted it. */
   async #send(page: Page): Promise<boolean> {
     let all = true;
+    const isUsuallyTold = page.outage === true || this.#options.isJob?.(page.subject) === true;
     for (const [index, channel] of this.#options.channels.entries()) {
       // Two channels may have the same name.
       const mark = `${page.key} ${index}`;
-      if (this.#told.has(mark) || (page.resolved && !(channel.resolved ?? page.outage))) continue;
+      if (this.#told.has(mark) || (page.resolved && !(channel.resolved ?? isUsuallyTold))) continue;
       const mayGo = !page.resolved || !this.#owesAlarm(page.incident, index);
       if (mayGo && (await this.#sendTo(channel, page))) this.#told.add(mark);
       else all = false;

@@ -341,9 +341,7 @@ describe('a failure that is traced along learnt calls', () => {
       await pass(30);
       fail('n2');
       await pass(60);
-      expect(pages).toMatchObject([
-        { text: expect.stringMatching(/n3 on .*the disk of \/srv is full.*Chain: n1 .* → n2 .* → n3 /) },
-      ]);
+      expect(pages).toMatchObject([{ text: expect.stringMatching(/n3: the disk of \/srv is full.*Chain: n1 → n2 → n3/) }]);
       causes.clear();
       ill.clear();
       await pass(60);

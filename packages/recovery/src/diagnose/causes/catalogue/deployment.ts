@@ -402,10 +402,13 @@ export const recentChange: CauseEntry = {
     'cause.recent-change.since': 'this began after {change}',
     'fix.recent-change': 'check what was changed;  reknit history  lists the deploys',
     'fix.recent-change.deploy': 'to undo revision {revision}, run  reknit rollback  on {host}',
+    'fix.recent-change.deploy-here': 'to undo revision {revision}, run  reknit rollback',
     'fix.recent-change.earlier':
       'apply what was declared before revision {revision};  reknit history  shows what has followed it',
     'fix.recent-change.edit':
       'check {file} on {host}, and if you restore it, run  reknit restart {component}  (no file is ever rolled back)',
+    'fix.recent-change.edit-here':
+      'check {file}, and if you restore it, run  reknit restart {component}  (no file is ever rolled back)',
     'fix.recent-change.fleet': 'run  reknit rollback --fleet  to undo revision {revision}',
     'fix.recent-change.job':
       'see what it did with  reknit logs {component}  and reverse that, or deploy code that fits (data are never rolled back)',
