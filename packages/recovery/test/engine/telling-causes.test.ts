@@ -19,6 +19,16 @@ it('a channel without settings hears that a failed job has run through', async (
   expect(pages.slice(1)).toMatchObject([{ subject: 'n1', resolved: true }]);
 });
 
+it('an ordered start that does not get ready shows its cause, and is not paged within its limit', async () => {
+  const { causes, skills, pass, pages, agent, conditionOf } = await site();
+  Object.assign(skills, { isReady: (subject: string) => subject !== 'n1' });
+  void agent.engine.restart('n1', { by: 'test', force: true });
+  causes.set('n1', DISK);
+  await pass(20);
+  expect(conditionOf('n1')).toMatchObject({ expected: true, rootCause: DISK });
+  expect(pages).toEqual([]);
+});
+
 it('a page begins with its subject, and advises no restart if a change is blamed', async () => {
   const { crash, causes, pass, pages, agent } = await site({ policy: () => ({ restart: 'never' }) });
   causes.set('n1', { ...DISK, change: { kind: 'deploy', component: 'n1' } });

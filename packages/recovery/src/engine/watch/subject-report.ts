@@ -221,9 +221,20 @@ function whileNotLiving(sources: SubjectSources): Finding {
     return {
       activity: 'starting',
       problem: reason === undefined ? doing : say('instance.detailed', { state: doing, detail: reason }),
+      ...whyNotReady(sources),
     };
   }
   return afterFailure(sources, reason, next);
+}
+
+/** A start that was ordered is excused until its limit, but one that logs errors meanwhile has a cause to show. */
+function whyNotReady({ host, supervisor: { subject, state, incident } }: SubjectSources): Pick<Finding, 'rootCause'> {
+  if (state.kind !== 'starting' || incident?.request === undefined) return {};
+  const { rootCause: own, answersBadly } = host.examinations?.findings(subject, processOf(state)) ?? {};
+  const rootCause = own && host.examinations?.explanationOf(subject);
+  // A program that is merely slow to listen gets no guess.
+  const isFailing = answersBadly || own?.confidence === 'confirmed' || own?.evidence.some(({ source }) => source === 'log');
+  return rootCause !== undefined && isFailing ? { rootCause } : {};
 }
 
 function whyElsewhere({ subject, reason, heldBy, next, coded }: SubjectStatus): Problem {
