@@ -9,7 +9,7 @@ const POLL = { ...COMMAND_PACE, timeout: 90_000 };
 
 test('when db loses its file, why answers as the README shows, and the chain recovers once the file is back', async () => {
   const [, shown] = /^```text\n\$ .*?\n(.*?)^```/ms.exec(readFileSync(new URL('../../README.md', import.meta.url), 'utf8'))!;
-  // The name of the host differs, and with it the width of a column.
+  // The example leaves paths and lines out.
   const parts = shown!.split(/…|\n| {2,}/).map((part) => part.trim());
   const first = await freePortBlock(3);
   cpSync(new URL('../../examples/chain', import.meta.url), bench.directory, { recursive: true });
