@@ -169,6 +169,22 @@ test('the page of a replica stays open while its database has no primary', async
   expect(resolution.receivedAt).toBeGreaterThan(history.samples.findLast(({ data }) => data!.primary === undefined)!.to);
 });
 
+test('an approval and a rollout succeed although the old primary is stopped once more for its rewind', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'mode', component: 'db', mode: 'passive' }, holdMs: 0 },
+    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 12_000 },
+    { step: { kind: 'apply', component: 'db', version: 'v2' }, holdMs: 1000, isInBackground: true },
+    { step: { kind: 'approve', component: 'db' }, holdMs: 5000, isInBackground: true },
+    { step: { kind: 'approve', component: 'db' }, holdMs: 0 },
+  ];
+  const lines: string[] = [];
+  const plan: Plan = { ...fleetOn('external'), workload: 'postgres', seed: 922_010, steps };
+  const history = await runVirtual(plan, (_at, _host, text) => void lines.push(text));
+  expectVerdict(history);
+  expect(lines.join('\n')).toMatch(/closed without action: it cannot catch up/);
+  expect(history.steps.filter(({ succeeded }) => succeeded === false)).toEqual([]);
+});
+
 test('a primary that is fenced for a lost store, beside a stopped host, gets no page of its own', async () => {
   const steps: Plan['steps'] = [
     { step: { kind: 'stop-host', host: 'b' }, holdMs: 6000 },

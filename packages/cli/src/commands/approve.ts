@@ -11,12 +11,13 @@ import { printingOrder, printOutcome } from './order.js';
 
 export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOptions, 'plan' | 'wait'>): Promise<number> {
   const terminal = terminalFor(flags);
-  const { incident, ok } = await approvePlan(id, {
+  const result = await approvePlan(id, {
     ...printingOrder(flags),
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
+  const { incident, ok } = result;
   if (flags.json === true) jsonDocument<'restart'>({ format: 1, incident });
-  else printOutcome(terminal, incident, 'repair', isFailover(incident) ? 'has a primary again' : 'is repaired');
+  else printOutcome(terminal, result, 'repair', isFailover(incident) ? 'has a primary again' : 'is repaired');
   return ok ? EXIT.ok : EXIT.failed;
 }
 

@@ -3,7 +3,7 @@
 import { databaseWarnings, failedJobWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
-import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
+import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';
 import { type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -52,11 +52,12 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   const incidents: Incident[] = [];
   try {
     for (const subject of await subjectsOfOrder(target, options.endpoints)) {
-      const { incident, ok, unfulfilled } = await giveOrder(kind, subject, options);
+      const result = await giveOrder(kind, subject, options);
+      const { incident, ok, unfulfilled } = result;
       incidents.push(incident);
       if (unfulfilled !== undefined)
         throw new OperationError(`${subject}: ${unfulfilled}`, `see  reknit incident ${incident.id}`);
-      printOutcome(terminal, incident, kind);
+      printOutcome(terminal, result, kind);
       if (!ok) return EXIT.failed;
     }
     const missing = kind === 'repair' ? await describeMissingReplicas(flags) : undefined;
@@ -69,10 +70,13 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   }
 }
 
-export function printOutcome({ line, paint }: Terminal, incident: Incident, kind: OrderKind, done = DONE[kind]): void {
+export function printOutcome({ line, paint }: Terminal, result: OrderResult, kind: OrderKind, done = DONE[kind]): void {
+  const { incident, ok, unfulfilled } = result;
   const { subject, id, phase, moments, request } = incident;
   const [work, age] = [`the ${kind === 'replace' ? 'replacement' : kind} of ${subject}`, formatElapsed(phase.at - moments.onset)];
   if (!isClosed(incident)) return line(`  ${work} is under way; follow it with  reknit incident ${id}`);
+  if (unfulfilled !== undefined) return line(`  ${paint.red('✗')} ${subject}: ${unfulfilled}`);
+  if (ok && phase.kind === 'expired') return line(`  ${paint.green('✔')} ${subject} ${done}, and has joined its database again`);
   const reason = 'reason' in phase ? `: ${phase.reason}` : '';
   if (phase.kind !== 'resolved')
     return line(`  ${paint.red('✗')} ${work} ended as ${phase.kind}${reason}; see  reknit incident ${id}`);

@@ -9,6 +9,7 @@ import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
 import { followIncident, subscribe } from './follow-incident.js';
+import { followRejoin, isStoppedForRole } from './follow-rejoin.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
 import { declaredAt, remoteOf, siteOf } from './site.js';
 import { task } from './task.js';
@@ -80,6 +81,10 @@ function carryOut(order: Order, send: (agent: AgentConnection) => Promise<Incide
 
 export async function followOrder({ kind, endpoints }: Order, begun: Incident, follow = followIncident): Promise<OrderResult> {
   const ended = await follow(siteOf(endpoints)!, begun);
+  if (isStoppedForRole(ended) && kind !== 'reload') {
+    const unfulfilled = await followRejoin(siteOf(endpoints)!, ended.subject);
+    return { incident: ended, ok: unfulfilled === undefined, unfulfilled };
+  }
   const after = kind === 'reload' ? await stateOf(endpoints, begun.subject).catch(() => undefined) : undefined;
   const unfulfilled = kind === 'approve' ? undefined : whyUnfulfilled({ kind, begun, ended, after });
   return { incident: ended, ok: isSuccess(kind, ended, true) && unfulfilled === undefined, unfulfilled };

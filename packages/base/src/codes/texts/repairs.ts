@@ -115,6 +115,7 @@ export const REPAIRS = {
   'incident.retries-ended': '{restraint}, so it is no longer started; {reason}',
   'incident.killed-after-grace': '{subject}: pid {pid} was killed, because it had not exited at the end of stop.grace',
   'incident.root-cause': '{subject}: root cause: {cause}',
+  'incident.stopped-for-role': '{reason}',
   'incident.superseded': 'superseded by a new incident of the same subject',
 
   'fault.blocked-loop': 'its event loop is blocked',

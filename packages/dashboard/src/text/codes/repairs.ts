@@ -112,6 +112,7 @@ export const REPAIRS = {
   'incident.retries-ended': '{restraint}，因此不再启动；{reason}',
   'incident.killed-after-grace': '{subject}：进程 {pid} 在 stop.grace 结束时仍未退出，已被强制终止',
   'incident.root-cause': '{subject}：根因：{cause}',
+  'incident.stopped-for-role': '{reason}',
   'incident.superseded': '已被同一对象的新故障事件取代',
 
   'fault.blocked-loop': '事件循环被阻塞',

@@ -182,8 +182,12 @@ export class Attempt {
     if (exit.kind === 'not-started') return void this.#fail(view, `it cannot be started: ${exit.cause}`, []);
     const drift = this.#driftIn(view);
     if (drift === undefined || drift.outdatedFields.length > 0 || this.#hasOldFiles(drift)) return;
-    if (this.#isReplaced(this.#statusIn(view))) return;
-    const { restart = 'always', oneShot = false } = view.instances().policy(subject);
+    const own = this.#statusIn(view);
+    if (this.#isReplaced(own)) return;
+    const { restart = 'always', oneShot = false, replication } = view.instances().policy(subject);
+    // A database's role stops a former primary once more, to rewind its data.
+    if (replication !== undefined && own?.state === 'stopping' && own.incident === undefined && exit.exit?.signal !== 'SIGKILL')
+      return;
     if ((oneShot || restart !== 'always') && (exit.exit === undefined || exit.exit.code === 0)) return;
     const { code, signal } = exit.exit ?? {};
     this.#fail(

@@ -2,6 +2,7 @@
 //
 // An instance that has to leave is ended although it is well, and no pause, mode or brake holds that back. Another host
 // runs it, or soon may.
+import { say } from '@reknit/base/codes';
 import { type Incident, isFinal } from '../../model/incident.js';
 import { underWay } from '../../recover/ladder.js';
 import type { State } from './contract.js';
@@ -39,8 +40,9 @@ export function leave(step: Step, reason: string, how: 'in order' | 'now' | 'fen
   const { state } = step;
   if (state.kind === 'living' || state.kind === 'starting') {
     const process = state.kind === 'living' ? state.boot.process : state.process;
+    const isForRole = how === 'in order' && step.policy.replication !== undefined;
     if (how === 'fence') recordFence(step, process, reason);
-    else record.expire(step, reason);
+    else record.expire(step, isForRole ? say('incident.stopped-for-role', { reason }) : reason);
     step.enter({ kind: 'stopping', process, next: 'go-on' });
     step.tell(`stopping pid ${process.pid}: ${reason}`);
     return step.send({ kind: how === 'in order' ? 'stop' : 'evict', process, for: 'move' }, ['state']);
