@@ -5,6 +5,10 @@ import { atEnd } from './scratch.js';
 /** Resolves to the port that the kernel has chosen. `atEnd` closes the server. */
 export async function listenOnLoopback(server: Server & { closeAllConnections?(): void }): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  atEnd(() => server.close().closeAllConnections?.());
+  atEnd(() => {
+    // On Node.js 24 an HTTP/2 server does not return itself from `close`.
+    server.close();
+    server.closeAllConnections?.();
+  });
   return (server.address() as AddressInfo).port;
 }
