@@ -280,10 +280,13 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
 /** A copy is set aside only after the promotion of a replica that had just restarted. */
 function hasPromotedRestarted({ moments }: Timeline, until: number): boolean {
   const led = moments.filter(({ data, to }) => data?.primary !== undefined && to <= until);
-  return led.some(({ data, from }, at) => {
-    const isDown = (moment: Moment): boolean =>
-      moment.to <= from && moment.to >= from - RESTARTED_MS && !(data!.primary! in moment.serving);
-    return at > 0 && led[at - 1]!.data!.primary !== data!.primary && moments.some(isDown);
+  return led.some(({ data, from, processes }, at) => {
+    const [primary, last] = [data!.primary!, led[at - 1]];
+    if (last === undefined || last.data!.primary === primary) return false;
+    // Without a primary nothing streams, however long ago the restart was.
+    const since = Math.min(from - RESTARTED_MS, last.to);
+    const wasDown = (moment: Moment): boolean => moment.to <= from && moment.to >= since && !(primary in moment.serving);
+    return moments.some(wasDown) || last.processes?.[primary] !== processes?.[primary];
   });
 }
 
