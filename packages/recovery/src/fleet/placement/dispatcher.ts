@@ -11,6 +11,7 @@ import { enter, type Incident, isFinal } from '../../model/incident.js';
 import { incidentKey } from '../../model/incident-id.js';
 import { decodeIncident, encodeIncident } from '../../model/merge-incidents.js';
 import type { CallOptions, KeyValue, Transaction, Write } from '../../model/store-client.js';
+import { componentOf } from '../../model/subject.js';
 import type { HostEvidence } from '../../report/health/evidence.js';
 import { Term } from '../controller/duty-loop.js';
 import type { ControllerElection } from '../controller/election.js';
@@ -52,6 +53,9 @@ const putIncident = (incident: Incident): Write => ({
   key: incidentKey(incident.id),
   value: encodeIncident(incident),
 });
+
+const isAlike = (first: Place, second: Place): boolean =>
+  componentOf(first.subject) === componentOf(second.subject) && lastHostOf(first.where) === lastHostOf(second.where);
 
 export class Dispatcher {
   readonly term: Term;
@@ -105,15 +109,16 @@ export class Dispatcher {
       objectionTo(place.subject) === undefined && !(await this.#livesOn(place));
     for (const move of planMoves(question))
       if ((await isDue(move.place)) && !(await this.#wouldLoseData(move))) await this.#order(move, controllerEpoch);
-    for (const stranded of strandedAmong(question))
-      if (await isDue(stranded.place)) await this.#report(stranded, controllerEpoch);
+    const due: Stranded[] = [];
+    for (const stranded of strandedAmong(question)) if (await isDue(stranded.place)) due.push(stranded);
+    for (const stranded of due) await this.#report(stranded, due, controllerEpoch);
     for (const place of places)
       if (place.where.kind === 'at' && held.has(place.where.host))
         await this.#closeReport(place, place.where.host, controllerEpoch);
   }
 
   /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
-  async #report({ place, differing }: Stranded, controllerEpoch: number): Promise<void> {
+  async #report({ place, differing }: Stranded, all: readonly Stranded[], controllerEpoch: number): Promise<void> {
     const { onWritten, page } = this.#options;
     const { subject, where, stranded } = place;
     if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
@@ -128,8 +133,17 @@ export class Dispatcher {
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason}`);
     }
-    page?.(incident, `${subject}: ${reason}`, next);
+    // One page tells of all instances of a component that the same host has left. The next one is paged once this one runs.
+    const alike = all.map((each) => each.place).filter((each) => each !== place && isAlike(each, place));
+    if (alike.some((each) => this.#isPaged(each))) return;
+    const others = alike.length === 0 ? '' : ` . The same goes for ${alike.map((each) => each.subject).join(', ')}`;
+    page?.(incident, `${subject}: ${reason}${others}`, next);
     this.#paged.set(subject, incident.id);
+  }
+
+  /** A place that was read before its incident was written does not name that yet. */
+  #isPaged({ subject, stranded }: Place): boolean {
+    return this.#paged.has(subject) && (stranded ?? this.#paged.get(subject)) === this.#paged.get(subject);
   }
 
   /** A move has closed the incident already; the return of its host has not. */

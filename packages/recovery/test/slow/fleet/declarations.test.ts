@@ -196,6 +196,19 @@ describe('an instance of a lost host', () => {
     expect(stored(all.world)[0]!.phase.kind).toBe('expired');
   });
 
+  it('that all survivors declare otherwise shares its page with the other instances of its host', async () => {
+    const both = (first) => [first, { ...first, subject: 'web-4' }];
+    const all = await placementHosts({ a: both(v2), b: both(v2), c: both(v1) });
+    expect([all.hostsOf('web-1'), all.hostsOf('web-4')]).toEqual([['c'], ['c']]);
+    all.on('c').lose();
+    await all.world.clock.advance(60_000);
+    expect(all.pages).toMatchObject([{ text: expect.stringMatching(/^web-1: .*The same goes for web-4$/) }]);
+    expect(stored(all.world)).toHaveLength(2);
+    all.on('a').declare([v1, both(v2)[1]]);
+    await all.world.clock.advance(10_000);
+    expect(all.pages.map(({ next }) => next)).toEqual(['reknit resume web-1', 'reknit resume web-4']);
+  });
+
   it('that all survivors declare otherwise is paged for by the next controller too, as the same incident', async () => {
     const all = await placementHosts({ a: [v2], b: [v2], c: [v1] });
     all.on('c').lose();
