@@ -36,7 +36,7 @@ export interface Cover {
 /** Has the host probe its instance now. Resolves with undefined if it takes no such request, and then its report counts. */
 type Confirm = (host: HostEvidence, subject: string) => Promise<boolean | undefined>;
 
-/** While all hosts report, the change itself may be why the others fail, and then nothing must hold up its way back. */
+/** While all hosts report, a change may be why the others fail, or be their cure, and then nothing must hold it up. */
 function siblingsIfAnyIsLost({ subject }: PlannedStop, hosts: readonly HostEvidence[]): readonly string[] {
   const siblingsOn = ({ report }: HostEvidence): readonly string[] =>
     (report?.subjects ?? [])

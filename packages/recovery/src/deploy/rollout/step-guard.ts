@@ -42,18 +42,14 @@ export class StepGuard {
   /** Returns undefined if nothing has to serve in the place of the instance. */
   stop(view: RolloutView, own: SubjectStatus | undefined): PlannedStop | undefined {
     const { declaration, rollout, fleet } = this.#context;
-    const { subject, action, isRestoring } = this.#step;
+    const { subject, action } = this.#step;
     const { isDrained, settings } = this.#traffic;
     if (own?.state !== 'living') return undefined;
     // Without `undrain`, only its restart brings a drained instance back.
     if (isDrained && settings.undrain === undefined) return { subject, others: [] };
     const others = standInsFor(this.#step, rollout.isOfFleet ? fleet!.declaration : declaration, view.rules);
-    // A change also goes back when the primary's host is lost meanwhile. A replica may then be all that serves.
-    const isReplica =
-      isRestoring === true &&
-      action === 'restart' &&
-      !own.isPrimary &&
-      view.instances().policy(subject).replication !== undefined;
+    // If a database has lost a host and has no primary, a replica may be all that serves.
+    const isReplica = action === 'restart' && !own.isPrimary && view.instances().policy(subject).replication !== undefined;
     if (others.length === 0 && !isReplica) return undefined;
     // Without a quorum no instance of a lost host comes back, and an operator must still be able to change this host.
     const ignoresUnheard = !rollout.isOfFleet && !rollout.isCatchUp && view.status().controller === undefined;
