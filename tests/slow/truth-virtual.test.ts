@@ -94,6 +94,29 @@ test.each([
   await expectTruth(drawPlan(seed, 100_000, 'virtual'));
 });
 
+test('a rollout spares the last replica of a database that has no primary and has lost a host', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'mode', component: 'db', mode: 'passive' }, holdMs: 0 },
+    { step: { kind: 'kill-instance', instance: 'primary' }, holdMs: 12_000 },
+    { step: { kind: 'apply', component: 'db', version: 'v2' }, holdMs: 2000, isInBackground: true },
+    { step: { kind: 'cut-off', host: 'c' }, holdMs: 3000, awaits: 'commands' },
+  ];
+  const history = await expectTruth({ ...fleetOn('external'), workload: 'postgres', seed: 923_105, steps });
+  expect(history.steps.find(({ step }) => step.kind === 'apply')!.succeeded).toBe(false);
+});
+
+test('a start does not take an instance that hangs in its own start for running', async () => {
+  const steps: Plan['steps'] = [
+    { step: { kind: 'break-program', component: 'web', hosts: ['c'], how: 'hang' }, holdMs: 0 },
+    { step: { kind: 'restart-instance', component: 'web', instance: 'web-3' }, holdMs: 20_000 },
+    { step: { kind: 'start', component: 'web' }, holdMs: 0 },
+    { step: { kind: 'mend-program', component: 'web' }, holdMs: 0 },
+    { step: { kind: 'start', component: 'web' }, holdMs: 3000 },
+  ];
+  const history = await expectTruth({ ...fleetOn('external'), seed: 1, steps });
+  expect(history.steps.filter(({ step }) => step.kind === 'start').map(({ succeeded }) => succeeded)).toEqual([false, true]);
+});
+
 test('the held page of an instance is dropped when that is scaled away', async () => {
   const steps: Plan['steps'] = [
     { step: { kind: 'break-program', component: 'web', hosts: HOSTS, how: 'crash', only: ['web-2', 'web-3'] }, holdMs: 12_000 },

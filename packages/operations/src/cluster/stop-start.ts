@@ -1,6 +1,8 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
+import { subjectsOf } from '@reknit/drivers';
 import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
 import { invalidError, OperationError } from '../common/operation-error.js';
+import { sleep, uptimeMs } from '../common/sleep.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { giveOrder, type OrderOptions } from './orders.js';
 import { declaredAt, type Site, siteOf } from './site.js';
@@ -15,8 +17,15 @@ type Subject = AgentStatus['subjects'][number];
 
 /** A planned stop has an end, so one without is given a century. */
 const UNTIL_STARTED_MS = 100 * 365 * 24 * 3_600_000;
+const READY_WITHIN_MS = 120_000;
+const LOOK_EVERY_MS = 250;
 
 const isDown = ({ state }: Subject): boolean => ['parked', 'halted', 'held', 'waiting', 'finished'].includes(state);
+
+const isStarting = (own: Subject): boolean => !isDown(own) && !['living', 'stopping', 'elsewhere'].includes(own.state);
+
+/** Its start has been given up, although a process may still try. */
+const isStuck = (own: Subject): boolean => isStarting(own) && own.escalated !== undefined;
 
 const elsewhere = ({ subject, reason }: Subject): InstanceOutcome => ({
   name: subject,
@@ -66,22 +75,32 @@ function refuseUnstoppable(site: Site | undefined, target: string, names: readon
 
 /** Starts and verifies those instances that are down. One that fails does not hold the others back. */
 export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
-  const names = instancesNamed(siteOf(options.endpoints), target);
+  const site = siteOf(options.endpoints);
+  const names = instancesNamed(site, target);
+  // A job that is running is neither awaited nor started again.
+  const isJob = declaredAt(site)?.components?.some(
+    (each) => each.policy.oneShot === true && subjectsOf(each).includes(names[0]!),
+  );
   const outcomes: InstanceOutcome[] = [];
   for (const name of names) {
-    const { subjects } = await askAgent(options.endpoints, name, (agent) => agent.status());
-    const now = subjects.find(({ subject }) => subject === name);
+    const now = await onceSettled(name, options.endpoints, isJob ? 0 : READY_WITHIN_MS);
     if (now?.state === 'elsewhere') outcomes.push(elsewhere(now));
-    else if (now === undefined || isDown(now)) outcomes.push(await start(name, options));
+    else if (now === undefined || isDown(now) || (isStuck(now) && !isJob)) outcomes.push(await start(name, options));
     else if (now.state === 'stopping') outcomes.push({ name, outcome: 'failed', detail: 'it is still stopping; try again' });
-    else
-      outcomes.push({
-        name,
-        outcome: 'unchanged',
-        detail: now.state === 'living' ? 'it is already running' : 'it is being started',
-      });
+    else if (now.state === 'living') outcomes.push({ name, outcome: 'unchanged', detail: 'it is already running' });
+    else if (isJob) outcomes.push({ name, outcome: 'unchanged', detail: 'it is being started' });
+    else outcomes.push({ name, outcome: 'failed', detail: `it is being started, but is not ready; see  reknit why ${name}` });
   }
   return outcomes;
+}
+
+/** Waits for a start that is under way, because only its end shows whether the instance runs. */
+async function onceSettled(name: string, endpoints: OrderOptions['endpoints'], withinMs: number): Promise<Subject | undefined> {
+  for (const deadline = uptimeMs() + withinMs; ; await sleep(LOOK_EVERY_MS)) {
+    const { subjects } = await askAgent(endpoints, name, (agent) => agent.status());
+    const now = subjects.find(({ subject }) => subject === name);
+    if (now === undefined || !isStarting(now) || isStuck(now) || uptimeMs() >= deadline) return now;
+  }
 }
 
 async function start(name: string, options: OrderOptions): Promise<InstanceOutcome> {
