@@ -198,7 +198,10 @@ describe('an instance of a lost host', () => {
 
   it('that all survivors declare otherwise shares its page with the other instances of its host', async () => {
     const both = (first) => [first, { ...first, subject: 'web-4' }];
-    const all = await placementHosts({ a: both(v2), b: both(v2), c: both(v1) });
+    const all = await placementHosts({ a: [v2], b: [v2], c: both(v1) });
+    await all.world.clock.advance(70_000);
+    for (const host of ['a', 'b']) all.on(host).declare(both(v2));
+    await all.world.clock.advance(5000);
     expect([all.hostsOf('web-1'), all.hostsOf('web-4')]).toEqual([['c'], ['c']]);
     all.on('c').lose();
     await all.world.clock.advance(60_000);
