@@ -25,6 +25,8 @@ export class OwedWrites implements LossJudge {
   readonly #site: FailoverSite;
   /** The acknowledged writes that a promotion has left behind, although their loss was not allowed. */
   #owed: readonly Acknowledged[] = [];
+  /** An approval has given these up, except in the copies that are kept. */
+  readonly #approved: Set<Acknowledged> = new Set();
   #lastOutsideId = 0;
 
   constructor(site: FailoverSite) {
@@ -58,12 +60,15 @@ export class OwedWrites implements LossJudge {
     // An approval covers all that the promoted copy lacks, except what a person was told is kept.
     const stays = (write: Acknowledged): boolean => allowed !== 'anything' || this.#isKept(write) || this.#isOutside(write);
     this.#owed = [...this.#owed.filter((write) => !has(database, write) && stays(write)), ...unallowed];
+    if (allowed === 'anything') for (const write of this.#owed) if (!this.#isOutside(write)) this.#approved.add(write);
     return returned;
   }
 
   overwriting(database: Database): void {
     if (database.data !== 'present') return;
-    if (this.#owed.some((write) => has(database, write)))
+    const isKept = this.#site.hosts.some((host) => host.database === database && host.memory.keptIn !== undefined);
+    const isSpare = (write: Acknowledged): boolean => !isKept && this.#approved.has(write) && this.#isKept(write);
+    if (this.#owed.some((write) => has(database, write) && !isSpare(write)))
       this.#site.world.violate(`acknowledged writes that the primary lacks are erased on ${database.name}`);
   }
 
