@@ -1,9 +1,24 @@
 import { describe, expect, test } from 'vitest';
-import { addressesIn, ErrorHistory, errorBlocksIn, noticesOf, pathsIn, Rhythms, Trend } from '../../src/diagnose/causes/index.js';
+import {
+  addressesIn,
+  ErrorHistory,
+  errorBlocksIn,
+  finalErrorsIn,
+  noticesOf,
+  pathsIn,
+  Rhythms,
+  Trend,
+} from '../../src/diagnose/causes/index.js';
 
 const blocksOf = (text: string) => errorBlocksIn(text.split('\n'));
 
 describe('error blocks', () => {
+  test('the errors of clients that are turned away do not push out the remark that explains an exit', () => {
+    const refusals = Array.from({ length: 6 }, () => 'FATAL:  the server is starting up');
+    const last = finalErrorsIn(['LOG:  invalid magic number 0000 in segment 6', ...refusals]);
+    expect(last.map(({ headline }) => headline)).toEqual([...refusals.slice(1), expect.stringContaining('magic number')]);
+  });
+
   test.each([
     [
       'Node.js',

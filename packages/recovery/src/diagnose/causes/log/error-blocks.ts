@@ -141,6 +141,7 @@ export function errorBlocksIn(output: readonly string[]): readonly ErrorBlock[] 
 
 /** A program that fails prints a usage text or shuts down in about this many lines. */
 const FINAL_LINES = 20;
+/** Errors and remarks are counted apart, or a client that is turned away would push out the remark that tells why. */
 const FINAL_BLOCKS = 5;
 
 /** Returns the errors that may explain an exit, the last one first. The last lines count even if they look harmless. */
@@ -154,7 +155,10 @@ export function finalErrorsIn(output: readonly string[]): readonly ErrorBlock[] 
     .slice(0, plainLines)
     .map(withoutClientText)
     .map((line, linesAfter): ErrorBlock => ({ headline: line, lines: [line], severity: 'remark', linesAfter }));
-  return [...blocks.slice(-FINAL_BLOCKS).reverse(), ...plain.filter(({ headline }) => headline !== '')];
+  const lastOf = (isRemark: boolean): readonly ErrorBlock[] =>
+    blocks.filter(({ severity }) => (severity === 'remark') === isRemark).slice(-FINAL_BLOCKS);
+  const kept = new Set([...lastOf(true), ...lastOf(false)]);
+  return [...blocks.filter((block) => kept.has(block)).reverse(), ...plain.filter(({ headline }) => headline !== '')];
 }
 
 /** A worker logs the failure of a job in the same way and goes on, so an error that is usual counts only as the very last output. */
