@@ -20,6 +20,8 @@ export interface PlannedStop {
   readonly ignoresUnheard?: boolean;
   /** A host may declare only its own instance of a database, so the others are taken from the reports instead. */
   readonly isReplica?: boolean;
+  /** The stop of that replica undoes a change. */
+  readonly isRestoring?: boolean | undefined;
   /** It served until its `drain` command ran, which may have made its probes fail. */
   readonly isDrained?: boolean;
   /** It is in the lists of proxies, so only another that is in them can take its requests. */
@@ -36,8 +38,8 @@ export interface Cover {
 /** Has the host probe its instance now. Resolves with undefined if it takes no such request, and then its report counts. */
 type Confirm = (host: HostEvidence, subject: string) => Promise<boolean | undefined>;
 
-/** While all hosts report, a change may be why the others fail, or be their cure, and then nothing must hold it up. */
-function siblingsIfAnyIsLost({ subject }: PlannedStop, hosts: readonly HostEvidence[]): readonly string[] {
+/** While all hosts report, the change itself may be why the others fail, and then nothing must hold up its way back. */
+function awaitedSiblings({ subject, isRestoring }: PlannedStop, hosts: readonly HostEvidence[]): readonly string[] {
   const siblingsOn = ({ report }: HostEvidence): readonly string[] =>
     (report?.subjects ?? [])
       .filter(
@@ -45,7 +47,7 @@ function siblingsIfAnyIsLost({ subject }: PlannedStop, hosts: readonly HostEvide
       )
       .map((each) => each.subject);
   const isAnyLost = hosts.some((host) => !isFresh(host) && host.hasLeft !== true && siblingsOn(host).length > 0);
-  return isAnyLost ? hosts.flatMap(siblingsOn) : [];
+  return isAnyLost || isRestoring !== true ? hosts.flatMap(siblingsOn) : [];
 }
 
 const isListedOn = ({ report }: HostEvidence, subject: string): boolean =>
@@ -64,7 +66,7 @@ export async function coverOf(stop: PlannedStop, hosts: readonly HostEvidence[],
     (await confirm(host, report.subject).catch(() => false)) ?? isServing(report);
   // The agents of the first release send no reports.
   const ignoresUnheard = stop.ignoresUnheard === true || hosts.some((host) => isFresh(host) && host.report === undefined);
-  const awaited = (stop.isReplica ? siblingsIfAnyIsLost(stop, hosts) : stop.others).filter((subject) =>
+  const awaited = (stop.isReplica ? awaitedSiblings(stop, hosts) : stop.others).filter((subject) =>
     copiesOf(subject).length === 0 ? !ignoresUnheard : !copiesOf(subject).every(({ report }) => isKeptDown(report)),
   );
   if (own === undefined || awaited.length === 0) return { awaited: [], isCovered: false };

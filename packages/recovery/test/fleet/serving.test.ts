@@ -14,7 +14,15 @@ test.each([
   ['stops if its siblings fail on hosts that report', host('db-1', 'down'), 'down', []],
 ])('on the way back, a replica %s', async (_, first, third, awaited) => {
   const hosts = [first, host('db-2', 'serving'), host('db-3', third)];
-  expect(await coverOf({ subject: 'db-2', others: [], isReplica: true }, hosts, async () => undefined)).toMatchObject({
+  expect(
+    await coverOf({ subject: 'db-2', others: [], isReplica: true, isRestoring: true }, hosts, async () => undefined),
+  ).toMatchObject({
     awaited,
   });
+});
+
+test('a change waits for the siblings of the last replica, also on hosts that report', async () => {
+  const hosts = [host('db-1', 'down'), host('db-2', 'serving'), host('db-3', 'down')];
+  const { awaited } = await coverOf({ subject: 'db-2', others: [], isReplica: true }, hosts, async () => undefined);
+  expect(awaited).toEqual(['db-1', 'db-3']);
 });

@@ -42,13 +42,13 @@ export class StepGuard {
   /** Returns undefined if nothing has to serve in the place of the instance. */
   stop(view: RolloutView, own: SubjectStatus | undefined): PlannedStop | undefined {
     const { declaration, rollout, fleet } = this.#context;
-    const { subject, action } = this.#step;
+    const { subject, action, isRestoring } = this.#step;
     const { isDrained, settings } = this.#traffic;
     if (own?.state !== 'living') return undefined;
     // Without `undrain`, only its restart brings a drained instance back.
     if (isDrained && settings.undrain === undefined) return { subject, others: [] };
     const others = standInsFor(this.#step, rollout.isOfFleet ? fleet!.declaration : declaration, view.rules);
-    // If a database has lost a host and has no primary, a replica may be all that serves.
+    // If a database has no primary, a replica may be all that serves.
     const isReplica = action === 'restart' && !own.isPrimary && view.instances().policy(subject).replication !== undefined;
     if (others.length === 0 && !isReplica) return undefined;
     // Without a quorum no instance of a lost host comes back, and an operator must still be able to change this host.
@@ -57,7 +57,7 @@ export class StepGuard {
       subject,
       others,
       ignoresUnheard,
-      ...(isReplica && { isReplica }),
+      ...(isReplica && { isReplica, isRestoring }),
       ...(isDrained && this.#isCovered && { isDrained }),
     };
   }
