@@ -277,8 +277,9 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
   return moment.stored && !mayHaveMoved && missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
 }
 
-/** A copy is set aside only after the promotion of a replica that had just restarted. */
-function hasPromotedRestarted({ moments }: Timeline, until: number): boolean {
+/** A copy is set aside only after the promotion of a replica that had just restarted, or whose agent had. */
+function hasPromotedRestarted(timeline: Timeline, until: number): boolean {
+  const { moments } = timeline;
   const led = moments.filter(({ data, to }) => data?.primary !== undefined && to <= until);
   return led.some(({ data, from, processes }, at) => {
     const [primary, last] = [data!.primary!, led[at - 1]];
@@ -286,7 +287,9 @@ function hasPromotedRestarted({ moments }: Timeline, until: number): boolean {
     // Without a primary nothing streams, however long ago the restart was.
     const since = Math.min(from - RESTARTED_MS, last.to);
     const wasDown = (moment: Moment): boolean => moment.to <= from && moment.to >= since && !(primary in moment.serving);
-    return moments.some(wasDown) || last.processes?.[primary] !== processes?.[primary];
+    const host = timeline.homeOf(primary, from);
+    const hadNoAgent = timeline.faultsDuring({ from: last.to, to: from }).some(({ orphaned }) => orphaned.includes(host));
+    return hadNoAgent || moments.some(wasDown) || last.processes?.[primary] !== processes?.[primary];
   });
 }
 
