@@ -358,9 +358,12 @@ export class VirtualWorld implements World {
     this.#setProgram(HOSTS, instancesOf(component), 'sound');
     for (const host of HOSTS.filter((each) => this.#installations[each].hasAgent)) {
       const { subjects } = await this.#installations[host].run(() => askAgent(undefined, undefined, (agent) => agent.status()));
-      for (const { subject, state, escalated } of subjects)
+      for (const { subject, state, escalated } of subjects) {
+        // Whoever restarts all copies in memory at once gives their data up.
+        const wait = this.#plan.workload === 'redis' && state === 'living';
         if (instancesOf(component).includes(subject) && (state === 'halted' || escalated !== undefined))
-          await this.#attempt(host, async () => (await giveOrder('restart', subject, { ...OPERATOR, wait: false })).ok);
+          await this.#attempt(host, async () => (await giveOrder('restart', subject, { ...OPERATOR, wait })).ok);
+      }
     }
   }
 }
