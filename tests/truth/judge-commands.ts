@@ -94,10 +94,13 @@ function judgeEffect(timeline: Timeline, made: Made, component: Component, isCer
 }
 
 /** It is undefined if the last change has failed or missed a host. */
-function versionBefore({ history }: Timeline, made: Made): string | undefined {
+function versionBefore(timeline: Timeline, made: Made): string | undefined {
+  const { history } = timeline;
   const earlier = history.steps.slice(0, history.steps.indexOf(made));
   const last = earlier.findLast(({ step }) => 'version' in step && step.component === made.step.component);
   if (last === undefined) return FIRST_VERSIONS[made.step.component!];
+  // Such a rollback undoes the rollout that it has met, and not the one that the plan had in mind.
+  if (last.step.kind === 'rollback' && stepsBeside(timeline, last as Made).some((step) => 'version' in step)) return undefined;
   return last.succeeded && (last.unfinished ?? []).length === 0 && 'version' in last.step ? last.step.version : undefined;
 }
 

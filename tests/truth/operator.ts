@@ -80,7 +80,10 @@ export class Operator {
   async unlessAway<Result>(host: Host, work: () => Promise<Result>): Promise<Result | 'away' | 'late'> {
     const { isReachable } = this.#knowledge;
     if (!isReachable(host)) return 'away';
-    const ending = work().then((result) => ({ result }));
+    const ending = work().then(
+      (result) => ({ result }),
+      (error: unknown) => (isReachable(host) ? Promise.reject(error) : undefined),
+    );
     for (const deadline = this.#world.now() + PATIENCE_MS; this.#world.now() < deadline; ) {
       const ended = await Promise.race([ending, this.#world.wait(LOOK_EVERY_MS)]);
       if (!isReachable(host)) return 'away';
