@@ -111,6 +111,15 @@ test.each([
 });
 
 test.each([
+  [false, 'busy-loop'],
+  [true, 'overloaded'],
+])('a busy program with a crowd in its queue, whose progress is %s, has the cause %s', (makesProgress, name) => {
+  const process = { runningShare: 1, runnableShare: 1, usualCpuPercent: 90, isThrottled: false, waits: {} };
+  const clients = { connections: 0, queued: 42, hasOverflow: false, retransmitting: 0, makesProgress, unanswered: 1 };
+  expect(causeOf({ probe: { outcome: 'silent', detail: '' }, process, clients })?.name).toBe(name);
+});
+
+test.each([
   ['before its last good probe', [-15_000, -6000], 'new-error likely'],
   ['after a long gap', [-20_000], 'dependency-down likely'],
   ['with the failure', [-5000], 'dependency-down confirmed'],

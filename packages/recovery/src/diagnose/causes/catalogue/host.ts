@@ -99,11 +99,13 @@ export const overloaded: CauseEntry = {
     const { clients, peers, process } = facts;
     if (clients === undefined || !isSilent(facts)) return undefined;
     const { queued, connections, makesProgress, hasOverflow } = clients;
-    const isBusy = makesProgress && (process?.runnableShare ?? 0) > 0.9;
+    const isComputing = (process?.runnableShare ?? 0) > 0.9;
+    const isBusy = makesProgress && isComputing;
     const isFull = hasOverflow && queued > 0;
     const isCrowded = connections + queued >= CROWD_MIN && (queued > 0 || isBusy);
-    // Clients also pile up before a program that hangs, or that waits for another.
-    const isHeldUp = !makesProgress && peers.some((peer) => peer.connections + peer.connecting > peer.usualConnections);
+    // Clients also pile up before a program that spins, or that waits for another.
+    const isWaiting = peers.some((peer) => peer.connections + peer.connecting > peer.usualConnections);
+    const isHeldUp = !makesProgress && (isComputing || isWaiting);
     if (isHeldUp || !(isCrowded || isFull || (queued >= QUEUE_MIN && makesProgress))) return undefined;
     return {
       summary: say(isFull ? 'cause.overloaded.queue' : 'cause.overloaded'),
