@@ -93,3 +93,16 @@ test('access rules that only the primary has are named before it changes', () =>
   expect(unsharedSettings([withRules('#1'), withRules('#2')])).toEqual([expect.stringMatching(/^the same pg_hba.conf, where/)]);
   expect(unsharedSettings([withRules('#1'), withRules('#1')])).toEqual([]);
 });
+
+test.each([
+  [true, undefined, 'unknown'],
+  [true, 60_000, 'down'],
+  [false, undefined, 'down'],
+])('a replica whose agent is starting: %s, beside a host heard %s ms ago, calls its database %s', (isStarting, ageMs, state) => {
+  const own = { component: 'db', declared: ['db-1', 'db-2'], epoch: 2, observedAgoMs: 0, name: 'b', subject: 'db-2' };
+  const hosts = [
+    { name: 'a', ageMs },
+    { name: 'b', isLocal: true, ageMs: 0, report: { replicas: [own] } },
+  ];
+  expect(withRoles({ state: 'ok', reason: 'all serve', evidenceAt: 0 }, 'db', { hosts, isStarting }).state).toBe(state);
+});

@@ -5,6 +5,7 @@ export const DATABASES = {
   'database.more-differences': 'status --json lists {count} more of such differences',
   'database.no-failover': 'it could not fail over now, because {reason}',
   'database.no-primary': 'no primary takes writes',
+  'database.others-unheard': 'no primary is known, and no other host has been heard yet',
   'database.no-writes': 'it takes no writes',
   'database.ok': '{reason}',
   'database.partial-archive':

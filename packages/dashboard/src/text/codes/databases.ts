@@ -5,6 +5,7 @@ export const DATABASES = {
   'database.more-differences': 'status --json 还列出了 {count} 处此类差异',
   'database.no-failover': '目前无法故障切换，原因：{reason}',
   'database.no-primary': '没有接受写入的主库',
+  'database.others-unheard': '尚不知道主库是哪个，也还没有收到其他主机的消息',
   'database.no-writes': '不接受写入',
   'database.ok': '{reason}',
   'database.partial-archive':

@@ -56,8 +56,14 @@ export function withRoles(base: Judgement, component: string, { hosts, isStartin
       roles,
       whyNoFailover: whyNoFailoverIn(primary.report),
     };
-  return { ...withoutPrimary(base, all, epoch, isStarting === true, unobserved), roles };
+  // A host that has just booted knows nothing of a primary elsewhere.
+  const others = hosts.filter(({ isLocal }) => isLocal !== true);
+  const isUninformed = epoch > 0 && declared.length > all.length && others.length > 0 && others.every(isUnheard);
+  const start = isStarting !== true ? 'over' : isUninformed ? 'uninformed' : 'under-way';
+  return { ...withoutPrimary(base, all, epoch, start, unobserved), roles };
 }
+
+const isUnheard = ({ ageMs }: HostEvidence): boolean => ageMs === undefined;
 
 const whyNoFailoverIn = ({ term }: RoleReport): Said | undefined =>
   term?.whyNoFailover === undefined ? undefined : { text: term.whyNoFailover, ...term.coded?.whyNoFailover };
@@ -177,7 +183,7 @@ function withoutPrimary(
   base: Judgement,
   all: readonly Known[],
   epoch: number,
-  isStarting: boolean,
+  start: 'uninformed' | 'under-way' | 'over',
   unobserved?: Known,
 ): Judgement {
   const reporting = all.filter(({ host }) => isReporting(host));
@@ -203,8 +209,9 @@ function withoutPrimary(
         observation?.role === 'stopped' && observation.data === 'present' && report.problem === undefined,
     );
   const silence = unobserved === undefined ? 'database.primary-silent' : 'database.primary-unobserved';
-  const lead = silent === undefined ? say('database.no-primary') : say(silence, { name: labelIn(silent) });
-  const isBeginning = isStarting && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
+  const absence = start === 'uninformed' ? 'database.others-unheard' : 'database.no-primary';
+  const lead = silent === undefined ? say(absence) : say(silence, { name: labelIn(silent) });
+  const isBeginning = start !== 'over' && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
   const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
   const advice =
     asking !== undefined
@@ -214,7 +221,7 @@ function withoutPrimary(
         : { next: base.next ?? `reknit why ${all[0]?.report.component}` };
   return {
     ...base,
-    state: silent === undefined ? 'down' : 'unknown',
+    state: silent === undefined && start !== 'uninformed' ? 'down' : 'unknown',
     reason: joined([lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason])]),
     ...advice,
     outage: true,
