@@ -2,7 +2,7 @@
 import { subjectsOf } from '@reknit/drivers';
 import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
 import { invalidError, OperationError } from '../common/operation-error.js';
-import { sleep, uptimeMs } from '../common/sleep.js';
+import { poll } from '../common/sleep.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { giveOrder, type OrderOptions } from './orders.js';
 import { declaredAt, type Site, siteOf } from './site.js';
@@ -96,11 +96,14 @@ export async function startInstances(target: string, options: OrderOptions): Pro
 
 /** Waits for a start that is under way, because only its end shows whether the instance runs. */
 async function onceSettled(name: string, endpoints: OrderOptions['endpoints'], withinMs: number): Promise<Subject | undefined> {
-  for (const deadline = uptimeMs() + withinMs; ; await sleep(LOOK_EVERY_MS)) {
+  let now: Subject | undefined;
+  const isSettled = async (): Promise<boolean> => {
     const { subjects } = await askAgent(endpoints, name, (agent) => agent.status());
-    const now = subjects.find(({ subject }) => subject === name);
-    if (now === undefined || !isStarting(now) || isStuck(now) || uptimeMs() >= deadline) return now;
-  }
+    now = subjects.find(({ subject }) => subject === name);
+    return now === undefined || !isStarting(now) || isStuck(now);
+  };
+  await poll(withinMs, isSettled, LOOK_EVERY_MS);
+  return now;
 }
 
 async function start(name: string, options: OrderOptions): Promise<InstanceOutcome> {

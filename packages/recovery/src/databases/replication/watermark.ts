@@ -51,7 +51,7 @@ function witnessPromotion(step: Step): void {
   const last = promotions.at(-1);
   if (last?.needsWitness !== true || last.fork === undefined || memory.witnessed === last.epoch) return;
   const agrees = watermark !== undefined && watermark.epoch < last.epoch && isWithin(watermark.position, [last.fork]);
-  // One that an earlier promotion had reached says nothing about this one, so it counts as none.
+  // A watermark that an earlier promotion had reached says nothing about this one, so it counts as none.
   const forks = promotions.slice(0, -1).flatMap(({ fork }) => fork ?? []);
   const telling = watermark !== undefined && isWithin(watermark.position, forks) ? undefined : watermark;
   if (agrees || reliesOnWitness(last, telling, memory.clearedIn)) step.remember({ witnessed: last.epoch });

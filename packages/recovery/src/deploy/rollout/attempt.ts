@@ -185,7 +185,7 @@ export class Attempt {
     const own = this.#statusIn(view);
     if (this.#isReplaced(own)) return;
     const { restart = 'always', oneShot = false, replication } = view.instances().policy(subject);
-    // A database's role stops a former primary once more, to rewind its data.
+    // The agent stops a former primary once more to rewind its data, and that is no failure.
     if (replication !== undefined && own?.state === 'stopping' && own.incident === undefined && exit.exit?.signal !== 'SIGKILL')
       return;
     if ((oneShot || restart !== 'always') && (exit.exit === undefined || exit.exit.code === 0)) return;

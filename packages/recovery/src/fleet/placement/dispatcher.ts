@@ -143,7 +143,8 @@ export class Dispatcher {
 
   /** A place that was read before its incident was written does not name that yet. */
   #isPaged({ subject, stranded }: Place): boolean {
-    return this.#paged.has(subject) && (stranded ?? this.#paged.get(subject)) === this.#paged.get(subject);
+    const paged = this.#paged.get(subject);
+    return paged !== undefined && (stranded === undefined || stranded === paged);
   }
 
   /** A move has closed the incident already; the return of its host has not. */
