@@ -2,11 +2,10 @@
 import { Worker } from 'node:worker_threads';
 import type { PagesHome } from '@reknit/mvcc';
 import { CopyThread, lmdbPagesHome } from '@reknit/mvcc/lmdb';
-import { deferCompiler } from './tune-compiler.js';
 
 // The flags of an embedding application, such as --input-type, may not suit the thread.
-const copyThread = new CopyThread(() =>
-  deferCompiler(new Worker(new URL('copy-thread.js', import.meta.url), { execArgv: [], trackUnmanagedFds: false })),
+const copyThread = new CopyThread(
+  () => new Worker(new URL('copy-thread.js', import.meta.url), { execArgv: [], trackUnmanagedFds: false }),
 );
 
 export const memberPagesHome = (_name: string, directory: string, salt: string = ''): PagesHome =>

@@ -1,48 +1,33 @@
-// Tells V8 how soon to optimize a function. By default that takes some thousand calls, which take an idle member many minutes. Until
-// then each wake-up costs half as much again. But during a start or a burst an eager compiler would take a fifth of the processors,
-// and during a repair, which runs much code for the first time, even the usual one takes more than the copy itself.
-import type { EventEmitter } from 'node:events';
+// Keeps V8's top compiler, TurboFan, for a member that is busy. Under a light load, functions become hot one by one for hours. Each
+// takes TurboFan milliseconds, during which a request may wait for that processor, and the code of the quick compiler, Maglev, is as good.
 import { performance } from 'node:perf_hooks';
 import { setInterval } from 'node:timers';
 import { setFlagsFromString } from 'node:v8';
+import { SAVE_MEMORY_VARIABLE } from '@reknit/runtime/save-memory';
 
-const LOOK_EVERY_MS = 1000;
-/** A member is at rest if its event loop was used less than this at so many looks in a row. */
-const REST = { utilization: 0.1, looks: 10 } as const;
-/** Only Node.js 20 is tuned, because V8 complains of flags that it does not know. */
-const BUDGETS = { atRest: 4000, usual: 67_584, copying: 1_000_000 } as const;
+/** Older versions run without Maglev, and a newer V8 would complain of flags that it does not know. */
+const TUNED_NODE = 24;
+/** A burst gets TurboFan back within two such intervals. */
+const CHECK_INTERVAL_MS = 500;
+/** A few hundred lone writes a second use less than this share of the event loop. */
+const BUSY_UTILIZATION = 0.2;
+/** By default Maglev waits for 400 calls, which take a quiet member minutes. */
+const EARLY_MAGLEV = '--invocation-count-for-maglev=100';
 
-/** It stays undefined in a program that embeds a member. */
-let budget: number | undefined;
-let quietLooks = 0;
-let copyThreads = 0;
-
-/** The compiling takes seconds, which a member wins back only after minutes. */
+/** The flags hold for the whole process, so a program that embeds a member does not call this. */
 export function tuneCompiler(): void {
-  if (!process.versions.node.startsWith('20.')) return;
-  budget = BUDGETS.usual;
+  if (Number.parseInt(process.versions.node, 10) !== TUNED_NODE) return;
+  // A member that saves memory has its own rule for the compilers.
+  if (process.env[SAVE_MEMORY_VARIABLE] !== undefined) return;
+  setFlagsFromString(EARLY_MAGLEV);
+  // Without this, what Maglev compiles in a quiet time would never be optimized further.
+  setFlagsFromString('--force-emit-interrupt-budget-checks');
   let last = performance.eventLoopUtilization();
+  let wasBusy = true;
   setInterval(() => {
     const now = performance.eventLoopUtilization();
-    quietLooks = performance.eventLoopUtilization(now, last).utilization < REST.utilization ? quietLooks + 1 : 0;
-    last = now;
-    adjust();
-  }, LOOK_EVERY_MS).unref();
-}
-
-/** Only the hottest code is optimized until the thread exits. */
-export function deferCompiler<Thread extends EventEmitter>(copyThread: Thread): Thread {
-  copyThreads++;
-  adjust();
-  return copyThread.once('exit', () => {
-    copyThreads--;
-    adjust();
-  });
-}
-
-function adjust(): void {
-  const wanted = copyThreads > 0 ? BUDGETS.copying : quietLooks >= REST.looks ? BUDGETS.atRest : BUDGETS.usual;
-  if (budget === undefined || budget === wanted) return;
-  budget = wanted;
-  setFlagsFromString(`--interrupt-budget=${budget}`);
+    const isBusy = performance.eventLoopUtilization(now, last).utilization >= BUSY_UTILIZATION;
+    if (isBusy !== wasBusy) setFlagsFromString(isBusy ? '--turbofan' : '--no-turbofan');
+    [last, wasBusy] = [now, isBusy];
+  }, CHECK_INTERVAL_MS).unref();
 }
