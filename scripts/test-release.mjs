@@ -1,12 +1,12 @@
 // Runs every test file of every tier at its full size, with new seeds. It goes on where an earlier run of the same state ended.
 import { resolve } from 'node:path';
 import { readCommandLine, refuse } from './testing/command-line.mjs';
-import { LEDGER, Ledger } from './testing/ledger.mjs';
+import { LEDGER, Ledger, SAVED } from './testing/ledger.mjs';
 import { failedTestsOf, printTrouble, sumOf } from './testing/results.mjs';
 import { runSuite } from './testing/suite.mjs';
 import { tierOf } from './testing/tiers.mjs';
 
-const USAGE = `npm run test:release -- [PART...] [--list] [--fresh]
+const USAGE = `npm run test:release -- [PART...] [--list] [--fresh] [--save]
 
 Runs the test files that have not passed for this state of the product. Stop it at any time, and run it again to go on.
 A changed test runs again by itself, and a changed product runs everything again. The record is ${LEDGER}.
@@ -14,12 +14,17 @@ A changed test runs again by itself, and a changed product runs everything again
   PART...  for now, run only the files whose paths contain one of these
   --list   print the files that would run, and run nothing
   --fresh  forget the record, and draw new seeds
+  --save   write the results so far to ${SAVED}, and run nothing; a checkout without a record goes on from there
 
 Exit code: 0 every file of every tier has passed, 1 a file has failed, 2 wrong usage, 3 none has failed, but some have not run.`;
 
 const TIERS = ['quick', 'gate', 'release', 'systemd'];
 
-const { values, positionals } = readCommandLine(USAGE, { list: { type: 'boolean' }, fresh: { type: 'boolean' } });
+const { values, positionals } = readCommandLine(USAGE, {
+  list: { type: 'boolean' },
+  fresh: { type: 'boolean' },
+  save: { type: 'boolean' },
+});
 const ledger = new Ledger({ isFresh: values.fresh === true });
 const unmatched = positionals.find((part) => !ledger.tests.some((test) => test.includes(part)));
 if (unmatched !== undefined) refuse(`No test file has "${unmatched}" in its path.`);
@@ -64,6 +69,7 @@ function summarise() {
 }
 
 if (values.list) for (const test of due) console.log(test);
+else if (values.save) console.log(`Saved the results of ${ledger.save()} of ${ledger.tests.length} files in ${SAVED}.`);
 else {
   ledger.begin();
   Object.assign(process.env, { REKNIT_TESTS: 'long', TESTS_SEED: `${ledger.seed}` });

@@ -1,11 +1,13 @@
 // The record of a release run. Each result is appended at once, under a hash of all that it depends on, so a run can end at any moment.
 import { createHash, randomInt } from 'node:crypto';
-import { appendFileSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { listFiles } from './checkout.mjs';
 import { findInputs } from './inputs.mjs';
 
 export const LEDGER = 'tmp/release-run.jsonl';
+/** This one is committed, so that another checkout can continue the run. */
+export const SAVED = 'tests/unfinished-release.jsonl';
 
 const hashOf = (data) => createHash('sha256').update(data).digest('hex').slice(0, 16);
 
@@ -15,9 +17,9 @@ function cached(compute) {
 }
 
 /** A killed run may leave half a line. */
-function readLines() {
-  if (!existsSync(LEDGER)) return [];
-  return readFileSync(LEDGER, 'utf8')
+function readLines(file) {
+  if (!existsSync(file)) return [];
+  return readFileSync(file, 'utf8')
     .split('\n')
     .flatMap((line) => {
       try {
@@ -28,12 +30,17 @@ function readLines() {
     });
 }
 
+const textOf = (lines) => lines.map((line) => JSON.stringify(line)).join('\n');
+
 export class Ledger {
   /** It stays until the run has passed as a whole, so that a failure is not lost by drawing other seeds. */
   seed;
   /** The hash of the product's sources and of the version of Node.js. */
   product;
-  #inputs = findInputs({ files: listFiles(), read: cached((path) => readFileSync(path, 'utf8')) });
+  #inputs = findInputs({
+    files: listFiles().filter((path) => path !== SAVED),
+    read: cached((path) => readFileSync(path, 'utf8')),
+  });
   #hashOfVersion = cached((_version, path) => hashOf(readFileSync(path)));
   #keys = new Map();
   #lines;
@@ -41,7 +48,7 @@ export class Ledger {
   /** Only `begin` and the calls after it write. */
   constructor({ isFresh }) {
     this.product = this.#hashOfProduct();
-    const lines = readLines();
+    const lines = readLines(existsSync(LEDGER) ? LEDGER : SAVED);
     const isOver = lines.some(({ passedAsWhole }) => passedAsWhole !== undefined && passedAsWhole !== this.product);
     const goesOn = !isFresh && !isOver && lines[0]?.seed !== undefined;
     this.#lines = goesOn ? lines : [{ seed: randomInt(1e6, 1e9) }];
@@ -55,7 +62,7 @@ export class Ledger {
 
   begin() {
     mkdirSync(dirname(LEDGER), { recursive: true });
-    if (readLines()[0]?.seed !== this.seed) writeFileSync(LEDGER, JSON.stringify(this.#lines[0]));
+    if (readLines(LEDGER)[0]?.seed !== this.seed) writeFileSync(LEDGER, textOf(this.#lines));
   }
 
   /** The latest result for this state, or undefined. A pass after a failure is flaky. */
@@ -74,7 +81,16 @@ export class Ledger {
     return true;
   }
 
+  /** Keeps the seed and the results of this state. The text of a failure is left out, because it may describe the machine. */
+  save() {
+    const results = this.tests.flatMap((test) => this.resultOf(test) ?? []);
+    const lines = results.map(({ firstFailure: _, ...result }) => result);
+    writeFileSync(SAVED, `${textOf([{ seed: this.seed }, ...lines])}\n`);
+    return results.length;
+  }
+
   finish() {
+    rmSync(SAVED, { force: true });
     this.#append({ passedAsWhole: this.product });
   }
 

@@ -101,6 +101,23 @@ test('a failure keeps its seed, a mended test repeats only itself, and a pass wi
   expect(second.output.match(/^flaky: .*/gm)).toEqual([`flaky: ${RELEASE}`]);
 });
 
+test('another checkout continues a saved run, remembers its failure, and removes the file at the end', async () => {
+  const saved = join(project, 'tests/unfinished-release.jsonl');
+  writeTest('tests/scanning.test.ts');
+  writeTest(GATE, `if (fs.existsSync('tmp/bad-day')) throw new Error(process.cwd());`);
+  write('tmp/bad-day', '');
+  const { seeds } = await run(QUICK, GATE, 'scanning');
+  expect(await run('--save')).toMatchObject({ status: 0, ran: [] });
+  expect(readFileSync(saved, 'utf8')).not.toContain(project);
+
+  rmSync(join(project, 'tmp'), { recursive: true });
+  expect(await run(RELEASE)).toMatchObject({ status: 1, count: '3 passed, 1 failed, 1 files not run', seeds });
+  const last = await run();
+  expect(last).toMatchObject({ status: 0, count: '5 passed, 0 failed', ran: [GATE, SYSTEMD], seeds });
+  expect(last.output).toContain(`flaky: ${GATE}`);
+  expect(existsSync(saved)).toBe(false);
+});
+
 test('the seed of a failure stays when the product is mended', async () => {
   writeTest(QUICK, `throw new Error('always');`);
   const { seeds } = await run(QUICK);
