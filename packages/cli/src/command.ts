@@ -90,8 +90,9 @@ export class ReknitCommand extends Command {
         return (await this.#runOverSsh()) ?? this.#inNamedDirectory(runHere);
       };
       const reads = READING.has(this.name()) || this.opts().dryRun === true || (this.name() === 'mode' && this.args.length === 0);
+      const change = this.name() === 'down' ? 'stops-all' : 'changes';
       try {
-        this.#onExit(await checkingDefaultChoice(reads ? 'reads' : 'changes', run));
+        this.#onExit(await checkingDefaultChoice(reads ? 'reads' : change, run));
       } catch (error) {
         if (error instanceof NoDeployment) throw (await import('./fleet-advice.js')).withFleetAdvice(error, this);
         throw error instanceof UnknownComponent ? await (await import('@reknit/operations/fleet')).withItsHosts(error) : error;

@@ -118,6 +118,25 @@ test('a stopped deployment in a folder without a file, or a second one beside it
   expect(asked).toEqual([production, production]);
 });
 
+test('beside a file that was never started, down leaves another project running, and other commands name it', async () => {
+  const shop = await start('shop');
+  enter('blog');
+  writeFileSync('reknit.yaml', '');
+  await expect(runProgram(['down'])).rejects.toMatchObject({ exitCode: 2, message: expect.stringContaining(`--data ${shop}`) });
+  expect(asked).toEqual([]);
+  await runProgram(['incidents']);
+  expect(notes).toEqual([expect.stringContaining(`using ${shop}, because`)]);
+});
+
+test('a file that was started from another folder counts as started', async () => {
+  const dataDir = await start('elsewhere', 'data');
+  rememberUp({ dataDir, endpoints: [] }, join(home, 'blog/reknit.yaml'));
+  enter('blog');
+  writeFileSync('reknit.yaml', '');
+  await runProgram(['resume']);
+  expect([asked, notes]).toEqual([[dataDir], []]);
+});
+
 test('a start takes REKNIT_DATA, unless it would leave its data behind for an empty directory', () => {
   const [usual, named] = [join(home, 'usual'), join(home, 'named')];
   const chosen = (flag?: string): string => {

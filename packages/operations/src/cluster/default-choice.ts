@@ -1,7 +1,7 @@
 // Chooses the deployment that a command gets by default: that of the current folder, or else the one that this user has started last.
 // A command names its choice if others run, and changes nothing if it cannot tell which of them is meant.
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { orElse, textOf } from '../common/files.js';
 import { invalidError, type OperationError } from '../common/operation-error.js';
@@ -13,7 +13,7 @@ import { nearbyFleetFolder } from './nearby-fleet.js';
 export const DATA_DEFAULT = '.reknit';
 
 /** A command that saves something, such as a backup, counts as one that changes. */
-type Intent = 'reads' | 'changes';
+type Intent = 'reads' | 'changes' | 'stops-all';
 
 const FILE_NAMES: readonly string[] = ['reknit.yaml', 'reknit.yml'];
 
@@ -78,11 +78,19 @@ const directoriesStartedHere = (): readonly string[] =>
 
 function check(choice: string, intent: Intent): OperationError | undefined {
   const nearby = orElse(() => rivalInFolder(choice), undefined);
-  if (nearby !== undefined && intent === 'changes')
+  if (nearby !== undefined && intent !== 'reads')
     return invalidError(
       'nothing was done, because the deployment that runs in this folder is not the one that was started last',
       `add  --data ${shellWord(nearby)}  for this folder's, or  --data ${shellWord(choice)}  for the last`,
     );
+  const origin = nearby === undefined ? orElse(() => foreignOrigin(choice), undefined) : undefined;
+  if (origin !== undefined && intent === 'stops-all')
+    return invalidError(
+      `nothing was stopped, because the reknit.yaml of this folder was never started, and what runs belongs to ${origin}`,
+      `to stop that, add  --data ${shellWord(choice)}`,
+    );
+  // The file may be a copy of the one that runs, as in a checkout from which a script deploys. So other commands go on.
+  if (origin !== undefined) warnings.publish(`reknit: using ${choice}, because the reknit.yaml of this folder was never started`);
   const fleet = nearbyFleetFolder();
   if (fleet !== undefined && orElse(() => readAgentConfig(choice)?.gossip, undefined) === undefined)
     warnings.publish(`reknit: using ${choice} on this machine, not the fleet of ${resolve(fleet)}, which needs --fleet or ssh`);
@@ -92,6 +100,18 @@ function check(choice: string, intent: Intent): OperationError | undefined {
       `reknit: using ${choice}, which was started last; for ${nearby === undefined ? 'another that runs' : 'the one in this folder'}, add  --data ${shellWord(other)}`,
     );
   return undefined;
+}
+
+/** If the current folder has a file that the running choice does not come from, returns the folder that it does come from. */
+function foreignOrigin(choice: string): string | undefined {
+  const files = FILE_NAMES.filter((name) => existsSync(name)).map(real);
+  if (files.length === 0 || ownDirectories().includes(choice) || !hasLivingAgent(choice)) return undefined;
+  const start = readStarts().find(({ dataDir }) => real(dataDir) === choice);
+  // The hosts of a fleet run copies of the operator's file.
+  if (start === undefined || readAgentConfig(choice)?.gossip !== undefined) return undefined;
+  const origin = start.file === undefined ? start.folder : dirname(start.file);
+  const isFromHere = [origin, start.folder].map(real).includes(process.cwd());
+  return isFromHere || (start.file !== undefined && files.includes(real(start.file))) ? undefined : origin;
 }
 
 /** The folder's own deployment comes before others that were started from it, such as those of `reknit run`. */
