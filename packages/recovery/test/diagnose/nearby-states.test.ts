@@ -42,6 +42,14 @@ test('an error without other evidence has an unknown cause, and lists what was r
 });
 
 test.each([
+  ['404 File not found', 'it answers 404 for the probed path /health'],
+  ['500', 'a file or directory that it needs is missing'],
+])('a log that misses an unnamed file, beside a probe that gets %s, means that %s', (detail, summary) => {
+  const errors = logged('error: File not found');
+  expect(causeOf({ errors, probe: { outcome: 'bad', detail, path: '/health' } })?.summary).toBe(summary);
+});
+
+test.each([
   ['syntax error at or near "tabel" at character 8', true],
   ['type "intt" does not exist at character 25', true],
   ['column "price" of relation "items" contains null values', true],

@@ -274,6 +274,10 @@ export const missingFile: CauseEntry = {
     const isProbed = error.source === 'probe' || (error.request !== undefined && error.request === facts.probe?.path);
     if (error.request !== undefined && !isProbed) return undefined;
     const relative = relativeFileIn(error, facts);
+    const path = /^404\b/.test(facts.probe?.detail ?? '') ? facts.probe?.path : undefined;
+    // The probe itself may have caused a complaint that names no file.
+    if (path !== undefined && paths.length === 0 && relative === undefined)
+      return { summary: say('cause.missing-file.probed', { path }), nextStep: say('fix.missing-file.probed'), support: 'said' };
     const summary = missing('file', relative ?? file?.path);
     if (file === undefined) {
       const evidence = paths.map(({ path }) => system(say('evidence.file-exists', { path })));
@@ -288,7 +292,9 @@ export const missingFile: CauseEntry = {
   texts: {
     'cause.missing-file': 'the file or directory {name} is missing',
     'cause.missing-file.unnamed': 'a file or directory that it needs is missing',
+    'cause.missing-file.probed': 'it answers 404 for the probed path {path}',
     'fix.missing-file': 'restore it, or correct the path',
+    'fix.missing-file.probed': 'restore what it serves there, or correct the probe and run  reknit apply',
   },
 };
 
