@@ -39,6 +39,13 @@ it('tells the last failure of a program that is healthy again', async () => {
   expect(printed(agent.engine.why('n1'))).toMatch(/all quiet.*\n\n {2}n1 last failed at .*: it leaks descriptors/);
 });
 
+it('does not call a program quiet in which the examination has just found a cause', async () => {
+  const { agent } = await site();
+  const answerTo = (rootCause) => agent.engine.why('n1', undefined, undefined, [{ subject: 'n1', rootCause, unavailable: [] }]);
+  expect(printed(answerTo(DISK))).toBe('  n1: a cause was found, but no failure has been detected so far');
+  expect(printed(answerTo(undefined))).toContain('all quiet');
+});
+
 it('tells of a healthy program that its change is suspected of breaking another', async () => {
   const { fail, pass, agent } = await site();
   fail('n1', { ...DISK, change: { kind: 'deploy', component: 'n2' } });

@@ -269,7 +269,7 @@ export class Engine {
     });
   }
 
-  why(subject?: string, answers?: MemberAnswers, privateMember?: string): Why {
+  why(subject?: string, answers?: MemberAnswers, privateMember?: string, examinations?: readonly SubjectExamination[]): Why {
     return whyOf(
       {
         memory: this.#host.journal.memory,
@@ -281,6 +281,7 @@ export class Engine {
         conditions: this.conditions(answers),
         conditionId: subject === undefined ? undefined : conditionIdOf(this.#host, subject),
         privateMember,
+        examinations,
       },
       subject,
     );

@@ -66,6 +66,7 @@ interface Known {
   readonly conditionId: string | undefined;
   /** The member of a private store. It is left out while all is well with it, unless it is asked about. */
   readonly privateMember?: string | undefined;
+  readonly examinations?: readonly SubjectExamination[] | undefined;
 }
 
 export function whyOf(known: Known, subject?: string): Why {
@@ -153,7 +154,13 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
   const databases = conditions.filter(({ roles, backup }) => (roles ?? backup) !== undefined).map(describeCondition);
-  return [...restraints, ...databases, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
+  // An examination can find a cause before enough probes have failed.
+  const suspects = known.examinations?.filter(({ rootCause }) => rootCause !== undefined).map(({ subject }) => subject) ?? [];
+  const verdict =
+    suspects.length > 0
+      ? `${suspects.join(', ')}: a cause was found, but no failure has been detected so far`
+      : `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`;
+  return [...restraints, ...databases, verdict];
 }
 
 function describeQuiet(subjects: readonly SubjectStatus[]): string {

@@ -112,7 +112,7 @@ export const COMMANDS = {
       if (subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(answers), subject ?? '').length === 0)
         requireSubject(engine, subject);
       const examinations = subject === undefined ? [] : await engine.examine(subject);
-      return { ...withVotes(engine.why(subject, answers, privateMember)), examinations };
+      return { ...withVotes(engine.why(subject, answers, privateMember, examinations)), examinations };
     },
   }),
   /** Stops the subject gracefully, and starts it again after `forMs`. */
