@@ -16,3 +16,14 @@ test.each([
   });
   expect(output.trim()).toBe(sentence);
 });
+
+test('a failed restart says that a corrected file needs apply', () => {
+  let output = '';
+  capture('stdout', (text) => (output += text));
+  showOutcome(createTerminal(process.stdout), {
+    ...{ revision: 2, by: 'operator', phase: 'failed', onFailure: 'stop' },
+    changes: [{ kind: 'restarted', component: 'web', subjects: ['web-1'], causes: [] }],
+    steps: [{ action: 'restart', subject: 'web-1', replaces: '', outcome: 'failed' }],
+  });
+  expect(output).toContain('run  reknit apply');
+});

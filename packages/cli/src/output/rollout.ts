@@ -155,6 +155,8 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
   for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject)))
     line(`    ${text}`);
+  if (isRestart && failures.length > 0)
+    line('    A restart does not read reknit.yaml. If you have changed that, run  reknit apply');
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0)
     line(`    Reknit does not restore files: check ${[...new Set(files)].join(', ')}.`);

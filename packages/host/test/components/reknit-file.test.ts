@@ -216,6 +216,8 @@ describe('a file that is wrong', () => {
       'components:\n  web:\n    driver: process\n      command: a',
       /^3:\d+ .*the next line is indented more[^\n]*$/,
     ],
+    ['a bare variable in braces', web('detect: [{ http: http://127.0.0.1:${port}/ }]'), /^[^\n]*variable needs quotes[^\n]*$/],
+    ['a bare variable in brackets', web('command: [./a, ${port}]'), /^[^\n]*variable needs quotes[^\n]*$/],
     ['a tab', 'components:\n\tweb: {}', /^2:\d+ .*indented with a tab/],
     ['a colon in a value', web('command: echo a: b'), /put it in quotes/],
     ['a missing colon', 'components:\n  web:\n    driver: process\n    command a\n    instances: 2', /^4:\d+ .*add the colon/],
