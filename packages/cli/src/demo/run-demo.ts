@@ -305,7 +305,7 @@ class Demo {
       const now = { at: performance.now(), operations: load.operations };
       const rate = ((now.operations - last.operations) / (now.at - last.at)) * 1000;
       last = now;
-      const seconds = Math.round((now.at - began) / 1000);
+      const seconds = ((now.at - began) / 1000).toFixed(1);
       return `  ${seconds} s   ${plural(now.operations, 'operation')}   ${formatCount(Math.round(rate))} per second`;
     });
   }

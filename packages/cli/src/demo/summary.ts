@@ -55,7 +55,7 @@ function timesRows(paint: Paint, { firstAcceptedWriteMs }: Summary, incident: In
     ['first action', time(mtta), paint.dim('MTTA'), 'full'],
     firstWrite,
     ['clients served again', time(mttm), paint.dim("MTTM: the same pause, as the agent's own checks saw it"), 'full'],
-    ['repaired', time(mttr), paint.dim('MTTR: until the killed member was back and had caught up')],
+    ['repaired', time(mttr), paint.dim('time to repair (MTTR): until the member had caught up; verifying it takes longer')],
   ];
 }
 
