@@ -101,7 +101,8 @@ function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): 
   // The primary that a chosen copy has replaced may have written other records at the same offsets.
   const chosen = promotions.find(({ grounds, epoch }) => grounds === 'chosen' && epoch > (watermark?.epoch ?? epoch));
   const needsClone = chosen?.fork?.history === own.position.history;
-  if (reaches(theirs, own.position) || isFedBy(copy, source)) return clear(overwrite, { needsClone });
+  if (isFedBy(copy, source)) return clear(overwrite, { needsClone });
+  if (reaches(theirs, own.position)) return clear(overwrite, { needsClone, isInDoubt: mayHideFork(overwrite, own.position) });
   const fork = forkBetween(own, theirs);
   const isWaivedBy = (list: readonly Promotion[]): boolean =>
     isAccountedFor(own, theirs, list) || predatesList(own, theirs, list);
@@ -110,6 +111,16 @@ function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): 
     ? clear(overwrite, { tailFrom: fork, needsClone, isInDoubt })
     : { kept: 'has-more', fork };
 }
+
+/**
+ * A primary has continued this history while a copy was away, and the agent does not know its files to have followed since. They may
+ * have come from that copy, and then their offset proves nothing. They may stream, but are set aside if they cannot.
+ */
+const mayHideFork = ({ record: { promotions = [] }, watermark }: OverwriteCase, { history, offset }: Position): boolean =>
+  promotions.some(
+    ({ unseen = [], fork, epoch }) =>
+      unseen.length > 0 && epoch > (watermark?.epoch ?? 0) && fork?.history === history && fork.offset < offset,
+  );
 
 /** The primary's report is older than what its replica has received. */
 const isFedBy = ({ position, isStreaming }: Observation, source: Observation): boolean =>

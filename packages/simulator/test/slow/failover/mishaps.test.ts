@@ -16,3 +16,9 @@ test.each(seedsFrom(0, searchSize({ short: 1, long: 40 }), BATCH))(
     expect(advised).toBeGreaterThan(0);
   },
 );
+
+test('a copy that a reverted primary has not seen is set aside, also if it turns up under a new agent', async () => {
+  const { violations, log } = await runMishaps(57_625_122);
+  expect(violations).toEqual([]);
+  expect(log.join('\n')).toMatch(/on a the data are cloned.* a pages: its former copy is set aside/s);
+});
