@@ -48,7 +48,7 @@ ${machine}.
 
 [The method](../bench/README.md) is the same for all systems: the members and the load share the machine.
 Figures are medians, and the ratio is Reknit's figure divided by etcd's.
-Each table comes from one run. The speed of a virtual machine drifts, so compare figures only within a table.
+Each table comes from one run, and names its commit and machine if they differ from those above. The speed of a virtual machine drifts, so compare figures only within a table.
 
 \`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round and more rows.
 
