@@ -1,5 +1,5 @@
-// Keeps V8's top compiler, TurboFan, for a member that is busy. Under a light load, functions become hot one by one for hours. Each
-// takes TurboFan milliseconds, during which a request may wait for that processor, and the code of the quick compiler, Maglev, is as good.
+// Runs V8's top compiler, TurboFan, only while the member is busy. It takes milliseconds for each function, and a request may have to
+// wait for that processor. Under a light load this lengthens the tail latency, and the code of the quick compiler, Maglev, is fast enough.
 import { performance } from 'node:perf_hooks';
 import { setInterval } from 'node:timers';
 import { setFlagsFromString } from 'node:v8';

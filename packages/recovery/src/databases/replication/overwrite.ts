@@ -113,8 +113,8 @@ function judgeTail(overwrite: OverwriteCase, own: Extent, source: Observation): 
 }
 
 /**
- * A primary has continued this history while a copy was away, and the agent does not know its files to have followed since. They may
- * have come from that copy, and then their offset proves nothing. They may stream, but are set aside if they cannot.
+ * A primary has continued this history while a copy was away, and this agent has no watermark from after that. Its files may
+ * have come from the absent copy, so their offset does not prove that the primary has them. If they cannot stream, they are set aside.
  */
 const mayHideFork = ({ record: { promotions = [] }, watermark }: OverwriteCase, { history, offset }: Position): boolean =>
   promotions.some(
