@@ -137,6 +137,15 @@ test('a file that was started from another folder counts as started', async () =
   expect([asked, notes]).toEqual([[dataDir], []]);
 });
 
+test('a start by 0.5.0, which recorded no file, is not taken for another project', async () => {
+  const dataDir = await start('elsewhere', 'data');
+  writeFileSync(join(home, 'reknit/starts.json'), JSON.stringify([{ dataDir, folder: process.cwd() }]));
+  enter('blog');
+  writeFileSync('reknit.yaml', '');
+  await runProgram(['resume']);
+  expect([asked, notes]).toEqual([[dataDir], []]);
+});
+
 test('a start takes REKNIT_DATA, unless it would leave its data behind for an empty directory', () => {
   const [usual, named] = [join(home, 'usual'), join(home, 'named')];
   const chosen = (flag?: string): string => {

@@ -107,11 +107,11 @@ function foreignOrigin(choice: string): string | undefined {
   const files = FILE_NAMES.filter((name) => existsSync(name)).map(real);
   if (files.length === 0 || ownDirectories().includes(choice) || !hasLivingAgent(choice)) return undefined;
   const start = readStarts().find(({ dataDir }) => real(dataDir) === choice);
-  // The hosts of a fleet run copies of the operator's file.
-  if (start === undefined || readAgentConfig(choice)?.gossip !== undefined) return undefined;
-  const origin = start.file === undefined ? start.folder : dirname(start.file);
+  // An older version may have started this very file, and the hosts of a fleet run copies of the operator's file.
+  if (start?.file === undefined || readAgentConfig(choice)?.gossip !== undefined) return undefined;
+  const origin = start.file === null ? start.folder : dirname(start.file);
   const isFromHere = [origin, start.folder].map(real).includes(process.cwd());
-  return isFromHere || (start.file !== undefined && files.includes(real(start.file))) ? undefined : origin;
+  return isFromHere || (start.file !== null && files.includes(real(start.file))) ? undefined : origin;
 }
 
 /** The folder's own deployment comes before others that were started from it, such as those of `reknit run`. */

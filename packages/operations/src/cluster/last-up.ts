@@ -10,8 +10,8 @@ interface Start {
   readonly dataDir: string;
   /** The current directory of the command that started it. */
   readonly folder: string;
-  /** The absolute path of the reknit.yaml that it was started with. */
-  readonly file?: string | undefined;
+  /** The absolute path of the reknit.yaml that it was started with, or null for none. Versions up to 0.5.0 do not record it. */
+  readonly file?: string | null;
 }
 
 const STARTS_FILE = 'starts.json';
@@ -31,7 +31,7 @@ function statePath(name = 'last-up.json'): string {
 }
 
 /** A failure is ignored: the cluster runs without this file, and commands accept --endpoints. */
-export function rememberUp(up: LastUp, file?: string): void {
+export function rememberUp(up: LastUp, file: string | null = null): void {
   try {
     mkdirSync(dirname(statePath()), { recursive: true });
     writeFileSync(statePath(), `${JSON.stringify(up)}\n`);
