@@ -150,6 +150,12 @@ describe.concurrent('an operator', () => {
     await site.command('down');
   });
 
+  test('learns from up -d that a program without a probe exits at once', async ({ site, expect }) => {
+    site.declare({ bad: { driver: 'process', command: ['sh', '-c', 'sleep 0.3; echo no licence >&2; exit 1'] } });
+    expectFailure(await site.command('up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit')), 1, /no licence/);
+    await expect.poll(() => site.processes()).toEqual([]);
+  });
+
   test('learns from up -d that the etcd of the fleet cannot be used', async ({ site, expect }) => {
     site.write('secret', 'an example of 32 bytes or more, for a test');
     const hosts = { a: `127.0.0.1:${site.port + 4}` };

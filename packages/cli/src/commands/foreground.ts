@@ -120,7 +120,8 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
     tell('the running agent uses different backup settings than this file; change them with  reknit apply -f FILE');
   try {
     if (agent === 'started') await cluster.startGivenUp(command);
-    const isReady = cluster.settled(tell).catch((error: unknown) => {
+    const reportsOutcome = show.isDetached === true && agent === 'started';
+    const isReady = cluster.settled(tell, { reportsOutcome }).catch((error: unknown) => {
       if (!wasRunning) throw error;
       // A cluster that ran before this command can be watched and stopped from here in any state.
       tell(reasonOf(error));

@@ -78,6 +78,8 @@ const REMINDER_MS = { first: 10_000, max: 600_000 };
 /** The engine looks at what it holds back every 2 s. What is held for longer while nothing else is starting will not start soon. */
 const HELD_WITHIN_MS = 5000;
 const HELD_BACK: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['held', 'parked', 'waiting']);
+/** A program without a probe counts as running once it has a process. One that cannot load usually exits within this time. */
+const UNPROBED_START_MS = 1000;
 /** An agent that is lost during a stop is replaced by one that finishes it. */
 const STOP_TRIES = 3;
 const GONE_POLL_MS = 20;
@@ -107,6 +109,7 @@ export class SupervisedCluster {
   /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
   readonly #everReady: ReadonlySet<string>;
   readonly #ownComponents: number;
+  readonly #hasUnprobed: boolean;
   /** In a fleet their writes depend on other hosts. */
   readonly #ownDatabases: readonly ProcessComponent[];
   readonly #host: FleetHost | undefined;
@@ -130,6 +133,7 @@ export class SupervisedCluster {
       [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),
     );
     this.#ownComponents = components.length - observed.length;
+    this.#hasUnprobed = components.some(isUnprobed);
     this.#ownDatabases = host === undefined ? components : [];
     this.#launcher = new AgentLauncher(dataDir, runtime.processes, {
       ...watcher,
@@ -275,9 +279,18 @@ export class SupervisedCluster {
   /**
    * Resolves when everything runs that can, or when a stop has begun. Tells what cannot start and what takes its time. Throws only if
    * nothing is left that could run: a program that has been ready here before and will be tried again still could.
+   * @param reportsOutcome makes it also wait for the early exit of a program without a probe, which the caller would miss
    */
-  async settled(tell: (text: string) => void): Promise<void> {
+  async settled(tell: (text: string) => void, { reportsOutcome = false } = {}): Promise<void> {
     const told = new Set<string>();
+    const isReady = await this.#awaitStarts(told, tell);
+    if (!isReady || !reportsOutcome || !this.#hasUnprobed) return;
+    await sleep(UNPROBED_START_MS);
+    await this.#awaitStarts(told, tell);
+  }
+
+  /** @returns whether everything runs, except for the failures in `told` */
+  async #awaitStarts(told: Set<string>, tell: (text: string) => void): Promise<boolean> {
     const remind = reminder(tell);
     const patienceMs = this.#host === undefined ? HELD_WITHIN_MS : OTHERS_WITHIN_MS;
     let busyAt = performance.now();
@@ -289,11 +302,15 @@ export class SupervisedCluster {
       const isPromoting = performance.now() < writesBy && awaitsWrites(this.#ownDatabases, status);
       this.#tellFailures(subjects, told, tell);
       const waiting = subjects.filter((each) => !this.#isInPlace(each) && !told.has(each.subject));
-      if (waiting.length === 0 && !isPromoting && (await this.members()).every(isLed)) return;
+      if (waiting.length === 0 && !isPromoting && (await this.members()).every(isLed)) return true;
       if (isPromoting || this.#isUnderWay(waiting, told)) busyAt = performance.now();
-      if (performance.now() - busyAt > patienceMs) return tell(`${waitingFor(waiting)}. ${await this.#describeRest()}`);
+      if (performance.now() - busyAt > patienceMs) {
+        tell(`${waitingFor(waiting)}. ${await this.#describeRest()}`);
+        return false;
+      }
       remind(isPromoting && waiting.length === 0 ? 'still waiting for every database to take writes' : waitingFor(waiting));
     }
+    return false;
   }
 
   async #describeRest(): Promise<string> {
@@ -398,7 +415,6 @@ export class SupervisedCluster {
     throw new OperationError(`process ${pid} has not exited after ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
   }
 
-  /** A node that refuses to start says why in its last line, and no restart will help. */
   /**
    * A subject on another host is that host's concern, and a removed one stays down. An observed subject need not answer, since
    * that may be the reason for observing it.
@@ -426,6 +442,10 @@ function reminder(tell: (text: string) => void): (text: string) => void {
     tell(text);
   };
 }
+
+/** The driver of a database has its own probe. */
+const isUnprobed = ({ detect, observe, replication }: ProcessComponent): boolean =>
+  observe === undefined && replication === undefined && detect.every(({ kind }) => kind !== 'probe');
 
 const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
   state !== 'new' && state !== 'looking' && state !== 'launching';
