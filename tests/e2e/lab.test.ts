@@ -130,7 +130,7 @@ test('a run plays to its end, and a changed scene drops its guide until it is re
   await press('Cut off');
   await page.getByText(english.labels.edited).waitFor();
   await press('Reset the scene');
-  await page.getByText(english.scenes.election.steps.at(-1)!).waitFor();
+  await page.getByText(english.scenes.election.steps[0]!).waitFor();
 });
 
 test('a guided run rests at each part of its guide', async () => {

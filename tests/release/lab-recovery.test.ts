@@ -21,7 +21,7 @@ test.each([
 ])(
   'in %s a reader breaks a service, approves its repair and kills the agent, and the link replays that',
   async (locale, text, evidence) => {
-    const { labels, phases } = text.recovery;
+    const { labels, phases, story } = text.recovery;
     const { page, problems } = await openPage(browser, `${url}#scene=recovery&faults=&t=1000`, { locale });
     const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
     const reach = async (time: number, phase: string) => {
@@ -29,13 +29,15 @@ test.each([
       await page.locator('.incident header').getByText(phase).waitFor();
     };
     for (const name of [labels.passive, 'api', labels.fail]) await click(name);
+    await page.getByText(`${story.unnoticed('api')} ${story.pressPlay}`).waitFor();
     await reach(6000, phases['awaiting-approval']);
     expect(await page.locator('.diagnose').textContent()).toContain(evidence);
-    await click(labels.approve);
+    await page.getByRole('button', { name: labels.approve, exact: true }).dblclick();
     await reach(7000, phases.recovering);
     await click(labels.kill);
     await page.getByText(labels.agentDead, { exact: true }).waitFor();
     await reach(20_000, phases.resolved);
+    await page.getByText(story.resolved('api')).waitFor();
     await page.waitForURL(/faults=1000.passive,1000.fail.2,6000.approve.2,7000.kill&t=20000$/);
     const before = await page.locator('main').innerText();
     await page.reload();

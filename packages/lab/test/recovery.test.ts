@@ -4,6 +4,8 @@ import { type Address, parseAddress, scriptOf } from '../src/model/address.js';
 import { isServed, leadingHypotheses, type RecoveryFrame } from '../src/model/recovery/recovery-view.js';
 import { runRecovery } from '../src/model/recovery/run-recovery.js';
 import { chinese } from '../src/ui/chinese.js';
+import { english } from '../src/ui/english.js';
+import { narrate } from '../src/ui/recovery/narration.js';
 
 const run = (faults: string) => runRecovery(scriptOf(parseAddress(`#scene=recovery&faults=${faults}`) as Address));
 
@@ -58,4 +60,40 @@ test('each phase of an incident has a moment of its own, at which a step can sto
     'verifying',
     'resolved',
   ]);
+});
+
+async function storyOf(faults: string, { recovery } = english) {
+  const address = parseAddress(`#scene=recovery&faults=${faults}`) as Address;
+  const pastAt = (time: number) => address.faults.filter(({ at }) => at <= time);
+  const shown = [...new Map((await run(faults)).map((frame) => [frame.at, frame])).values()];
+  const told = shown.flatMap((frame) => narrate(frame, pastAt(frame.at), recovery) ?? []);
+  return told.filter((sentence, at) => sentence !== told[at - 1]);
+}
+
+test("the reader's own fault is narrated through all four steps, also after an approval", async () => {
+  const faults = '0.passive,1000.freeze.3,8000.approve.3';
+  expect(await storyOf(faults)).toEqual([
+    'db has failed, and the agent has not noticed yet.',
+    'Detect: the agent suspects db, and looks closer.',
+    'Detect: db has failed. The agent collects evidence.',
+    'Diagnose db: the process is running but does not respond.',
+    'Diagnose db: the process is running but does not respond. The plan to restart it waits until you approve it.',
+    'Recover db: save the state of the process, kill it, and wait for its exit.',
+    'Recover db: restart db, with back-off if it keeps exiting.',
+    'Verify: db must pass its probe, serve a client, and stay healthy for 3 s.',
+    'db is repaired and verified.',
+  ]);
+  for (const sentence of await storyOf(faults, chinese)) expect(sentence).not.toMatch(/[a-z]{3}/);
+});
+
+test('a second fault is not narrated with the resolved incident of the first', async () => {
+  const { story } = english.recovery;
+  const told = await storyOf('1000.crash.2,15000.fail.2');
+  expect(told[told.indexOf(story.resolved('api')) + 1]).toBe(story.unnoticed('api'));
+  expect(told.at(-1)).toBe(story.resolved('api'));
+});
+
+test('a freeze that ends before the agent notices it is narrated as needing no repair', async () => {
+  const { story } = english.recovery;
+  expect(await storyOf('1000.freeze.3,1100.resume.3')).toEqual([story.unnoticed('db'), story.unharmed('db')]);
 });

@@ -48,6 +48,8 @@ const DECISIONS: readonly FaultKind[] = ['active', 'passive', 'approve'];
 
 /** Adds a fault of the user's. It cancels what the scene had yet to do, which would hide its effects. */
 export function withFault(address: Address, added: Fault): Address {
+  // A double click gives the same approval twice.
+  if (added.kind === 'approve' && address.faults.map(formatFault).includes(formatFault(added))) return address;
   const scripted = DECISIONS.includes(added.kind) ? [] : SCENES[address.scene].faults.map(formatFault);
   const kept = address.faults.filter((each) => each.at <= added.at || !scripted.includes(formatFault(each)));
   return kept.length < FAULTS_MAX ? { ...address, faults: inOrder([...kept, added]) } : address;

@@ -31,6 +31,21 @@ const FINDINGS: Readonly<Record<string, string>> = {
 };
 
 export const recovery: RecoveryText = {
+  story: {
+    agentDead: '代理已被杀死。下一个代理会读取它的记录，从中断处继续。',
+    pressPlay: '点击“播放”继续。',
+    unnoticed: (service) => `${service} 已发生故障，代理尚未发现。`,
+    unharmed: (service) => `${service} 已自行恢复，无需修复。`,
+    suspected: (service) => `检测：代理怀疑 ${service} 有故障，正在进一步检查。`,
+    detected: (service) => `检测：${service} 已发生故障，代理正在收集证据。`,
+    diagnosed: (service, fault) => `诊断 ${service}：${fault}。`,
+    needsApproval: (service, fault) => `诊断 ${service}：${fault}。重启它的计划正在等待你批准。`,
+    recovering: (service, step) => `恢复 ${service}：${step}。`,
+    verifying: (service) => `验证：${service} 必须通过探针、成功响应客户端，并保持健康 3 秒。`,
+    resolved: (service) => `${service} 已修复，并通过验证。`,
+    expired: (service) => `${service} 的故障事件未经修复而结束。`,
+    givenUp: (service) => `代理无法修复 ${service}，需人工处理。`,
+  },
   labels: {
     service: '服务',
     fail: '返回错误',

@@ -1,6 +1,21 @@
 import type { RecoveryText } from './text.js';
 
 export const recovery: RecoveryText = {
+  story: {
+    agentDead: 'The agent is dead. The next one will read its journal, and continue from there.',
+    pressPlay: 'Press Play to go on.',
+    unnoticed: (service) => `${service} has failed, and the agent has not noticed yet.`,
+    unharmed: (service) => `${service} runs again, and has needed no repair.`,
+    suspected: (service) => `Detect: the agent suspects ${service}, and looks closer.`,
+    detected: (service) => `Detect: ${service} has failed. The agent collects evidence.`,
+    diagnosed: (service, fault) => `Diagnose ${service}: ${fault}.`,
+    needsApproval: (service, fault) => `Diagnose ${service}: ${fault}. The plan to restart it waits until you approve it.`,
+    recovering: (service, step) => `Recover ${service}: ${step}.`,
+    verifying: (service) => `Verify: ${service} must pass its probe, serve a client, and stay healthy for 3 s.`,
+    resolved: (service) => `${service} is repaired and verified.`,
+    expired: (service) => `The incident of ${service} has ended without a repair.`,
+    givenUp: (service) => `The agent cannot repair ${service}, and needs a person.`,
+  },
   labels: {
     service: 'Service',
     fail: 'Return errors',

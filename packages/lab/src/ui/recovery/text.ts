@@ -42,7 +42,25 @@ type Label =
   | 'approved'
   | 'byItself';
 
+/** The narration of a run that has left the guide. */
+interface Story {
+  readonly agentDead: string;
+  readonly pressPlay: string;
+  unnoticed(service: string): string;
+  unharmed(service: string): string;
+  suspected(service: string): string;
+  detected(service: string): string;
+  diagnosed(service: string, fault: string): string;
+  needsApproval(service: string, fault: string): string;
+  recovering(service: string, step: string): string;
+  verifying(service: string): string;
+  resolved(service: string): string;
+  expired(service: string): string;
+  givenUp(service: string): string;
+}
+
 export interface RecoveryText {
+  readonly story: Story;
   readonly labels: Readonly<Record<Label, string>>;
   readonly states: Readonly<Record<ServiceState, string>>;
   readonly probes: Readonly<Record<ProbeOutcome, string>>;
