@@ -17,7 +17,7 @@ test('every code has a Chinese text with the same placeholders', () => {
 test('a reason is translated with its parts, and a quoted log line stays as it is', () => {
   const reason = joined([say('incident.no-step-left'), say('incident.last-log-line', { line: 'Error: no {line}' })]);
   const down = say('instance.down', { name: 'web-1', reason });
-  expect(translated(down.text, down)).toBe('web-1 已宕机：没有剩余的修复步骤；最后一行日志：Error: no {line}');
+  expect(translated(down.text, down)).toBe('web-1 不可用：没有剩余的修复步骤；最后一行日志：Error: no {line}');
 });
 
 test.each([

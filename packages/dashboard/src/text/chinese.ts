@@ -198,7 +198,7 @@ export const CHINESE = {
   '{from} calls {to}': '{from} 调用 {to}',
   '{from} fails because of {to}': '{from} 因 {to} 而失败',
   confirmed: '已确认',
-  likely: '可能',
+  likely: '很可能',
   log: '日志',
   probe: '探针',
   system: '系统',

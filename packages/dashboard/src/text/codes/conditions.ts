@@ -114,7 +114,7 @@ export const CONDITIONS = {
   'instance.awaits-job': '正在等待任务 {job} 所在的主机',
   'instance.crashes-after-error': '{span} 内崩溃了 {count} 次（报错后 {exit}），每次都已重启',
   'instance.detailed': '{state}（{detail}）',
-  'instance.down': '{name} 已宕机：{reason}',
+  'instance.down': '{name} 不可用：{reason}',
   'instance.drained': '仍处于摘流状态，反向代理不会向它转发请求',
   'instance.failed': '发生故障',
   'instance.host-down': '所在主机已宕机',
