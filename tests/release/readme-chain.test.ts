@@ -18,11 +18,13 @@ test('when db loses its file, why answers as the README shows, and the chain rec
   expect(await bench.command('up', '--detach', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
 
   rmSync(bench.path('orders.txt'));
+  const why = async (): Promise<string> => (await bench.command('why', 'web')).output;
   const missing = async (): Promise<readonly string[]> => {
-    const { output } = await bench.command('why', 'web');
+    const output = await why();
     return parts.filter((part) => !output.includes(part));
   };
   await expect.poll(missing, POLL).toEqual([]);
+  await expect.poll(why, POLL).toContain('web-1: Reknit leaves it running until its dependency is back');
 
   bench.write('orders.txt', '3 orders');
   await expect.poll(async () => (await bench.command('status')).code, POLL).toBe(0);

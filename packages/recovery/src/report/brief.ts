@@ -36,11 +36,15 @@ function describeHandling({ reason, heldBy = [], slow, record, rootCause, next }
   return [...(verdict === undefined ? [] : [`diagnosed as ${verdict}`]), ...news, ...command].join('; ');
 }
 
-function describeProgress({ phase, runs, request }: Incident): string {
+function describeProgress({ phase, runs, request, diagnosis }: Incident): string {
   if (phase.kind === 'rejected') return `its repair was rejected by ${phase.by}: ${phase.reason}`;
   if ('reason' in phase) return phase.reason;
   if (phase.kind === 'recovering' && request !== undefined)
     return `the ${request.action} that ${request.by} has ordered is under way`;
+  if (phase.kind === 'recovering' && runs.at(-1)?.action === 'wait')
+    return diagnosis?.verdict === 'dependency-down'
+      ? 'Reknit leaves it running until its dependency is back'
+      : 'Reknit waits for it to recover by itself';
   if (phase.kind === 'recovering') return `its repair is under way (${runs.at(-1)?.action}, attempt ${phase.attempt})`;
   if (phase.kind === 'verifying') return 'Reknit is checking whether it has recovered';
   return phase.kind === 'awaiting-approval' ? 'its repair waits for an approval' : 'it is being examined';
