@@ -50,6 +50,8 @@ function attend(state: ZabState, leader: NodeId, id: number): void {
 /** Handles an ACKEPOCH of the current epoch. */
 export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): void {
   const { role } = state;
+  // Once a majority of disks has gone back, even a history of an older epoch may have decided more. It cannot follow this one.
+  if (message.commit > state.log.last) return onRefuseEpoch(state, from);
   if (role.kind === 'leader') return beginSynchronization(state, role, from, message);
   if (role.kind !== 'candidate' || !state.voters.includes(from)) return;
   const end = message.ends[0]!;

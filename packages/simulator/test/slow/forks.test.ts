@@ -31,3 +31,7 @@ describe.each(['raft', 'paxos', 'zab'] as const)('after disks went back to diffe
 test('a new leader ignores the late vote of a member that has decided more', () => {
   expect(simulateForks({ seed: 386, protocol: 'zab', events: 1 }).violations).toEqual([]);
 });
+
+test('a candidate does not count the promise of a member that has decided more', () => {
+  expect(simulateForks({ seed: 193_487_736, protocol: 'zab' }).violations).toEqual([]);
+});
