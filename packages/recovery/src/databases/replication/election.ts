@@ -113,6 +113,7 @@ export function ballotOf(step: Step, own: Observation, dataset: string | undefin
   const { record, view } = step;
   const { peers, maxLagBytes, adopt, neverPromote } = view.settings;
   const names = peers.map(({ name }) => name);
+  const revision = step.self.known?.revision ?? 0;
   const watermark = highestWatermark(step, dataset);
   const discarded = names.filter((name) =>
     name === step.name ? isDiscardedEarly(step) : step.freshReport(name)?.isDiscarded === true,
@@ -133,6 +134,7 @@ export function ballotOf(step: Step, own: Observation, dataset: string | undefin
     ),
     kept: names.filter((name) => isKept(name) || discarded.includes(name)),
     discarded,
+    isPrimaryOutdated: (step.freshReport(record?.primary ?? '')?.revision ?? revision) < revision,
   };
 }
 

@@ -52,6 +52,8 @@ export interface Ballot {
   readonly absent: readonly string[];
   /** Those whose process has neither streamed nor led, and so has only what its disk has kept. */
   readonly restarted: readonly string[];
+  /** The last primary's report is older than this election, so it may even be older than its promotion. */
+  readonly isPrimaryOutdated?: boolean;
 }
 
 interface Comparison extends Ballot {
@@ -131,12 +133,14 @@ function compared(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdic
   const { name, extent, offset } = own;
   const isBlocked = ballot.seen.get(name)?.replayBlockedBy !== undefined;
   const canLead = (each: string): boolean => each === ballot.record?.primary || ballot.seen.get(each)?.hasOutsideWrites !== true;
+  const isKnownInFull = (each: string): boolean => each !== ballot.record?.primary || ballot.isPrimaryOutdated !== true;
   const [surpassed] = ORDER.slice(0, ORDER.indexOf(own.fitness)).flatMap((fitness) =>
     all.filter(
       (other) =>
         other.fitness === fitness &&
         other.grounds !== 'chosen' &&
         canLead(name) &&
+        isKnownInFull(other.name) &&
         isAhead(extent, other.extent) &&
         !(isBlocked && fitness === 'lossless'),
     ),

@@ -67,3 +67,7 @@ test('the turn of the fullest copy does not pass while the store is down', async
   await world.run(10_000);
   expect([site.primary.name, site.record?.phase]).toEqual([ahead.name, 'serving']);
 });
+
+test('a copy that is ahead of a report from before the last promotion does not pass for complete', async () => {
+  expect((await runFailover(193_488_231)).violations).toEqual([]);
+});
