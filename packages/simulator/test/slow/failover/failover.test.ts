@@ -68,6 +68,9 @@ test('the turn of the fullest copy does not pass while the store is down', async
   expect([site.primary.name, site.record?.phase]).toEqual([ahead.name, 'serving']);
 });
 
-test('a copy that is ahead of a report from before the last promotion does not pass for complete', async () => {
-  expect((await runFailover(193_488_231)).violations).toEqual([]);
+test.each([
+  ['sync', 193_488_231],
+  ['async', 193_488_971],
+])('in %s mode, a copy that is ahead of a report from before the last promotion does not pass for complete', async (_, seed) => {
+  expect((await runFailover(seed)).violations).toEqual([]);
 });
