@@ -40,7 +40,8 @@ describe.each(['raft', 'paxos', 'zab'] as const)('%s', (protocol) => {
       for (const length of [300, 700, 1500, 3100, 14_000]) {
         cluster.run(1500);
         CUTS[kind]!(cluster);
-        cluster.run(length + 17 * seed);
+        // The seeds of a long run are large, and here they only vary the moment within a retransmission.
+        cluster.run(length + ((17 * seed) % TCP.retransmitMs));
         cluster.world.heal();
         expect.soft(timeUntilAllWrite(cluster), `seed ${seed}, cut of ${length} ms`).toBeLessThanOrEqual(1000);
       }
