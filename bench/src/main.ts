@@ -122,6 +122,7 @@ function publish(results: readonly Result[]): void {
   for (const file of READMES) writeFileSync(file, withHeadlines(readFileSync(file, 'utf8'), headlines));
   writeFileSync(PAGE, renderPage(publishedResults()));
   say(`\nwritten: ${[PAGE, ...READMES].join(', ')}`);
+  say('The guide quotes these figures too. Run `npm run docs` to rewrite it.');
 }
 
 process.on('SIGINT', () => process.exit(130));
