@@ -96,9 +96,14 @@ describe('a member under a flood of watches', async () => {
   it('refuses most of 10,000 streams of one connection with the reason, and serves the others', async () => {
     const other = await bystander();
     const greedy = connect();
-    const streams = Array.from({ length: 10_000 }, () => new Watch(greedy));
-    for (const watch of streams) watch.stream.write(create({ key: bytes('a') }));
-    await Promise.all(streams.map((watch) => watch.until(() => watch.error !== undefined || watch.answers.length > 0)));
+    const streams: Watch[] = [];
+    // The client's own HTTP/2 session would end with more than 5000 unwritten frames.
+    while (streams.length < 10_000) {
+      const batch = Array.from({ length: 2000 }, () => new Watch(greedy));
+      for (const watch of batch) watch.stream.write(create({ key: bytes('a') }));
+      await Promise.all(batch.map((watch) => watch.until(() => watch.error !== undefined || watch.answers.length > 0)));
+      streams.push(...batch);
+    }
     const refused = streams.filter(({ error }) => error !== undefined);
     expect(refused).toHaveLength(9000);
     expect(new Set(refused.map(({ error }) => `${error!.code} ${error!.details}`))).toEqual(

@@ -2,15 +2,19 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { CallOutcome, CallRequest, OpenStream, PendingCall, StreamHandlers, StreamRequest } from '../transport.js';
 import { MessageStream } from './message-stream.js';
+import { PacedQueue } from './paced-queue.js';
 import { SessionPings } from './session-pings.js';
 import { type SilenceHandlers, SilenceMonitor } from './silence-monitor.js';
 import { StreamCall } from './stream-call.js';
+import { type Waiting, WaitingCall } from './waiting.js';
 
 export class OpenSession {
   readonly #session: ClientHttp2Session;
   readonly #pings: SessionPings;
   readonly #monitor: SilenceMonitor | undefined;
   readonly #streams: Set<MessageStream> = new Set();
+  readonly #requests: PacedQueue<Waiting> = new PacedQueue((call) => this.#proceed(call));
+  readonly #resets: PacedQueue<StreamCall> = new PacedQueue((call) => this.#reset(call));
   #calls = 0;
   #retired = false;
   #isDraining = false;
@@ -32,9 +36,9 @@ export class OpenSession {
   }
 
   call(request: CallRequest, done: (outcome: CallOutcome) => void): PendingCall {
-    const call = new StreamCall(this.#session, request, done, this.#callEvents);
-    this.#calls++;
-    this.#monitor?.start();
+    if (this.#requests.hasRoom) return this.#send(request, done);
+    const call = new WaitingCall(() => this.#send(request, done), done, this.#requests.waiting, undefined);
+    this.#requests.waiting.add(call);
     return call;
   }
 
@@ -54,6 +58,10 @@ export class OpenSession {
   retire(): void {
     this.#retired = true;
     for (const stream of this.#streams) stream.abandon();
+    for (const call of this.#requests.waiting) {
+      this.#requests.waiting.delete(call);
+      call.fail({ cause: 'the connection fell silent' });
+    }
     this.#endIfUnused();
   }
 
@@ -67,9 +75,34 @@ export class OpenSession {
     this.#session.destroy();
   }
 
+  #send(request: CallRequest, done: (outcome: CallOutcome) => void): PendingCall {
+    const call = new StreamCall(this.#session, request, done, this.#callEvents);
+    this.#requests.begun();
+    this.#calls++;
+    this.#monitor?.start();
+    return call;
+  }
+
+  #proceed(call: Waiting): void {
+    if (this.state === 'closed') call.fail({ cause: 'the connection was closed' });
+    else call.proceed(this);
+  }
+
+  #reset(call: StreamCall): void {
+    this.#resets.begun();
+    call.reset();
+  }
+
   readonly #callEvents = {
-    onExpired: (): void => this.#pings.ping(),
-    onClosed: (): void => {
+    onWritten: (): void => this.#requests.written(),
+    onCancelled: (call: StreamCall, reason: 'expired' | 'aborted'): void => {
+      if (this.#resets.hasRoom) this.#reset(call);
+      else this.#resets.waiting.add(call);
+      if (reason === 'expired') this.#pings.ping();
+    },
+    onClosed: (call: StreamCall): void => {
+      if (call.isReset) this.#resets.written();
+      else this.#resets.waiting.delete(call);
       this.#calls--;
       this.#endIfUnused();
     },

@@ -8,9 +8,12 @@ import { FramingError, frame, MessageFrames } from './message-frames.js';
 import { endOf } from './status.js';
 
 interface CallEvents {
-  onExpired(): void;
+  /** It is called once, when the request has been written or will never be. */
+  onWritten(): void;
+  /** The session calls `reset` when it has room for that frame. */
+  onCancelled(call: StreamCall, reason: 'expired' | 'aborted'): void;
   /** It is called once when the call is over, however it ended. */
-  onClosed(): void;
+  onClosed(call: StreamCall): void;
 }
 
 export class StreamCall implements PendingCall {
@@ -22,6 +25,9 @@ export class StreamCall implements PendingCall {
   #trailers: IncomingHttpHeaders | undefined;
   #cause = 'the connection was lost';
   #cancelled = false;
+  #isWritten = false;
+  #isReset = false;
+  #isClosed = false;
 
   constructor(session: ClientHttp2Session, request: CallRequest, done: (outcome: CallOutcome) => void, events: CallEvents) {
     this.#done = done;
@@ -45,6 +51,7 @@ export class StreamCall implements PendingCall {
     stream.on('error', (error) => {
       this.#cause = error.message;
     });
+    stream.on('finish', () => this.#written());
     stream.on('close', () => this.#closed());
     stream.end(frame(request.message));
   }
@@ -53,15 +60,32 @@ export class StreamCall implements PendingCall {
     return this.#body.length > 0;
   }
 
+  get isReset(): boolean {
+    return this.#isReset;
+  }
+
   cancel(reason: 'expired' | 'aborted'): 'sent' {
+    if (this.#cancelled || this.#isClosed) return 'sent';
     this.#cancelled = true;
-    this.#stream.close(constants.NGHTTP2_CANCEL);
-    if (reason === 'expired') this.#events.onExpired();
+    this.#events.onCancelled(this, reason);
     return 'sent';
   }
 
+  reset(): void {
+    this.#isReset = true;
+    this.#stream.close(constants.NGHTTP2_CANCEL);
+  }
+
+  #written(): void {
+    if (this.#isWritten) return;
+    this.#isWritten = true;
+    this.#events.onWritten();
+  }
+
   #closed(): void {
-    this.#events.onClosed();
+    this.#isClosed = true;
+    this.#written();
+    this.#events.onClosed(this);
     if (!this.#cancelled) this.#done(this.#outcome());
   }
 

@@ -1,4 +1,4 @@
-// Calls and streams that wait for their connection.
+// Calls and streams that wait for their connection, or for room on it.
 import type { CallOutcome, ConnectFailure, OpenStream, PendingCall, StreamHandlers, Timer } from '../transport.js';
 import type { OpenSession } from './open-session.js';
 import { after } from './timer.js';
