@@ -10,16 +10,22 @@ const RANGES = [
   { from: 5000, to: 6000 },
 ];
 
-function plan(to: number | undefined, { level = 6, dataset = 'ours', ranges = RANGES, neverPromote = ['b'], stored = {} } = {}) {
+function plan(
+  to: number | undefined,
+  { level = 6, dataset = 'ours', ranges = RANGES, neverPromote = ['b'], stored = {}, fault = undefined, flushes = false } = {},
+) {
   const { clock } = createWorld({ seed: 1 }).machine('a').boot();
-  const role = { record: { dataset: 'ours' }, report: () => ({ subject: 'db-1', observation: { data: 'present', dataset } }) };
+  const role = {
+    record: { dataset: 'ours' },
+    report: () => ({ subject: 'db-1', observation: { data: 'present', dataset, fault } }),
+  };
   const host = { level: async () => level, others: () => [], isParked: () => false, replication: () => ({ neverPromote }) };
   const driver = { settings: { to: '/mnt/db' }, isContinuous: true, survey: async () => ({ origin: 'ours', ranges, ...stored }) };
   const context = {
     ports: { clock, component: 'db', name: 'a', role, ...host, driver: () => driver, database: () => ({}) },
     calls: new Calls(clock),
     call: { onProgress: () => undefined },
-    flush: () => Promise.reject(new Error('there is no primary')),
+    flush: () => (flushes ? Promise.resolve() : Promise.reject(new Error('there is no primary'))),
   };
   return restoreDatabase({ by: 'operator', to }, context as never);
 }
@@ -27,7 +33,9 @@ function plan(to: number | undefined, { level = 6, dataset = 'ours', ranges = RA
 test.each([
   ['a moment in a gap', 3000, {}, /gap .* up to 1970-01-01T00:00:02.000Z, or from 1970-01-01T00:00:05.000Z/],
   ['a moment before the backup', 999, {}, /choose 1970-01-01T00:00:01.000Z or a later/],
-  ['a moment after the backup', 6001, {}, /choose 1970-01-01T00:00:06.000Z or earlier/],
+  ['a moment after the backup', 6001, { flushes: true }, /Z: choose 1970-01-01T00:00:06.000Z or earlier/],
+  ['a moment whose writes could not be stored', 6001, {}, /there is no primary. Mend that and try again, or choose 1970/],
+  ['a moment whose writes are on a full disk', 6001, { fault: 'the disk is full' }, /the disk is full. Mend that/],
   ['an empty place', 1500, { ranges: [] }, /holds no backup/],
   ['a fleet that may have older agents', 1500, { level: 5 }, /reknit upgrade finish/],
   ['a new history beside agents of 0.3.0', 1500, { stored: { origin: 'theirs' } }, /reknit upgrade finish/],

@@ -187,7 +187,7 @@ async function planRestore(
   const isRecent = lags && owner === 'self' && (to === undefined || to >= (survey.ranges.at(-1)?.to ?? 0));
   const unstored = isRecent ? await storeNewestWrites(context) : [];
   const latest = isRecent ? await histories.read(name) : source;
-  const time = Math.floor(momentOf(latest, to, ports.component));
+  const time = Math.floor(momentOf(latest, to, { component: ports.component, unstored }));
   const ownLoss =
     running === undefined ? `nothing, because ${ports.component} has no data` : `every write after ${isoTime(time)}`;
   return {
@@ -206,7 +206,11 @@ async function planRestore(
 }
 
 /** Without a log, a moment stands for the last snapshot before it. */
-function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to: number | undefined, component: string): number {
+function momentOf(
+  { place, name, survey: { ranges }, reader }: ChosenHistory,
+  to: number | undefined,
+  { component, unstored }: { readonly component: string; readonly unstored: readonly string[] },
+): number {
   const [first, last] = [ranges[0], ranges.at(-1)];
   const elsewhere =
     name === MAIN_HISTORY ? '' : `, or take another  --history  from  reknit backup list --component ${component}`;
@@ -224,11 +228,14 @@ function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to
     );
   if (!reader.isContinuous) return before.to;
   if (ranges.some((each) => each.from <= to && to <= each.to)) return to;
-  if (after === undefined)
+  if (after === undefined) {
+    // The moment may still be within reach, so an earlier one would lose writes for nothing.
+    const advice = unstored.length === 0 ? ': choose' : `, and ${unstored.join(', ')}. Mend that and try again, or choose`;
     throw backupError(
       'out-of-range',
-      `the backup ends before ${isoTime(to)}: choose ${isoTime(last.to)} or earlier, or leave out  --to  to get all that is stored`,
+      `the backup ends before ${isoTime(to)}${advice} ${isoTime(last.to)} or earlier, or leave out  --to  to get all that is stored`,
     );
+  }
   throw backupError(
     'out-of-range',
     `${isoTime(to)} lies in a gap of the backup: choose a moment up to ${isoTime(before.to)}, or from ${isoTime(after.from)}`,
@@ -236,7 +243,10 @@ function momentOf({ place, name, survey: { ranges }, reader }: ChosenHistory, to
 }
 
 /** Returns a warning if that fails. */
-function storeNewestWrites({ calls, flush, call }: Context, what: string = 'the newest writes'): Promise<readonly string[]> {
+function storeNewestWrites(
+  { ports, calls, flush, call }: Context,
+  what: string = 'the newest writes',
+): Promise<readonly string[]> {
   const flushInTime = (each: Call): Promise<unknown> =>
     new Promise((resolve, reject) => {
       each.signal.addEventListener('abort', () => reject(new Error('the primary has not stored them in time')));
@@ -245,9 +255,13 @@ function storeNewestWrites({ calls, flush, call }: Context, what: string = 'the 
   call.onProgress(`storing ${what}`);
   return calls.run(FLUSH_SILENT_MS_MAX, flushInTime, call.onProgress).then(
     () => [],
-    (error: unknown) => [`the backup may lack ${what}: ${failureOf(error).message}`],
+    (error: unknown) => [`the backup may lack ${what}: ${[failureOf(error).message, ...faultsOf(ports)].join('; ')}`],
   );
 }
+
+/** A server on a full disk may only drop its connections, so its own error does not name the cause. */
+const faultsOf = (ports: BackupPorts): readonly string[] =>
+  [ports.role.report(), ...heardOthers(ports)].flatMap(({ observation }) => observation?.fault ?? []);
 
 function nextGeneration({ role: { record }, clock }: BackupPorts): number {
   const used = [record?.dataset, record?.restoring?.dataset, ...(record?.superseded ?? [])];
