@@ -115,10 +115,8 @@ test.each(['per-host', 3])('a store with  nodes: %s  is restored right after a r
   // The file of c still has a and lacks d.
   for (const host of hosts.toReversed()) {
     fleet.environment = { REKNIT_DATA: fleet.path(host) };
-    expect(await fleet.command('restore', 'store.db', '-f', `${host}.yaml`, '--host', host, '--force')).toMatchObject({
-      code: 0,
-      output: expect.stringContaining(`--data ${fleet.path(host)}`),
-    });
+    const restored = await fleet.command('restore', 'store.db', '-f', `${host}.yaml`, '--host', host, '--force');
+    expect(restored, restored.errors).toMatchObject({ code: 0, output: expect.stringContaining(`--data ${fleet.path(host)}`) });
   }
   await Promise.all(hosts.map((host) => fleet.boot(host).said(/Ctrl-C stops/)));
   // The new store has no record of the primary.
