@@ -1,24 +1,37 @@
 // Calls and streams that wait for their connection, or for room on it.
-import type { CallOutcome, ConnectFailure, OpenStream, PendingCall, StreamHandlers, Timer } from '../transport.js';
-import type { OpenSession } from './open-session.js';
+import type {
+  CallOutcome,
+  CallRequest,
+  ConnectFailure,
+  OpenStream,
+  PendingCall,
+  StreamHandlers,
+  StreamRequest,
+  Timer,
+} from '../transport.js';
 import { after } from './timer.js';
 
 export const NOT_IN_TIME: ConnectFailure = { cause: 'no connection in time' };
 
+interface Session {
+  call(request: CallRequest, done: (outcome: CallOutcome) => void): PendingCall;
+  stream(request: StreamRequest, handlers: StreamHandlers): OpenStream;
+}
+
 export interface Waiting {
-  proceed(session: OpenSession): void;
+  proceed(session: Session): void;
   fail(failure: ConnectFailure): void;
 }
 
 export class WaitingCall implements PendingCall, Waiting {
-  readonly #send: (session: OpenSession) => PendingCall;
+  readonly #send: (session: Session) => PendingCall;
   readonly #done: (outcome: CallOutcome) => void;
   readonly #queue: Set<Waiting>;
   readonly #timeout: Timer | undefined;
   #sent: PendingCall | undefined;
 
   constructor(
-    send: (session: OpenSession) => PendingCall,
+    send: (session: Session) => PendingCall,
     done: (outcome: CallOutcome) => void,
     queue: Set<Waiting>,
     timeoutMs: number | undefined,
@@ -33,7 +46,7 @@ export class WaitingCall implements PendingCall, Waiting {
     });
   }
 
-  proceed(session: OpenSession): void {
+  proceed(session: Session): void {
     this.#timeout?.cancel();
     this.#sent = this.#send(session);
   }
@@ -60,18 +73,18 @@ type Phase =
   | { readonly kind: 'open'; readonly stream: OpenStream };
 
 export class WaitingStream implements OpenStream, Waiting {
-  readonly #open: (session: OpenSession) => OpenStream;
+  readonly #open: (session: Session) => OpenStream;
   readonly #handlers: StreamHandlers;
   readonly #queue: Set<Waiting>;
   #phase: Phase = { kind: 'waiting', messages: [], paused: false };
 
-  constructor(open: (session: OpenSession) => OpenStream, handlers: StreamHandlers, queue: Set<Waiting>) {
+  constructor(open: (session: Session) => OpenStream, handlers: StreamHandlers, queue: Set<Waiting>) {
     this.#open = open;
     this.#handlers = handlers;
     this.#queue = queue;
   }
 
-  proceed(session: OpenSession): void {
+  proceed(session: Session): void {
     const phase = this.#phase;
     const stream = this.#open(session);
     this.#phase = { kind: 'open', stream };
