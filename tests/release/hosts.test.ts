@@ -67,7 +67,7 @@ test('instances follow a drain, a rebalance and the stops of hosts', { timeout: 
 
   // A service manager may signal all processes of a host at once.
   const { instances } = JSON.parse((await site.on('b', 'status', '--json')).output);
-  const pids = [...site.processes('/b/'), ...instances.flatMap(({ pid }: { pid: number | null }) => pid ?? [])];
+  const pids = [...site.processes(`${site.path('b')}/`), ...instances.flatMap(({ pid }: { pid: number | null }) => pid ?? [])];
   const ended = site.upOf('b').kill('SIGTERM');
   for (const pid of pids) killQuietly(pid, 'SIGTERM');
   expect(await ended).toMatchObject({ code: 0, output: expect.stringContaining('it is handed over') });

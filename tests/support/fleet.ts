@@ -49,7 +49,7 @@ export class Fleet extends Workbench {
   /** Kills all that runs there, so that nobody is left to notice. @param programs those whose words do not name the host */
   async loseHost(host: string, ...programs: readonly number[]): Promise<void> {
     await this.upOf(host).kill();
-    for (const pid of [...this.processes(`/${host}/`), ...programs]) killQuietly(pid);
+    for (const pid of [...this.processes(`${this.path(host)}/`), ...programs]) killQuietly(pid);
   }
 
   /** The agent exits in order, which leaves its programs running. */
