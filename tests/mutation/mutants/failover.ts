@@ -39,6 +39,9 @@ const WITHOUT_SECOND_GUARD = {
   replace: '[]',
 };
 
+/** A restarted copy also leaves its turn to one that is ahead, which would hide a wrong verdict or ranking. */
+const WITHOUT_YIELDING = edit('eligibility.ts', 'if (isUnproven && fuller', 'if (false && fuller');
+
 const ofHold = (name: string, why: string, { file, ...change }: Mutant['edits'][number]): Mutant => ({
   name,
   why,
@@ -106,7 +109,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     edit(
       'eligibility.ts',
       'synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation)',
-      "mode !== 'async'",
+      "record.mode !== 'async'",
     ),
   ),
   mutant(
@@ -241,6 +244,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'The last primary is promoted without a look at the positions of its replicas.',
     MODES,
     edit('eligibility.ts', 'lacksAcknowledged(ballot, extent) || isOutrun', 'lacksAcknowledged(ballot, extent) && isOutrun'),
+    edit('ranking.ts', 'byPosition, byFork, byPreference]', 'byFork, byPreference]'),
+    WITHOUT_YIELDING,
   ),
   mutant(
     'watermark-forgotten',
@@ -295,6 +300,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'A replica is preferred to a copy that is ahead of it.',
     MODES,
     edit('ranking.ts', 'byPosition, byFork, byPreference]', 'byPreference, byPosition, byFork]'),
+    WITHOUT_YIELDING,
   ),
   ofHold('hold-promise-not-kept', 'A guarantor ends the hold of a host although it has promised not to.', {
     file: 'hold-promises.ts',
