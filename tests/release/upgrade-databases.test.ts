@@ -83,7 +83,7 @@ async function openFleet() {
   return { data, ports, bench, settle };
 }
 
-test.for(['0.2.0', '0.4.0', '0.5.0'] as const)(
+test.for(['0.2.0', '0.4.0', '0.5.0', '0.6.0'] as const)(
   'databases of %s keep their data and their clients through a rolling upgrade, and through a crash after it',
   async (version, { skip }) => {
     const released = releasedLauncher(RELEASES[version]) ?? skip();

@@ -4,6 +4,8 @@ import { chmodSync } from 'node:fs';
 import { newestLevel } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { describe, expect } from 'vitest';
+import { testMixedBackup } from '../scenarios/mixed-backup.js';
+import { testSideBySide, testUpgradeOfMachines } from '../scenarios/rolling-upgrade.js';
 import { test } from '../support/apply-site.js';
 import { underLoad } from '../support/http-load.js';
 import { COMMAND_PACE, type Ended, LAUNCHER } from '../support/reknit-command.js';
@@ -69,3 +71,8 @@ describe.skipIf(OLD === undefined)('from 0.5.0', { timeout: 600_000 }, () => {
     expect(site.proxies()).toHaveLength(1);
   });
 });
+
+// The gate runs these scenarios with the last release.
+await testSideBySide(RELEASES['0.5.0']);
+testUpgradeOfMachines(RELEASES['0.5.0']);
+testMixedBackup(RELEASES['0.5.0']);

@@ -11,6 +11,7 @@ const LIST = [
   { version: '0.3.0', commit: '37911e51', level: 6 },
   { version: '0.4.0', commit: '9fe69d7b', level: 7 },
   { version: '0.5.0', commit: '03f88ce7', level: 8 },
+  { version: '0.6.0', commit: '2a58d99d', level: 9 },
 ] as const;
 
 type Version = (typeof LIST)[number]['version'];

@@ -27,4 +27,5 @@ describe.concurrent('a declaration', () => {
   testHalfAppliedRollout(RELEASES['0.1.0']);
   testHalfAppliedRollout(RELEASES['0.3.0']);
   testHalfAppliedRollout(RELEASES['0.4.0']);
+  testHalfAppliedRollout(RELEASES['0.5.0']);
 });

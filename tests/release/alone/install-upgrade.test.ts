@@ -8,7 +8,7 @@ import { makeTarballs } from '../../support/machines/tarballs.js';
 import { releasedLauncher } from '../../support/released-version.js';
 import { levelOfRelease, RELEASES } from '../../support/releases.js';
 
-const VERSIONS = ['0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const;
+const VERSIONS = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const;
 const OLDER = VERSIONS.map((version) => [version, releasedLauncher(RELEASES[version])] as const);
 const HOSTS = ['a', 'b', 'c'] as const;
 const INSTALL = 'reknit/bin/reknit install --tarball new.tar.gz';
