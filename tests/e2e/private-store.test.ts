@@ -1,6 +1,8 @@
 // A real Redis on one machine, in a file without `cluster:`. Its store is made for it, also while programs run.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient } from '@reknit/client';
@@ -65,6 +67,60 @@ test('a database takes writes before its app starts, and its store shows only wh
   expect(redis(port, 'info', 'server')).toContain(server);
   // The bench would not find the proxy.
   await succeeds(bench, 'down');
+});
+
+/** The path of each gRPC method that the protocol files declare. */
+function declaredMethods(): readonly string[] {
+  const directory = new URL('../../packages/etcd-api/proto/', import.meta.url);
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.proto'));
+  return files.flatMap((name) => {
+    const text = readFileSync(new URL(name, directory), 'utf8');
+    const [, scope] = /^package ([\w.]+);/m.exec(text) ?? [];
+    return [...text.matchAll(/^service (\w+) \{(.*?)^\}/gms)].flatMap(([, service, body]) =>
+      [...body!.matchAll(/^\s*rpc (\w+)/gm)].map(([, method]) => `/${scope}.${service}/${method}`),
+    );
+  });
+}
+
+/** Sends an empty message, and returns the text with which the call ends. */
+async function callEmpty(endpoint: string, path: string, metadata: object = {}): Promise<string> {
+  const session = connect(endpoint);
+  const call = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...metadata });
+  const [headers] = await once(call.end(Buffer.alloc(5)), 'response');
+  session.destroy();
+  return decodeURIComponent(headers['grpc-message'] ?? 'served');
+}
+
+test('the private store serves only health checks without the secret, until a cluster on its port opens it', async () => {
+  const bench = useBench();
+  const components = { cache: { driver: 'redis', data: 'var/cache', ports: await freePortBlock(), ...QUICK } };
+  bench.write('reknit.yaml', { components });
+  await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml');
+  const { endpoint } = bench.status().members[0]!;
+
+  const methods = declaredMethods();
+  expect(methods).toEqual(expect.arrayContaining(['/etcdserverpb.Cluster/MemberAdd', '/etcdserverpb.Maintenance/Snapshot']));
+  for (const path of [...methods, '/reknit.v1.Configuration/Show', '/reknit.v1.History/Identify', '/reknit.v1.Keyspaces/List'])
+    for (const metadata of [{}, { 'reknit-keyspace': '_system' }])
+      expect(await callEmpty(endpoint, path, metadata), path).toContain('this is the private store');
+  expect(await callEmpty(endpoint, '/grpc.health.v1.Health/Check')).toBe('served');
+  const statusOf = async (path: string, init?: RequestInit): Promise<number> => (await fetch(endpoint + path, init)).status;
+  for (const path of ['/health', '/livez', '/readyz']) expect(await statusOf(path), path).toBe(200);
+  for (const path of ['/metrics', '/version', '/reknit/vitals', '/reknit/scrub', '/reknit/secrets', '/reknit/unsafe-recovery'])
+    expect(await statusOf(path), path).toBe(401);
+  for (const path of ['/v3/kv/range', '/v3/cluster/member/list', '/v3/maintenance/snapshot'])
+    expect(await (await fetch(endpoint + path, { method: 'POST', body: '{}' })).text(), path).toContain('the private store');
+  await using guesser = createClient({ endpoints: endpoint, secret: Buffer.alloc(32) });
+  await expect(guesser.get('key')).rejects.toThrow('does not hold');
+
+  for (const line of ['incidents', 'check', 'secret rotate', 'bundle', 'restart cache', 'restart n1 --force'])
+    await succeeds(bench, ...line.split(' '));
+  await expect.poll(() => bench.status().health, COMMAND_PACE).toBe('healthy');
+
+  bench.write('reknit.yaml', { cluster: { nodes: 1, clientPort: Number(new URL(endpoint).port) }, components });
+  await succeeds(bench, 'apply');
+  await using client = createClient({ endpoints: endpoint });
+  await client.put('greeting', 'hello');
 });
 
 test('the daily commands name no member, replica or election, and exec reaches the database', async () => {

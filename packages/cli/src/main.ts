@@ -3,7 +3,7 @@
 
 import process from 'node:process';
 import { workerData } from 'node:worker_threads';
-import { SAVE_MEMORY_VARIABLE, saveMemory } from '@reknit/runtime/save-memory';
+import { PRIVATE_STORE_VARIABLE, saveMemory } from '@reknit/runtime/save-memory';
 import { EXIT } from './exit-codes.js';
 import { loadDashboard } from './load-dashboard.js';
 import { packed } from './packed.js';
@@ -17,7 +17,7 @@ const [command, ...words] = given.join(' ') === 'help node' ? ['node', '--help']
 async function run(): Promise<number> {
   // An agent starts this script as a thread, for the task of another host.
   if (workerData?.task) return (await packed('tasks', () => import('./tasks.js'))).serveTask(workerData.task).then(() => EXIT.ok);
-  if (command === 'node' && process.env[SAVE_MEMORY_VARIABLE] !== undefined) saveMemory();
+  if (command === 'node' && process.env[PRIVATE_STORE_VARIABLE] !== undefined) saveMemory();
   if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words, ownVersion());
   const configFile = command === 'agent' ? agentConfigFile(words.filter((word) => word !== '--json')) : undefined;
   if (configFile !== undefined && isSmallDeployment(configFile)) saveMemory();

@@ -128,6 +128,8 @@ export interface MemberOptions {
    * Nobody is expected to disarm the alarm NOSPACE either, so that ends once there is room.
    */
   readonly supervised?: boolean;
+  /** Every call and route but the health checks needs the proof of the secret, whether or not users are on. */
+  readonly isPrivate?: boolean;
   /** Makes the member speak the level of an older version, to test an upgrade; see configuration/upgrade.ts. */
   readonly level?: number;
   /** Without a hasher, nobody can set a password or log in at this member. */

@@ -45,7 +45,7 @@ export interface MemberHost {
   /** Makes this member the only user of its storage, and creates that if it is missing. Rejects with StartError. */
   readonly claim: () => Promise<void>;
   readonly insistsOnToken: boolean;
-  readonly storeOptions: Partial<Pick<MemberOptions, 'supervised' | 'segmentBytes' | 'pagesHome' | 'forgetPages'>>;
+  readonly storeOptions: Partial<Pick<MemberOptions, 'supervised' | 'isPrivate' | 'segmentBytes' | 'pagesHome' | 'forgetPages'>>;
   /** A directory of this member alone, for the temporary files of the backup. */
   readonly scratchDirectory: string;
   /** The version of the program that contains the member. */

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import type { Logger } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
+import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import type { StoreMember } from '@reknit/store';
 import { takeSystemd } from '../systemd.js';
 import { announceReady, notifySystemd } from './announce-ready.js';
@@ -109,7 +110,10 @@ function processHost(settings: MemberSettings, log: Logger): MemberHost {
     warn,
     disk: createNodeDisk(),
     insistsOnToken: isLaunchedByAgent(),
-    storeOptions: { supervised: isLaunchedByAgent() },
+    storeOptions: {
+      supervised: isLaunchedByAgent(),
+      isPrivate: isLaunchedByAgent() && process.env[PRIVATE_STORE_VARIABLE] !== undefined,
+    },
     scratchDirectory: join(dataDirectory, 'backup-scratch'),
     // The member keeps the directory until it exits.
     async claim() {

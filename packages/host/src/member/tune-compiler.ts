@@ -3,7 +3,7 @@
 import { performance } from 'node:perf_hooks';
 import { setInterval } from 'node:timers';
 import { setFlagsFromString } from 'node:v8';
-import { SAVE_MEMORY_VARIABLE } from '@reknit/runtime/save-memory';
+import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 
 /** Older versions run without Maglev, and a newer V8 would complain of flags that it does not know. */
 const TUNED_NODE = 24;
@@ -18,7 +18,7 @@ const EARLY_MAGLEV = '--invocation-count-for-maglev=100';
 export function tuneCompiler(): void {
   if (Number.parseInt(process.versions.node, 10) !== TUNED_NODE) return;
   // A member that saves memory has its own rule for the compilers.
-  if (process.env[SAVE_MEMORY_VARIABLE] !== undefined) return;
+  if (process.env[PRIVATE_STORE_VARIABLE] !== undefined) return;
   setFlagsFromString(EARLY_MAGLEV);
   // Without this, what Maglev compiles in a quiet time would never be optimized further.
   setFlagsFromString('--force-emit-interrupt-budget-checks');

@@ -19,7 +19,7 @@ import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf, refuseUnfi
 import { updateLastUp } from './last-up.js';
 import { clientUrl, clientUrls, hasCluster, hideDataFromGit, type Layout, nodeLog, updateLayout } from './layout.js';
 import { isLed, readMembers } from './members.js';
-import { withNeededStore } from './own-store.js';
+import { accessOf, withNeededStore } from './own-store.js';
 import { placementFlagsOf } from './placement-flags.js';
 import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
 import { queryAgent } from './query-agent.js';
@@ -119,10 +119,16 @@ async function requireRestartableAgent(dataDir: string): Promise<void> {
     );
 }
 
-async function replaceAgent(dataDir: string, { nodes }: Layout, by: string): Promise<void> {
+async function replaceAgent(dataDir: string, layout: Layout, by: string): Promise<void> {
   const { subjects } = await requestChange(dataDir, (agent) => agent.status());
   const endpointOf = (name: string): string | undefined => subjects.find(({ subject }) => subject === name)?.endpoint;
-  const changed = nodes.filter((node) => endpointOf(node.name) !== clientUrl(node));
+  const { nodes } = layout;
+  // The member of the private store must restart even if the cluster has its port.
+  const mustOpen =
+    hasCluster(layout) &&
+    endpointOf(nodes[0]!.name) === clientUrl(nodes[0]!) &&
+    (await accessOf(clientUrl(nodes[0]!))) !== 'open';
+  const changed = nodes.filter((node, at) => endpointOf(node.name) !== clientUrl(node) || (at === 0 && mustOpen));
   if (changed.length === 0) return;
   const moved = changed.filter(({ name }) => endpointOf(name) !== undefined);
   for (const { name } of moved) await requestChange(dataDir, (agent) => agent.plannedStop(name, STOPPED_FOR_MS, by));

@@ -16,7 +16,7 @@ import {
   rememberNames,
   writeConfigFile,
 } from '@reknit/host/agent';
-import { SAVE_MEMORY_VARIABLE } from '@reknit/runtime/save-memory';
+import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import * as v from 'valibot';
 import { asBoundOn, everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
@@ -203,7 +203,7 @@ export function specOf(
       ...storageFlags,
       ...(placementFlags?.get(host?.seat.host ?? node.name) ?? []),
     ],
-    env: layout.privateStore === undefined ? {} : { [SAVE_MEMORY_VARIABLE]: '1' },
+    env: layout.privateStore === undefined ? {} : { [PRIVATE_STORE_VARIABLE]: '1' },
     clientUrl: clientUrl(node),
     dataDir: nodeDirectory(root, node.name),
     logFile: nodeLog(root, node.name),

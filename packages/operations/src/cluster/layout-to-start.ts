@@ -24,7 +24,7 @@ export function layoutToStart(dataDir: string, start: Start, processes: Processe
       stored.nodes.some(({ name }) => name === subject) && process !== undefined && processes.state(process) !== 'gone',
   );
   if (!hasAgent && !isMemberLeft) return withFreePrivatePorts(dataDir, settled, components);
-  if (isDeepStrictEqual(planned.nodes, stored.nodes)) return planned;
+  if (!hasCluster(planned) && isDeepStrictEqual(planned.nodes, stored.nodes)) return planned;
   tell(
     `what runs here has no ${hasCluster(planned) ? 'cluster' : 'store for its databases'} yet; add it with  reknit apply -f FILE`,
   );

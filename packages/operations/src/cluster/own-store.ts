@@ -4,12 +4,15 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { ProcessComponent } from '@reknit/drivers';
 import { invalidError, OperationError } from '../common/operation-error.js';
+import { getFrom } from './connections.js';
 import { hasCluster, type Layout, type LayoutNode, type LayoutSettings, nodeDirectory, planLayout } from './layout.js';
 import { isListenedOn } from './ports.js';
 import { completeSettings } from './settings.js';
 
 /** Linux gives none of these to outgoing connections by default, and no common server uses them. */
 const PRIVATE_PORTS = { first: 61_000, pairs: 2000 };
+
+const ASK_TIMEOUT_MS = 5000;
 
 export interface StoreNeeds {
   /** What `cluster:` and the flags ask for. It is undefined if they ask for no nodes. */
@@ -41,6 +44,13 @@ function withCluster(dataDir: string, { privateStore, ...layout }: Layout, setti
     );
   const kept = nodes.with(0, { ...first, peerPort: privateStore.peerPort });
   return { ...planned, nodes: kept, ...(nodes.length > 1 && { hasGrown: true }) };
+}
+
+/** Asks a running member without the secret, because it keeps the access with which it was started. */
+export async function accessOf(endpoint: string): Promise<'private' | 'open' | 'unknown'> {
+  const outcome = await getFrom({ endpoints: [endpoint] }, `${endpoint}/version`, ASK_TIMEOUT_MS);
+  if (outcome.kind !== 'answered') return 'unknown';
+  return outcome.status === 401 ? 'private' : 'open';
 }
 
 /** Gives a private store other ports if a stranger has taken one of them. Its member must not be running. */

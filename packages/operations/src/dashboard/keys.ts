@@ -1,6 +1,7 @@
 // The read-only key browser. It reads as the viewer and never as the agent: it does not prove the cluster's secret, and every call
 // carries a token, so that the store never falls back on the name in the agent's certificate.
 import { isUtf8 } from 'node:buffer';
+import { failedWithCode } from '@reknit/base/codes';
 import { type Client, Code, createClient, EtcdError, prefixEnd, type WatchBatch } from '@reknit/client';
 import {
   createAuthenticateRequest,
@@ -171,6 +172,8 @@ function explained(error: EtcdError): Error {
   const { code, message } = error;
   if (/invalid auth token|user name is empty|revision of auth store is old/.test(message))
     return new Refused('store-login', 'the store has users; log in as one of them');
+  if (failedWithCode(error, 'error.needs-secret') && code === Code.permissionDenied)
+    return new Refused('not-found', 'this deployment has only a private store, and so no keys; add  cluster:  to store some');
   if (/permission denied/.test(message)) return new Refused('store-permission', 'this user of the store may not read these keys');
   if (code === Code.notFound) return new Refused('not-found', message);
   return code === Code.invalidArgument || code === Code.outOfRange ? new Refused('invalid', message) : error;

@@ -10,6 +10,7 @@ import { clusterIn, findCluster } from '../cluster/find-cluster.js';
 import { hasLivingAgent } from '../cluster/last-up.js';
 import { privateMemberIn } from '../cluster/layout.js';
 import { giveOrder } from '../cluster/orders.js';
+import { accessOf } from '../cluster/own-store.js';
 import { orElse } from '../common/files.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
@@ -52,6 +53,7 @@ export async function upgradeMachine(dataDir: string, options: UpgradeOptions): 
   if (rolled.remaining.length > 0) return rolled;
   // The members tell an older agent only by its level.
   await renewAgent(dataDir, options);
+  await closePrivateStore(dataDir, options);
   if (!isOutdated && !hasMembers) onStep('done', `the agent runs ${release} already`);
   if (!isOutdated && rolled.changed.length === 0) return rolled;
   reportPrograms(dataDir, before, await statusOf(dataDir), options);
@@ -86,24 +88,30 @@ async function renewAgent(dataDir: string, { release, onStep, timeout = TIMEOUT_
 }
 
 /** Followers come first. With fewer than three voters the store pauses for each, which no order of restarts could avoid. */
-async function restartMembers(
-  dataDir: string,
-  { members }: Host,
-  own: ProgramVersion,
-  { onStep }: UpgradeOptions,
-): Promise<void> {
+async function restartMembers(dataDir: string, { members }: Host, own: ProgramVersion, options: UpgradeOptions): Promise<void> {
   const force = members.filter(({ votes }) => votes).length < 3;
   const older = members.filter(({ version }) => compareVersions(version, own) < 0);
-  for (const { name } of older.toSorted((left, right) => left.leads.length - right.leads.length)) {
-    onStep('begun', name === privateMemberIn(dataDir) ? 'restarting the private store' : `restarting the member ${name}`);
-    const order = { endpoints: clusterIn(dataDir), by: `reknit upgrade (${operatorName()})`, force, onEvent: () => undefined };
-    const { ok, incident } = await giveOrder('restart', name, order);
-    if (!ok)
-      throw new OperationError(
-        `${name} has not come back, so no further member is changed`,
-        `see  reknit incident ${incident.id}`,
-      );
-  }
+  for (const { name } of older.toSorted((left, right) => left.leads.length - right.leads.length))
+    await restartMember(dataDir, { name, force }, options);
+}
+
+/** Whatever version its member claims, no upgrade ends while the private store serves callers without the secret. */
+async function closePrivateStore(dataDir: string, options: UpgradeOptions): Promise<void> {
+  const name = privateMemberIn(dataDir);
+  if (name !== undefined && (await accessOf(clusterIn(dataDir).endpoints[0]!)) === 'open')
+    await restartMember(dataDir, { name, force: true }, options);
+}
+
+async function restartMember(
+  dataDir: string,
+  { name, force }: { readonly name: string; readonly force: boolean },
+  { onStep }: UpgradeOptions,
+): Promise<void> {
+  onStep('begun', name === privateMemberIn(dataDir) ? 'restarting the private store' : `restarting the member ${name}`);
+  const order = { endpoints: clusterIn(dataDir), by: `reknit upgrade (${operatorName()})`, force, onEvent: () => undefined };
+  const { ok, incident } = await giveOrder('restart', name, order);
+  if (!ok)
+    throw new OperationError(`${name} has not come back, so no further member is changed`, `see  reknit incident ${incident.id}`);
 }
 
 /** @throws OperationError unless each program that ran before still has its process */

@@ -2,8 +2,11 @@
 // compilers take another 10 MB in each process.
 import { clearInterval, setInterval } from 'node:timers';
 
-/** It is set for the member of a private store. */
-export const SAVE_MEMORY_VARIABLE = 'REKNIT_SAVE_MEMORY';
+/**
+ * It marks the member of a private store, which saves memory and serves only who proves the secret. The name is the one that every
+ * version has recorded in the agent's configuration, so the member knows what it is whichever agent starts it.
+ */
+export const PRIVATE_STORE_VARIABLE = 'REKNIT_SAVE_MEMORY';
 
 const SMALL = '--semi-space-growth-factor=1 --optimize-for-size --no-sparkplug --no-maglev --no-turbofan';
 const FAST = '--semi-space-growth-factor=2 --no-optimize-for-size --sparkplug --turbofan';

@@ -1,6 +1,6 @@
 // The plain HTTP routes of the client port: etcd's health checks, the version, metrics, and the identity proof by which an
 // agent checks that the expected process listens on this port. While users are on, the routes below /reknit/ need the proof of the
-// cluster's secret.
+// cluster's secret. In a private store all routes but the health checks need it.
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -59,8 +59,11 @@ export function httpHandler(
   release?: string,
   requests: () => number = () => 0,
 ): HttpHandler {
+  const health = new Map(healthRoutes(member, onCheck));
+  const isGuarded = (path: string): boolean =>
+    member.options.isPrivate === true ? !health.has(path) : path.startsWith('/reknit/');
   const routes = new Map<string, GetRoute>([
-    ...healthRoutes(member, onCheck),
+    ...health,
     ['/version', (_query, respond) => respond(json(200, version(member, release)))],
     ['/metrics', (_query, respond) => gathered(metrics, respond)],
     ['/reknit/replicas', (query, respond) => respond(json(200, replicas(member, query)))],
@@ -73,7 +76,7 @@ export function httpHandler(
   const handle: HttpHandler = (request, respond) => {
     const [path = '', query = ''] = request.path.split('?');
     const isRecovery = path === '/reknit/unsafe-recovery';
-    const refusal = path.startsWith('/reknit/') ? routeRefusal(member, request, isRecovery ? 'refused' : 'opens') : undefined;
+    const refusal = isGuarded(path) ? routeRefusal(member, request, isRecovery ? 'refused' : 'opens') : undefined;
     if (refusal !== undefined) {
       const refuse = (): void => respond(json(401, { error: refusal }));
       const group = barrierBeforeRefusal(member, request);

@@ -15,6 +15,8 @@ const DERIVED_CURE = 'give the members a real one with --secret-file; see  rekni
 const REFUSALS = {
   absent:
     'reknit: while authentication is enabled, this needs the proof of the cluster secret, whatever the user; use the reknit command',
+  private:
+    "reknit: this is the private store of a deployment, so it needs the proof of the cluster secret; use the reknit command as the agent's user, or add  cluster:  to reknit.yaml to open it",
   unsure:
     'reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
   wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
@@ -36,7 +38,7 @@ function check(member: ApiMember, proof: string, target: string): ProofVerdict {
 /** Checks the proof of a call as it arrives. Returns the failure if it has one that is not valid. */
 export function admitProof(member: ApiMember, path: string, context: CallContext): Failure | undefined {
   const proof = context.metadata(PROOF_HEADER);
-  if (proof === undefined) return undefined;
+  if (proof === undefined || verdicts.has(context)) return undefined;
   const verdict = check(member, proof, `${context.metadata(KEYSPACE_METADATA) ?? 'default'} ${path}`);
   if (verdict.kind === 'challenged')
     return { code: Status.unauthenticated, message: challengeText(verdict.challenge), detailCode: NEEDS_SECRET };
@@ -54,6 +56,8 @@ export function passesInDoubt({ options }: ApiMember, context: CallContext): boo
   return isProven(context) || (mayBeAgent && verdicts.has(context));
 }
 
+export const PRIVATE: Failure = { code: Status.permissionDenied, message: REFUSALS.private, detailCode: NEEDS_SECRET };
+
 export const UNSURE: Failure = { code: Status.unavailable, message: REFUSALS.unsure, detailCode: NEEDS_SECRET };
 
 /** Returns the reason why a call may not use `_system`, if any. */
@@ -65,20 +69,22 @@ export function systemRefusal(context: CallContext): Failure | undefined {
 
 /** Returns the reason why a request may not use a control route, if any. */
 export function routeRefusal(member: GuardedMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
-  const { authEnabled } = member;
-  if (!authEnabled && !mayHaveMissedEnabling(member)) return undefined;
+  const { authEnabled, options } = member;
+  const isPrivate = options.isPrivate === true;
+  if (!isPrivate && !authEnabled && !mayHaveMissedEnabling(member)) return undefined;
   const proof = request.headers[PROOF_HEADER];
-  if (proof === undefined) return authEnabled ? REFUSALS.absent : REFUSALS.unsure;
+  if (proof === undefined) return isPrivate ? REFUSALS.private : authEnabled ? REFUSALS.absent : REFUSALS.unsure;
   const verdict = check(member, proof, `${request.method} ${request.path}`);
   if (verdict.kind === 'challenged') return challengeText(verdict.challenge);
   // A mere doubt must not block the recovery of a cluster without users, whose agents may have only a derived secret.
-  const derivedOpens = derived === 'opens' || !authEnabled;
+  const derivedOpens = !isPrivate && (derived === 'opens' || !authEnabled);
   return verdict.kind === 'proven' || (verdict.kind === 'derived' && derivedOpens) ? undefined : REFUSALS[verdict.kind];
 }
 
 /** Returns the group whose read barrier would show whether a refused request needs a proof at all. An agent never waits for it. */
 export function barrierBeforeRefusal(member: ApiMember, request: HttpHead): Group | undefined {
-  if (member.authEnabled || member.closed || request.headers[PROOF_HEADER] !== undefined) return undefined;
+  const needsProof = member.authEnabled || member.options.isPrivate === true;
+  if (needsProof || member.closed || request.headers[PROOF_HEADER] !== undefined) return undefined;
   const group = member.group('default');
   return group?.hasLeader === true && !group.caughtUpOnce ? group : undefined;
 }
