@@ -1,8 +1,8 @@
 // Storage in a folder. A file is written under another name, synced and renamed, and then its folders are synced.
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { BackupError, codeOf, messageOf } from '../errors.js';
 import type { Chunks, Storage, StoredFile } from './storage.js';
 
@@ -39,9 +39,7 @@ export function folderStorage(root: string): Storage {
     async write(name, chunks, signal) {
       try {
         const path = join(root, name);
-        const created = await (hasExisted
-          ? makeLastFolder(root, dirname(path))
-          : mkdir(dirname(path), { recursive: true, mode: 0o700 }));
+        const created = await (hasExisted ? makeLastFolder(root, dirname(path)) : makeFolders(root, dirname(path)));
         hasExisted = true;
         return await write(path, created, chunks, signal);
       } catch (error) {
@@ -71,6 +69,17 @@ async function list(root: string, folder: string): Promise<StoredFile[]> {
 
 function unlessGone(error: unknown): undefined {
   if (codeOf(error) !== 'ENOENT') throw error;
+}
+
+/** The parents of the root stay open, because another user's backup may come to lie beside it. Returns the topmost folder that was made. */
+async function makeFolders(root: string, folder: string): Promise<string | undefined> {
+  const parent = dirname(resolve(root));
+  const first = await mkdir(parent, { recursive: true, mode: 0o755 });
+  // The umask may have closed them. A share may have no modes.
+  for (let at = parent; first !== undefined && at.startsWith(first); at = dirname(at))
+    await chmod(at, 0o755).catch(() => undefined);
+  const own = await mkdir(folder, { recursive: true, mode: 0o700 });
+  return first ?? own;
 }
 
 /** Makes the folder of a branch, but never the root. Returns the folder if it was made. */

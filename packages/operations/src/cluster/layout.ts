@@ -23,7 +23,7 @@ import { attempt, readJson } from '@reknit/base';
 import { clientUrl, type HostAddress, type LayoutNode, layoutPath, peerUrl } from '@reknit/host/agent';
 import type { StoreSettings } from '@reknit/host/components';
 import type { ProtocolName } from '@reknit/host/embedded';
-import { replaceNodeFile } from '@reknit/runtime/node';
+import { makeOpenParents, replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { orElse } from '../common/files.js';
 import { formatBytes } from '../common/format.js';
@@ -241,7 +241,9 @@ const nearestExisting = (path: string): string => (existsSync(path) ? path : nea
 /** @returns the topmost directory that had to be made */
 function makeDirectory(dataDir: string): string | undefined {
   try {
-    return mkdirSync(resolve(dataDir), { recursive: true, mode: 0o700 });
+    const parent = makeOpenParents(dataDir);
+    const own = mkdirSync(resolve(dataDir), { recursive: true, mode: 0o700 });
+    return parent ?? own;
   } catch (error) {
     throw cannotWrite(dataDir, error);
   }

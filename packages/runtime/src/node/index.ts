@@ -3,6 +3,7 @@ export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
 export { borrowLock, lockWarning } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
+export { makeOpenParents } from './open-parents.js';
 export { checkForwardedName, checkOwnName, isDnsName, type NameCheck, waitForName } from './own-name.js';
 export { nodePath, nodeProgram } from './own-node.js';
 export { createNodeProcesses, supervisionObstacle } from './processes.js';

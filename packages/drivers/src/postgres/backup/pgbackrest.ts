@@ -89,7 +89,7 @@ const FAILURES: readonly Failure[] = [
   [
     /Permission denied|Read-only file|not permitted/,
     'storage-denied',
-    "let the server's user read and write there, with the same uid on every host",
+    "let the server's user read and write there and enter the folders above it, with the same uid on every host",
   ],
   [/NoSuchBucket|Not a directory/, 'bad-setting', 'create the bucket, or correct  to:'],
   [
