@@ -5,14 +5,14 @@ import type { ComponentFields } from './schema/component.js';
 import { type FileOf, fileSchema } from './schema/file.js';
 import { componentOf, type Kinds } from './schema/kinds.js';
 import type { Schema } from './schema/schema.js';
-import { type Problem, YamlReader } from './yaml/reader.js';
+import { type Problem, type Warning, YamlReader } from './yaml/reader.js';
 
 export { withChangedHosts, withHost, withoutHost } from './yaml/edit-hosts.js';
 export { valuesOf, withSectionsOf } from './yaml/edit-sections.js';
 export type { FileOf, Kinds, Schema };
 
 export type Parsed<File> =
-  | { readonly ok: true; readonly file: File; readonly warnings?: readonly Problem[] }
+  | { readonly ok: true; readonly file: File; readonly warnings?: readonly Warning[] }
   | { readonly ok: false; readonly problems: readonly Problem[] };
 
 export const schemaFor = <Component extends ComponentFields>(kinds: Kinds<Component>): Schema<FileOf<Component>> =>

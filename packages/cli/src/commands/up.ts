@@ -18,8 +18,9 @@ import {
   type PlanOptions,
   placementFlagsOf,
   planUp,
-  readSettingsFile,
+  readSettings,
   refuseAgentOfOtherContainer,
+  refuseMisreadings,
   requireLinux,
   storageFlagsOf,
   withJoining,
@@ -70,8 +71,10 @@ async function askForFile(): Promise<string | undefined> {
 
 async function declaredStart(options: UpOptions): Promise<Start> {
   const { file, json = false, inBackground = false, ...rest } = options;
-  const written = file === undefined ? NO_FILE : await readSettingsFile(file);
+  const settings = file === undefined ? undefined : await readSettings(file, 'nothing was started');
+  const written = settings?.file ?? NO_FILE;
   const data = directoryToStart(rest.data, written);
+  if (settings !== undefined) refuseMisreadings(settings, resolve(data), 'nothing was started');
   const read = withRecordedHosts(file, written, data);
   const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;

@@ -5,8 +5,9 @@ import * as v from 'valibot';
 import { BACKUP_DEFAULTS, isInS3 } from '../rules.js';
 import { variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
+import { absolute, checkPath } from './paths.js';
 import { pgBackRestOptions } from './pgbackrest.js';
-import { absolute, duration, text } from './scalars.js';
+import { duration, text } from './scalars.js';
 import { convert, field, list, map, type Output, omitEmpty, refine, shorthand, storedAs } from './schema.js';
 import * as stored from './stored-form.js';
 
@@ -16,7 +17,10 @@ const HAS_CREDENTIALS =
   'has credentials or a query: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into a file, and name it with  envFile:';
 
 const place = refine(text(PLACE), (to, given, { directory }) => {
-  if (!/^(?:[a-z][a-z0-9+.-]*:\/|s3:)/i.test(to)) return resolve(directory, to);
+  if (!/^(?:[a-z][a-z0-9+.-]*:\/|s3:)/i.test(to)) {
+    checkPath(to, given);
+    return resolve(directory, to);
+  }
   if (!isInS3(to))
     return given.fail(
       `has an unsupported URL scheme: expected ${PLACE}; the address of an S3-compatible service goes into  endpoint:`,

@@ -86,7 +86,9 @@ export const texts = (expected: string): Schema<Readonly<Record<string, string>>
         given.names.map((name) => {
           const each = given.get(name);
           checkVariables(each.source ?? each.wrong('a text') ?? '', each, scope);
-          return [name, each.source ?? ''];
+          const value = each.source ?? '';
+          if (each.lostText !== undefined) each.misread(each.lostText, `${JSON.stringify(name)}:${JSON.stringify(value)}`);
+          return [name, value];
         }),
       ),
     ),

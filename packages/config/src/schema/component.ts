@@ -7,12 +7,13 @@ import { type DeclaredCommand, hook, texts, words } from './commands.js';
 import { detect, verify } from './detect.js';
 import { account, limits, log } from './execution.js';
 import { componentHosts, whenCutOff } from './fleet.js';
+import { absolute, directoryOf } from './paths.js';
 import { ports } from './ports.js';
 import { proxy } from './proxy.js';
 import { INSTANCES_MAX, recover } from './recover.js';
 import { replication, replicationOf } from './replication.js';
 import { rollout } from './rollout.js';
-import { absolute, duration, flag, oneOf, template, text, whole } from './scalars.js';
+import { duration, flag, oneOf, template, text, whole } from './scalars.js';
 import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, storedAs, unlessEmpty } from './schema.js';
 import { reload, stop } from './signals.js';
 import * as stored from './stored-form.js';
@@ -46,7 +47,7 @@ const fields = map(
     command: field(words, 'The program and its arguments. It must stay in the foreground, and no shell reads them.', {
       required: 'the program to run, such as node server.js',
     }),
-    cwd: field(absolute(template('a directory')), 'The working directory, relative to this file.', { default: '.' }),
+    cwd: field(directoryOf(absolute(template('a directory'))), 'The working directory, relative to this file.', { default: '.' }),
     env: field(texts('a map of variables'), 'Environment variables, in addition to `PORT` and those of the agent.', {
       default: {},
     }),

@@ -1,8 +1,9 @@
 // `detect:` and `verify:`. The kind of an entry is given by the field that it has, such as `http` or `log`.
 import { type DetectSpec, type ProbeSpec, parseThreshold, type VerifySpec } from '@reknit/recovery';
 import * as v from 'valibot';
+import { absolute } from './paths.js';
 import { every, name, PROBES, probeTiming, timeout, tls, url } from './probes.js';
-import { absolute, duration, PORT, parsed, pattern, template, text, whole } from './scalars.js';
+import { duration, PORT, parsed, pattern, template, text, whole } from './scalars.js';
 import { anyMap, convert, field, type Group, inline, inOrder, list, map, notEmpty, type Schema, storedAs } from './schema.js';
 import * as stored from './stored-form.js';
 import { parseBytes, parseShare } from './units.js';

@@ -1,6 +1,7 @@
 // How the processes of a component are executed: `user:`, `group:`, `limits:` and `log:`.
 import { LOG_DEFAULTS } from '../rules.js';
-import { absolute, parsed, size, template, whole } from './scalars.js';
+import { absolute } from './paths.js';
+import { parsed, size, template, whole } from './scalars.js';
 import { field, inOrder, map, type Output, omitEmpty, refine, shorthand, withKeywords } from './schema.js';
 
 /** Hardly a program starts with less, and `memory: 512` has lost its unit. */

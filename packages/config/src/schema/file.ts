@@ -8,13 +8,17 @@ import { CLUSTER_KEYWORDS, cluster, NODES_DEFAULT, NODES_MAX } from './cluster.j
 import { type Component, components } from './components.js';
 import { fleet } from './fleet.js';
 import { pages } from './pages.js';
+import { directoryOf, pathOf } from './paths.js';
 import { checkPlacement, type Places } from './placement.js';
 import { port, text } from './scalars.js';
 import { field, inline, map, type Schema, type Values } from './schema.js';
 import { certificateFiles } from './tls.js';
 
 const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
-  data: field(text('a directory'), "The data directory, relative to the command's working directory. The default is `.reknit`."),
+  data: field(
+    directoryOf(pathOf(text('a directory'))),
+    "The data directory, relative to the command's working directory. The default is `.reknit`.",
+  ),
   tls: field(
     certificateFiles,
     'The certificate of the nodes and the agent: a folder from `reknit certs init`, or single files.',

@@ -2,7 +2,8 @@
 // The command line says which of them this machine is.
 import * as v from 'valibot';
 import { isLoopback, isWildcard } from '../rules.js';
-import { absolute, flag, oneOf, text, textOf } from './scalars.js';
+import { absolute } from './paths.js';
+import { flag, oneOf, text, textOf } from './scalars.js';
 import { anyMap, convert, field, map, notEmpty, type Output, oneOrMany, type Schema } from './schema.js';
 import { store } from './store.js';
 import { isAddress } from './units.js';

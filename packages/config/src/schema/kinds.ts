@@ -2,6 +2,7 @@
 import type { Action } from '@reknit/recovery';
 import type { Field } from '../yaml/reader.js';
 import { type ComponentFields, componentFields, DEFAULT_DRIVER } from './component.js';
+import { checkKindFields } from './kind-values.js';
 import { didYouMean, text } from './scalars.js';
 import { anyMap, field, named, type Schema, type Scope } from './schema.js';
 
@@ -51,6 +52,7 @@ export function componentOf<Component>({ builtIn, expand }: Kinds<Component>): S
         }
         return undefined;
       }
+      checkKindFields(given, kind.ownFields, { isBuiltIn: builtIn.includes(driver) });
       if (kind.replication !== undefined && given.get('command').isPresent)
         given.get('command').fail('cannot be set, because a database must start read-only: use  bin:  and  settings:');
       // A mistake in a default is reported at `driver:`.

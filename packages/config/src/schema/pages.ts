@@ -3,7 +3,8 @@
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
 import { HEARTBEAT_EVERY_MS, isHeaderValue, isHttpUrl, objectionToHeader, PAGE_FORMATS } from '../rules.js';
-import { absolute, duration, flag, oneOf, text } from './scalars.js';
+import { absolute } from './paths.js';
+import { duration, flag, oneOf, text } from './scalars.js';
 import {
   convert,
   either,

@@ -1,8 +1,10 @@
 // The probes of `detect:` and `verify:`, and their timing.
+
 import { type Millis, parseLenientDuration } from '@reknit/base';
 import type { ProbeSpec, ProbeTiming } from '@reknit/recovery';
 import * as v from 'valibot';
 import { texts, words } from './commands.js';
+import { directoryOf, pathOf } from './paths.js';
 import { duration, oneOf, PORT, parsed, pattern, template, text, whole } from './scalars.js';
 import { convert, field, type Group, group, inOrder, named, notEmpty, oneOrMany, type Schema, withKeywords } from './schema.js';
 import * as stored from './stored-form.js';
@@ -79,7 +81,7 @@ export const PROBES: Readonly<Record<'http' | 'tcp' | 'grpc' | 'command', Group<
   command: convert(
     group({
       command: field(words, 'The command that must exit with 0.', { as: 'line', required: true }),
-      cwd: field(template('a directory'), 'Its working directory.'),
+      cwd: field(directoryOf(pathOf(template('a directory'))), 'Its working directory.'),
       env: field(texts('a map of variables'), 'Its additional variables.', { default: {} }),
       name,
     }),

@@ -1,5 +1,4 @@
 // The scalars of reknit.yaml. They accept every spelling that has only one meaning, such as `"3"` for 3 and `yes` for true.
-import { resolve } from 'node:path';
 import { formatDuration, parseLenientDuration } from '@reknit/base';
 import * as v from 'valibot';
 import { fillIn, VARIABLES, variablesIn } from '../variables.js';
@@ -148,10 +147,6 @@ export const pattern: Schema<string> = refine(
     }
   },
 );
-
-/** Resolves a path against the directory of the file. */
-export const absolute = (schema: Schema<string>): Schema<string> =>
-  refine(schema, (path, _, { directory }) => resolve(directory, path));
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 export const PORT = '${port}';

@@ -1,7 +1,8 @@
 // `fleet.store`: an existing etcd, as a list of its endpoints, or as a map that also says how to log in.
 import * as v from 'valibot';
 import { isLoopback } from '../rules.js';
-import { absolute, text, textOf } from './scalars.js';
+import { absolute } from './paths.js';
+import { text, textOf } from './scalars.js';
 import { convert, either, field, map, type Output, oneOrMany, refine, type Schema } from './schema.js';
 import * as stored from './stored-form.js';
 import { isAddress } from './units.js';

@@ -1,6 +1,7 @@
 // The two kinds of `tls:`: the one beside an https URL, and the one at the top of the file.
 import { join } from 'node:path';
-import { absolute, flag, template, text } from './scalars.js';
+import { absolute } from './paths.js';
+import { flag, template, text } from './scalars.js';
 import { convert, either, field, map, named, type Output } from './schema.js';
 
 export const probeTls = named(

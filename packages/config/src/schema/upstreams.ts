@@ -5,7 +5,8 @@ import { fillIn, variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
 import { hook } from './commands.js';
 import { componentHosts } from './fleet.js';
-import { absolute, duration, oneOf, text, textOf } from './scalars.js';
+import { absolute } from './paths.js';
+import { duration, oneOf, text, textOf } from './scalars.js';
 import { convert, field, map, named, omitEmpty, oneOrMany, refine } from './schema.js';
 import * as stored from './stored-form.js';
 

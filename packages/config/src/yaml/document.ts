@@ -1,7 +1,19 @@
 // Parses a YAML document in linear time. The library composes nested collections by recursion, compares each key of a map
 // with all others, and searches the whole document for every alias. So deep nesting is refused beforehand, and keys and
 // aliases are handled here.
-import { isMap, isScalar, Lexer, type LineCounter, type Node, Parser, parseDocument, visit, type YAMLError } from 'yaml';
+import {
+  type Document,
+  isMap,
+  isScalar,
+  Lexer,
+  type LineCounter,
+  type Node,
+  Parser,
+  parseDocument,
+  visit,
+  type YAMLError,
+} from 'yaml';
+import { changedKeyOf, lostOf } from './lost-text.js';
 
 export interface YamlMistake {
   readonly offset: number;
@@ -13,6 +25,8 @@ export interface YamlDocument {
   readonly contents: Node | undefined;
   /** The node that each alias stands for. */
   readonly aliased: ReadonlyMap<Node, Node>;
+  /** The values and keys that are not read as they are typed, each with the reason. */
+  readonly lost: ReadonlyMap<Node, string>;
 }
 
 /** No declaration needs a tenth of that. */
@@ -26,7 +40,7 @@ export function parseYaml(source: string, lineCounter: LineCounter): YamlDocumen
     lineCounter.addNewLine(0);
     for (const { index } of text.matchAll(/\n/g)) lineCounter.addNewLine(index + 1);
     const mistakes = [{ offset: tooDeep, text: `is nested deeper than ${DEPTH_MAX} levels` }];
-    return { mistakes, contents: undefined, aliased: new Map() };
+    return { mistakes, contents: undefined, aliased: new Map(), lost: new Map() };
   }
   const document = parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
   const mistakes = syntaxMistakes(document.errors, text);
@@ -42,7 +56,22 @@ export function parseYaml(source: string, lineCounter: LineCounter): YamlDocumen
       if (isMap(node)) for (const mistake of repeatedKeys(node.items.map(({ key }) => key))) mistakes.push(mistake);
     },
   });
-  return { mistakes, contents: document.contents ?? undefined, aliased };
+  return {
+    mistakes,
+    contents: document.contents ?? undefined,
+    aliased,
+    lost: findLost(document, text, new Set(aliased.values())),
+  };
+}
+
+function findLost(document: Document, text: string, targets: ReadonlySet<Node>): ReadonlyMap<Node, string> {
+  const lost = new Map<Node, string>();
+  const note = (node: Node, why: string | undefined): void => void (why !== undefined && lost.set(node, why));
+  visit(document, {
+    Pair: (_, pair) => note(pair.key as Node, changedKeyOf(pair)),
+    Value: (_, node) => note(node, lostOf(node, text, targets.has(node))),
+  });
+  return lost;
 }
 
 /** One wrong indentation makes the parser misread the lines after it, so the errors after the first such one are left out. */

@@ -1,9 +1,10 @@
 // Changes the hosts of a running fleet in the text of a reknit.yaml, and keeps everything else, including the comments.
-import { type Document, isAlias, isMap, isScalar, isSeq, parseDocument, type YAMLMap, YAMLSeq } from 'yaml';
+import { type Document, isAlias, isMap, isScalar, isSeq, type YAMLMap, YAMLSeq } from 'yaml';
+import { parseEditable } from './editable.js';
 
 /** The text must be well-formed. The result lets nodes without data join the cluster that runs. */
 export function withChangedHosts(text: string, hosts: Readonly<Record<string, string>>): string {
-  const document = parseDocument(text);
+  const document = parseEditable(text);
   document.setIn(['fleet', 'hosts'], document.createNode(hosts));
   document.setIn(['cluster', 'state'], 'existing');
   return document.toString({ lineWidth: 0 });
@@ -58,7 +59,7 @@ class HostLists {
   readonly document: Document;
 
   constructor(text: string) {
-    this.document = parseDocument(text);
+    this.document = parseEditable(text);
   }
 
   map(...path: readonly string[]): YAMLMap | undefined {

@@ -1,6 +1,7 @@
 // Copies sections from one reknit.yaml into another, and keeps the rest with its comments.
 import { attempt } from '@reknit/base';
-import { type Document, parseDocument, visit } from 'yaml';
+import { type Document, visit } from 'yaml';
+import { parseEditable } from './editable.js';
 
 interface Sections {
   readonly source: string;
@@ -9,7 +10,7 @@ interface Sections {
 
 /** Returns undefined if the text is not YAML. */
 export function valuesOf(text: string): unknown {
-  const document = parseDocument(text);
+  const document = parseEditable(text);
   return document.errors.length > 0 ? undefined : attempt(() => document.toJS());
 }
 
@@ -31,7 +32,7 @@ export function withSectionsOf(text: string, { source, paths }: Sections): strin
 
 /** An alias may refer to a section that is replaced. */
 function withoutAliases(text: string): Document {
-  const document = parseDocument(text);
+  const document = parseEditable(text);
   visit(document, { Alias: (_, alias) => alias.resolve(document) });
   return document;
 }

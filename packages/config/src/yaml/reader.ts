@@ -15,6 +15,11 @@ export interface Problem {
   readonly text: string;
 }
 
+export interface Warning extends Problem {
+  /** It is set if the value would do harm as it is read. It is a part of the JSON of every declaration that has this value. */
+  readonly stored?: string;
+}
+
 /** A longer file is no declaration of components. */
 const TEXT_MAX = 1024 * 1024;
 /** Limits the total size of all alias expansions. Without a limit a short file could expand to gigabytes. */
@@ -29,6 +34,10 @@ const MERGE_KEY = '<<';
 export class YamlReader {
   readonly #lines: LineCounter = new LineCounter();
   readonly #problems: Problem[] = [];
+  /** These replace other warnings about the same value. */
+  readonly #misread: Warning[] = [];
+  /** Where the values that lack a part of their text were read. */
+  readonly #paths: Map<Node, string> = new Map();
   readonly #warnings: Problem[] = [];
   readonly #document: YamlDocument | undefined;
   #expanded = 0;
@@ -48,8 +57,13 @@ export class YamlReader {
   }
 
   /** The values that are accepted but probably do not mean what their author thinks. */
-  get warnings(): readonly Problem[] {
-    return this.#warnings.toSorted(byPosition);
+  get warnings(): readonly Warning[] {
+    const lost = [...(this.#document?.lost ?? [])].map(([node, text]) =>
+      this.#problemAt({ offset: node.range?.[0] ?? 0, path: this.#paths.get(node) ?? '' }, text),
+    );
+    const exact = new Set(this.#misread.map(placeOf));
+    const others = [...lost.slice(0, PROBLEMS_MAX), ...this.#warnings].filter((each) => !exact.has(placeOf(each)));
+    return [...this.#misread, ...others].toSorted(byPosition);
   }
 
   /** Whether further mistakes are left untold. */
@@ -71,6 +85,17 @@ export class YamlReader {
 
   warn(offset: number, path: string, text: string): void {
     this.#note(this.#warnings, { offset, path }, text);
+  }
+
+  misread(position: Position, text: string, stored: string): void {
+    if (this.#misread.length < PROBLEMS_MAX) this.#misread.push({ ...this.#problemAt(position, text), stored });
+  }
+
+  /** Returns why a value lacks a part of its text, if it does. */
+  lostOf(node: Node, path: string): string | undefined {
+    const why = this.#document?.lost.get(node);
+    if (why !== undefined) this.#paths.set(node, path);
+    return why;
   }
 
   /** Returns the node that an alias stands for. */
@@ -123,14 +148,18 @@ export class YamlReader {
     }
   }
 
-  #note(list: Problem[], { offset, path }: Position, text: string): void {
-    if (list.length >= PROBLEMS_MAX) return;
+  #note(list: Problem[], position: Position, text: string): void {
+    if (list.length < PROBLEMS_MAX) list.push(this.#problemAt(position, text));
+  }
+
+  #problemAt({ offset, path }: Position, text: string): Problem {
     const { line, col } = this.#lines.linePos(offset);
-    list.push({ line: Math.max(1, line), column: Math.max(1, col), path, text });
+    return { line: Math.max(1, line), column: Math.max(1, col), path, text };
   }
 }
 
 const byPosition = (a: Problem, b: Problem): number => a.line - b.line || a.column - b.column;
+const placeOf = ({ line, column }: Problem): string => `${line}:${column}`;
 
 interface Position {
   readonly path: string;
@@ -147,6 +176,8 @@ const NODE_FACTORY = new Document();
 /** One value, present or not. */
 export class Field {
   readonly path: string;
+  /** Why YAML has taken a part of the typed value for its own syntax, if it has. */
+  readonly lostText: string | undefined;
   readonly #reader: YamlReader;
   readonly #node: Node | undefined;
   readonly #offset: number;
@@ -160,6 +191,7 @@ export class Field {
     this.#reader = reader;
     this.#node = node;
     this.path = path;
+    this.lostText = node && reader.lostOf(node, path);
     this.#offset = node?.range?.[0] ?? offset;
   }
 
@@ -256,6 +288,11 @@ export class Field {
 
   warn(text: string): void {
     this.#reader.warn(this.#offset, this.path, text);
+  }
+
+  /** Warns of a value that would do harm as it is read. @param stored see `Warning` */
+  misread(text: string, stored: string): void {
+    this.#reader.misread({ offset: this.#offset, path: this.path }, text, stored);
   }
 
   /** The word that was probably meant. It is not searched for once no more mistakes are told. */

@@ -25,9 +25,10 @@ import { componentsOn, type FleetHost, hostIn, type NamedFile } from './fleet-ho
 import { withRecordedNames } from './instance-names.js';
 import { hasCluster, withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
+import { refuseMisreadings } from './misreadings.js';
 import { portsFor } from './more-ports.js';
 import { rollBack } from './rollback.js';
-import { readSettingsFile } from './settings.js';
+import { readSettings, readSettingsFile } from './settings.js';
 import { isComponentAt } from './site.js';
 import { refuseUndoneJob } from './undone-job.js';
 
@@ -60,11 +61,13 @@ export async function readDeployedFile(
   file: string,
   data: string | undefined,
 ): Promise<{ read: NamedFile; deployment: Deployment; host: FleetHost | undefined }> {
-  const read = await readSettingsFile(file, 'nothing was changed');
+  const settings = await readSettings(file, 'nothing was changed');
+  const read = settings.file;
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
   const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
+  refuseMisreadings(settings, deployment.dataDir, 'nothing was changed');
   const added = layoutToAdd(read, deployment);
   // Nodes that are still to be added have no settings to compare.
   const { cluster: _, ...withoutCluster } = read;

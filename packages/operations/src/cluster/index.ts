@@ -44,6 +44,7 @@ export {
 } from './layout.js';
 export { hasRunningPrograms } from './left-running.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
+export { refuseMisreadings } from './misreadings.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
 export { databasesMeant } from './only-database.js';
 export type { OrderKind } from './order-outcome.js';
@@ -56,7 +57,7 @@ export { requireLinux } from './require-linux.js';
 export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './rollout-client.js';
 export { acquireRunLock } from './run-lock.js';
 export type { MemberScrub } from './scrub.js';
-export { completeSettings, lineOf, readSettingsFile } from './settings.js';
+export { completeSettings, lineOf, readSettings, readSettingsFile } from './settings.js';
 export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './site.js';
 export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';

@@ -1,6 +1,6 @@
 // Finds what would keep `reknit up` from running a well-formed file on this machine, with the checks that `up` itself makes.
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { holderOf, instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
 import {
   type AgentConfig,
@@ -12,6 +12,7 @@ import {
 } from '@reknit/host/agent';
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
+import { orElse } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { agentConfigOf } from './agent-config.js';
 import { backupWarnings, checkBackupFiles } from './check-backup.js';
@@ -27,10 +28,11 @@ import { componentsOn } from './fleet-host.js';
 import { withRecordedNames } from './instance-names.js';
 import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from './keyspace-ports.js';
 import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from './layout.js';
+import { newMisreadings } from './misreadings.js';
 import { isFleetFolder } from './nearby-fleet.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
 import { inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
-import { lineOf, readReknit } from './settings.js';
+import { isMisreading, lineOf, readReknit } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
 type Check = () => unknown;
@@ -52,8 +54,14 @@ export async function checkFile(path: string, options: Pick<PlanOptions, 'data' 
   const { file } = read;
   // The file in the folder of `reknit init` runs elsewhere, and `install` and `apply` check it there.
   const runsElsewhere = file.fleet !== undefined && options.host === undefined && isFleetFolder(dirname(path));
-  const obstacles = runsElsewhere ? [] : await preflightProblems(file, options);
-  const doubts = (read.warnings ?? []).map((each) => lineOf(path, each));
+  const { warnings: ofFile = [] } = read;
+  const dataDir = orElse(() => resolve(directoryToStart(options.data, file)), undefined);
+  const refused: readonly Problem[] = dataDir === undefined ? [] : newMisreadings(file, ofFile.filter(isMisreading), dataDir);
+  const obstacles = [
+    ...refused.map((each) => lineOf(path, each)),
+    ...(runsElsewhere ? [] : await preflightProblems(file, options)),
+  ];
+  const doubts = ofFile.filter((each) => !refused.includes(each)).map((each) => lineOf(path, each));
   const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
   return {
     file,

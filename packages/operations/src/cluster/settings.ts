@@ -4,13 +4,32 @@ import { invalidError, systemReason } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
+/** A value that would not arrive as it was typed. `stored` is a part of the JSON of every declaration that has it. */
+export type Misreading = Problem & { readonly stored: string };
+
+export interface ReadSettings {
+  readonly path: string;
+  readonly file: ReknitFile;
+  readonly misreadings: readonly Misreading[];
+}
+
 /** Publishes its warnings. @throws OperationError with every mistake that it has */
 export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
+  const { file, misreadings } = await readSettings(path, consequence);
+  for (const each of misreadings) warnings.publish(`warning: ${lineOf(path, each)}`);
+  return file;
+}
+
+/** As `readSettingsFile`, but leaves the misreadings to the caller. */
+export async function readSettings(path: string, consequence: string): Promise<ReadSettings> {
   const read = await readReknit(path);
   if (!read.ok) throw invalidError(describeProblems(path, read.problems), consequence);
-  for (const warning of read.warnings ?? []) warnings.publish(`warning: ${lineOf(path, warning)}`);
-  return read.file;
+  const { file, warnings: all = [] } = read;
+  for (const each of all) if (!isMisreading(each)) warnings.publish(`warning: ${lineOf(path, each)}`);
+  return { path, file, misreadings: all.filter(isMisreading) };
 }
+
+export const isMisreading = (warning: Problem): warning is Misreading => 'stored' in warning;
 
 /** @throws OperationError when there is no such file */
 export async function readReknit(path: string): Promise<ReturnType<typeof import('@reknit/host/components').readReknitFile>> {
