@@ -1,5 +1,8 @@
 // The port that `proxy:` declares, with real agents, proxies and web servers.
+
+import { once } from 'node:events';
 import { appendFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { expect } from 'vitest';
 import { type ApplySite, request, test } from '../support/apply-site.js';
 import { type LoadResult, underLoad } from '../support/http-load.js';
@@ -61,6 +64,25 @@ test('a proxy is added, holds connections while an only instance restarts, and i
   expect(await site.apply(web('v2'))).toMatchObject({ code: 0 });
   await expect(request(frontOf(site))).rejects.toThrow('ECONNREFUSED');
   expect(site.lines('.reknit/components/web-proxy.list.json')).toEqual([]);
+});
+
+test('an address at which the proxy could not listen is refused, and the working proxy stays', async ({ site }) => {
+  const web = (listen?: string) => ({ web: site.web('v1', { instances: 1, proxy: { port: frontOf(site), listen } }) });
+  site.declare(web());
+  await site.begin();
+  const proxies = site.proxies();
+  await using stranger = createServer().listen(frontOf(site), '127.0.0.2');
+  await once(stranger, 'listening');
+  // No machine has the last of these addresses, which is reserved for documentation.
+  const causes = { '127.0.0.2': 'another process', '0.0.0.0': 'another process', '192.0.2.7': 'cannot listen at 192.0.2.7' };
+  for (const [listen, cause] of Object.entries(causes))
+    await expect(site.apply(web(listen)), listen).rejects.toThrow(cause);
+  expect(await site.command('config', 'check', '--strict')).toMatchObject({
+    code: 2,
+    errors: expect.stringContaining(causes['192.0.2.7']),
+  });
+  expect([proxies.length, site.proxies()]).toEqual([1, proxies]);
+  expect(await site.apply(web('127.0.0.3'))).toMatchObject({ code: 0 });
 });
 
 test('the repair of the last instance that serves waits for another, and says so', async ({ site }) => {

@@ -61,6 +61,7 @@ export { findRunningInstances, type RunningInstance } from './process/running-in
 export { findMissingProgram } from './process/start-obstacle.js';
 export { ownerTag } from './process/tree-processes.js';
 export { type Usage, usageByPid } from './process/usage.js';
+export { listenObstacle } from './proxy/listen-obstacle.js';
 export { frontComponentsOf, isFront, listsOf, proxyOf } from './proxy/proxy-component.js';
 export { type PrimaryAddress, ROUTE_WAIT_MS, waitValueOf } from './proxy/route-protocol.js';
 export { Connection as RedisConnection } from './redis/connection.js';

@@ -1,6 +1,14 @@
 // Checks whether ports are free.
 import { createServer } from 'node:net';
-import { ADDRESS_VARIABLE, describeTakenPort, holderOf, instantiate, listenersOn, type ProcessComponent } from '@reknit/drivers';
+import {
+  ADDRESS_VARIABLE,
+  describeTakenPort,
+  holderOf,
+  instantiate,
+  listenersOn,
+  listenObstacle,
+  type ProcessComponent,
+} from '@reknit/drivers';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
 import type { KeyspaceListener } from './keyspace-ports.js';
@@ -52,6 +60,12 @@ export async function requireFreeForComponents(
         throw inUse(port, `${name} needs it: stop that process, or give ${name} other ports`, address);
     }
   }
+}
+
+/** @throws OperationError if it is a proxy that could not listen */
+export async function requireListenable(component: ProcessComponent): Promise<void> {
+  const obstacle = await listenObstacle(component);
+  if (obstacle !== undefined) throw new OperationError(`cannot run ${component.name}: ${obstacle}`, 'then try again');
 }
 
 /** It is known only for a database and its proxy. Hosts that share a machine use the same ports at different addresses. */

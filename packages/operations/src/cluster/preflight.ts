@@ -31,7 +31,14 @@ import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath }
 import { newMisreadings } from './misreadings.js';
 import { isFleetFolder } from './nearby-fleet.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
-import { inUse, isListenedOn, requireFreeForComponents, requireFreeForKeyspaces, requireFreePorts } from './ports.js';
+import {
+  inUse,
+  isListenedOn,
+  requireFreeForComponents,
+  requireFreeForKeyspaces,
+  requireFreePorts,
+  requireListenable,
+} from './ports.js';
 import { isMisreading, lineOf, readReknit } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
@@ -104,6 +111,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
           backup && checkBackupFiles(backup),
     ),
     ...components.flatMap(programChecks),
+    ...components.map((each) => () => requireListenable(each)),
     ...components.flatMap((each) => reloadChecks(each, host?.seat.host)),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),

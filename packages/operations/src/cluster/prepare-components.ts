@@ -8,7 +8,7 @@ import { readAgentConfig } from './agent-config.js';
 import { leftInstances } from './earlier-runs.js';
 import { requireExecutables } from './executables.js';
 import { fileWarnings } from './file-warnings.js';
-import { requireFreeForComponents } from './ports.js';
+import { requireFreeForComponents, requireListenable } from './ports.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
 export interface Preparation {
@@ -34,6 +34,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   for (const component of components) {
     try {
       requireExecutables([component], tell);
+      await requireListenable(component);
       await requireFreeForComponents([component], (pid) => ours.has(pid));
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;

@@ -10,6 +10,7 @@ import {
   instantiate,
   kindObstacle,
   listenersOn,
+  listenObstacle,
   type ProcessComponent,
   type ProcessDriver,
   type ProcessPlatform,
@@ -46,7 +47,10 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
     (each) => starts.some(({ component }) => component === each.name) || startsDifferently(each),
   );
   for (const component of checked) {
-    const obstacle = whyNotRunnable(component, driver) ?? findTakenPort(component, preview, machine);
+    const obstacle =
+      whyNotRunnable(component, driver) ??
+      findTakenPort(component, preview, machine) ??
+      (await whyNotListening(component, machine));
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
   const [shortened] = withShortLease(next).filter((name) => !withShortLease(present).includes(name));
@@ -96,6 +100,15 @@ function whyNotRunnable(component: ProcessComponent, driver: ProcessDriver): str
     return driver.whyNotStartable(subject, component) ?? kindObstacle(instance) ?? backupObstacle(instance);
   });
   return obstacles.find((obstacle) => obstacle !== undefined);
+}
+
+/** Only the real machine has addresses to try. */
+async function whyNotListening(component: ProcessComponent, { processes, present }: Machine): Promise<string | undefined> {
+  if (processes !== undefined) return undefined;
+  return await listenObstacle(
+    component,
+    present.components.find(({ name }) => name === component.name),
+  );
 }
 
 /** An instance with several hosts goes to one where its port is free. */
