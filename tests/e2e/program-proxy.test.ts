@@ -75,8 +75,7 @@ test('an address at which the proxy could not listen is refused, and the working
   await once(stranger, 'listening');
   // No machine has the last of these addresses, which is reserved for documentation.
   const causes = { '127.0.0.2': 'another process', '0.0.0.0': 'another process', '192.0.2.7': 'cannot listen at 192.0.2.7' };
-  for (const [listen, cause] of Object.entries(causes))
-    await expect(site.apply(web(listen)), listen).rejects.toThrow(cause);
+  for (const [listen, cause] of Object.entries(causes)) await expect(site.apply(web(listen)), listen).rejects.toThrow(cause);
   expect(await site.command('config', 'check', '--strict')).toMatchObject({
     code: 2,
     errors: expect.stringContaining(causes['192.0.2.7']),

@@ -13,6 +13,7 @@ export { type Expansion, expandKind } from './kinds/expand-kind.js';
 export { ADDRESS_VARIABLE } from './kinds/kind.js';
 export { backupObstacle, kindObstacle } from './kinds/kind-obstacle.js';
 export { ReplicationDrivers } from './kinds/replication-drivers.js';
+export { listeningPorts, socketsHeldBy } from './listening-ports.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
 export { readRefusal, readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';

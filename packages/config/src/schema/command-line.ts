@@ -5,6 +5,8 @@ export type CommandLine =
   | { readonly ok: true; readonly words: readonly string[]; readonly warning?: string }
   | { readonly ok: false; readonly text: string };
 
+/** Each is filled in for every instance. */
+const WORDS_MAX = 10_000;
 const SHELL_ONLY = /^(?:\|\|?|&&?|;|<|>>?|2>&?1?|2>>)$/;
 const IN_WORD = /[`;|&<>]|\$\(|\$[A-Za-z_]/;
 const QUOTED = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)/g;
@@ -24,6 +26,7 @@ export function parseCommandLine(text: string): CommandLine {
   const part = /\s*((?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+)/gy;
   let end = 0;
   for (let found = part.exec(text); found !== null; found = part.exec(text)) {
+    if (words.length === WORDS_MAX) return { ok: false, text: `has more than ${WORDS_MAX} words: put them into a script` };
     end = part.lastIndex;
     words.push({ word: unquoted(found[1]!), bare: !/['"\\]/.test(found[1]!), outsideQuotes: found[1]!.replace(QUOTED, '_') });
   }

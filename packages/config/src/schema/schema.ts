@@ -208,7 +208,10 @@ export function list<Value>(
       if (!given.isList) return given.isPresent ? given.wrong(expected) : undefined;
       if (given.items.length > (max ?? Number.POSITIVE_INFINITY))
         given.fail(`has ${given.items.length} ${noun}: expected ${max} at the most`);
-      return given.items.map((each) => item.read(each, scope)).filter((value) => value !== undefined);
+      return given.items
+        .slice(0, max)
+        .map((each) => item.read(each, scope))
+        .filter((value) => value !== undefined);
     },
   };
 }

@@ -1,7 +1,8 @@
 // Parses a YAML document in linear time. The library composes nested collections by recursion, compares each key of a map
-// with all others, and searches the whole document for every alias. So deep nesting is refused beforehand, and keys and
+// with all others, and searches the whole document for every alias. So deep nesting and a mass of tokens are refused beforehand, and keys and
 // aliases are handled here.
 import {
+  CST,
   type Document,
   isMap,
   isScalar,
@@ -31,16 +32,19 @@ export interface YamlDocument {
 
 /** No declaration needs a tenth of that. */
 export const DEPTH_MAX = 100;
+/** The library takes up to 1.5 kB for a token. A usual line has four: a key, a colon, a value, and its end. */
+const TOKENS_MAX = 50_000;
+/** Indentation, and the marks that the lexer puts between the tokens. */
+const UNCOUNTED: ReadonlySet<string | null> = new Set(['space', 'scalar', 'doc-mode']);
 
 export function parseYaml(source: string, lineCounter: LineCounter): YamlDocument {
   // A lone carriage return ends a line in YAML, but the library would take all that follows a comment for a part of it.
   const text = source.replace(/\r(?!\n)/g, '\n');
-  const tooDeep = findTooDeep(text);
-  if (tooDeep !== undefined) {
+  const excess = findExcess(text);
+  if (excess !== undefined) {
     lineCounter.addNewLine(0);
     for (const { index } of text.matchAll(/\n/g)) lineCounter.addNewLine(index + 1);
-    const mistakes = [{ offset: tooDeep, text: `is nested deeper than ${DEPTH_MAX} levels` }];
-    return { mistakes, contents: undefined, aliased: new Map(), lost: new Map() };
+    return { mistakes: [excess], contents: undefined, aliased: new Map(), lost: new Map() };
   }
   const document = parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
   const mistakes = syntaxMistakes(document.errors, text);
@@ -116,13 +120,17 @@ function* repeatedKeys(keys: readonly unknown[]): Generator<YamlMistake> {
   }
 }
 
-/** @returns where the nesting becomes too deep. The parser is stopped there, because it closes levels by recursion. */
-function findTooDeep(text: string): number | undefined {
+/** Finds where the text goes beyond a limit. The parser is stopped there, because it closes levels by recursion. */
+function findExcess(text: string): YamlMistake | undefined {
   const parser = new Parser();
+  let tokens = 0;
   for (const lexeme of new Lexer().lex(text)) {
     Array.from(parser.next(lexeme));
+    const { offset, stack } = parser;
     // The document itself is the first entry.
-    if (parser.stack.length - 1 > DEPTH_MAX) return parser.offset;
+    if (stack.length - 1 > DEPTH_MAX) return { offset, text: `is nested deeper than ${DEPTH_MAX} levels` };
+    if (!UNCOUNTED.has(CST.tokenType(lexeme)) && ++tokens > TOKENS_MAX)
+      return { offset, text: `has more than ${TOKENS_MAX} keys, values, punctuation marks and line ends up to here: shorten it` };
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 // Gives the values of a YAML document together with their positions, and collects every mistake, so that all can be
 // reported at once. It knows nothing of what the values mean.
-import { Document, isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, type YAMLMap } from 'yaml';
+import { Document, isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, visit, type YAMLMap } from 'yaml';
 import { closestWord } from '../closest-word.js';
 import { DEPTH_MAX, parseYaml, type YamlDocument } from './document.js';
 import { ourSpelling } from './other-spellings.js';
@@ -24,6 +24,8 @@ export interface Warning extends Problem {
 const TEXT_MAX = 1024 * 1024;
 /** Limits the total size of all alias expansions. Without a limit a short file could expand to gigabytes. */
 const EXPANDED_MAX = 4 * TEXT_MAX;
+/** Limits their keys and values too, because each takes a few hundred bytes however short it is. */
+const EXPANDED_NODES_MAX = 100_000;
 /** A person fixes a few mistakes at a time, and a hundred usually have one cause. */
 const PROBLEMS_MAX = 100;
 
@@ -41,6 +43,7 @@ export class YamlReader {
   readonly #warnings: Problem[] = [];
   readonly #document: YamlDocument | undefined;
   #expanded = 0;
+  #expandedNodes = 0;
 
   constructor(text: string) {
     if (text.length > TEXT_MAX) {
@@ -101,7 +104,7 @@ export class YamlReader {
   /** Returns the node that an alias stands for. */
   resolve(node: Node | null | undefined): Node | undefined {
     if (!isAlias(node)) return node ?? undefined;
-    if (this.#expanded > EXPANDED_MAX) return undefined;
+    if (this.#excess() !== undefined) return undefined;
     const offset = node.range?.[0] ?? 0;
     const target = this.#document?.aliased.get(node);
     if (target === undefined)
@@ -112,9 +115,16 @@ export class YamlReader {
       );
     const [start = 0, end = 0] = target?.range ?? [];
     this.#expanded += end - start;
-    if (this.#expanded > EXPANDED_MAX)
-      this.fail(offset, '', `has aliases that stand for more than ${EXPANDED_MAX} characters: use fewer of them`);
+    if (target !== undefined) visit(target, { Node: () => void this.#expandedNodes++ });
+    const excess = this.#excess();
+    if (excess !== undefined) this.fail(offset, '', `has aliases that stand for more than ${excess}: use fewer of them`);
     return target;
+  }
+
+  /** Names the limit that the aliases have gone beyond, if any. */
+  #excess(): string | undefined {
+    if (this.#expanded > EXPANDED_MAX) return `${EXPANDED_MAX} characters`;
+    return this.#expandedNodes > EXPANDED_NODES_MAX ? `${EXPANDED_NODES_MAX} keys and values` : undefined;
   }
 
   /** The entries of a map with those that `<<` merges in. Its own entries win, then those of the map that is named first. */

@@ -16,6 +16,9 @@ export interface DeclaredDatabase {
   readonly passwordVariable: string;
 }
 
+/** Each is a copy of the template, of about 8 MB, and the primary creates them one after the other. */
+const DATABASES_MAX = 1000;
+
 const NAME = 'expected a name of at most 63 letters, digits, _ and -, such as shop';
 const FORMS = 'expected a list of names such as [shop], or a map such as { shop: { owner: app } }';
 
@@ -54,6 +57,7 @@ export const DATABASES: v.GenericSchema<unknown, DatabasesField> = v.pipe(
   v.rawCheck(({ dataset, addIssue }) => {
     if (!dataset.typed) return;
     const all = declaredDatabases({ databases: dataset.value });
+    if (all.length > DATABASES_MAX) return addIssue({ message: `expected ${DATABASES_MAX} databases at the most` });
     for (const { name, owner, passwordVariable } of all) {
       if (owner === name && RESERVED_ROLE.test(owner))
         addIssue({ message: `no role can be named ${name}: give it another owner` });

@@ -48,8 +48,10 @@ export function sharedPorts(config: AgentConfig, layout: Layout): readonly strin
       .flatMap((node) => keyspaceListeners(layout, node, configuredKeyspacePorts(config, layout)))
       .map(({ keyspace, port }) => ({ owner: `keyspace ${keyspace}`, port })),
   ];
-  return listeners.flatMap(({ owner, port }, at) => {
-    const other = listeners.slice(at + 1).find((each) => each.port === port);
-    return other === undefined ? [] : [`${owner} and ${other.owner} both have port ${port}; give one of them another port`];
+  const owners = new Map<number, string>();
+  return listeners.flatMap(({ owner, port }) => {
+    const earlier = owners.get(port);
+    owners.set(port, owner);
+    return earlier === undefined ? [] : [`${earlier} and ${owner} both have port ${port}; give one of them another port`];
   });
 }

@@ -56,18 +56,19 @@ export async function accessOf(endpoint: string): Promise<'private' | 'open' | '
 /** Gives a private store other ports if a stranger has taken one of them. Its member must not be running. */
 export function withFreePrivatePorts(dataDir: string, layout: Layout, components: readonly ProcessComponent[]): Layout {
   const [node] = layout.nodes;
-  if (layout.privateStore === undefined || node === undefined || isUsable(node, components)) return layout;
+  if (layout.privateStore === undefined || node === undefined || isUsable(node, portsOf(components))) return layout;
   return { ...layout, nodes: [privateNode(dataDir, components)] };
 }
 
 /** The search begins at a port that follows from the directory, so that two deployments seldom want the same one. */
 function privateNode(dataDir: string, components: readonly ProcessComponent[]): LayoutNode {
   const { first, pairs } = PRIVATE_PORTS;
+  const declared = portsOf(components);
   const start = createHash('sha256').update(dataDir).digest().readUInt32BE();
   for (let tried = 0; tried < pairs; tried++) {
     const clientPort = first + 2 * ((start + tried) % pairs);
     const node = { name: 'n1', clientPort, peerPort: clientPort + 1 };
-    if (isUsable(node, components)) return node;
+    if (isUsable(node, declared)) return node;
   }
   throw new OperationError(
     `no port from ${first} to ${first + 2 * pairs - 1} is free for the store that a database needs`,
@@ -75,7 +76,8 @@ function privateNode(dataDir: string, components: readonly ProcessComponent[]): 
   );
 }
 
-function isUsable({ clientPort, peerPort }: LayoutNode, components: readonly ProcessComponent[]): boolean {
-  const declared = components.flatMap(({ ports, replication }) => [...ports, replication?.routePort]);
-  return [clientPort, peerPort].every((port) => !declared.includes(port) && !isListenedOn(port));
-}
+const portsOf = (components: readonly ProcessComponent[]): ReadonlySet<number | undefined> =>
+  new Set(components.flatMap(({ ports, replication }) => [...ports, replication?.routePort]));
+
+const isUsable = ({ clientPort, peerPort }: LayoutNode, declared: ReadonlySet<number | undefined>): boolean =>
+  [clientPort, peerPort].every((port) => !declared.has(port) && !isListenedOn(port));

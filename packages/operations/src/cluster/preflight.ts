@@ -1,7 +1,7 @@
 // Finds what would keep `reknit up` from running a well-formed file on this machine, with the checks that `up` itself makes.
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname, resolve } from 'node:path';
-import { holderOf, instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
+import { holderOf, instantiate, listeningPorts, ownerOfProcess, type ProcessComponent, socketsHeldBy } from '@reknit/drivers';
 import {
   type AgentConfig,
   AgentError,
@@ -176,7 +176,8 @@ const reloadChecks = ({ upstreams = [] }: ProcessComponent, host = ''): readonly
 /** Ports that this very deployment holds are no obstacle, so that a file can be checked while it runs. */
 function portChecks({ dataDir, layout, host, components }: UpPlan, config: AgentConfig): readonly Check[] {
   const exists = readLayout(dataDir) !== undefined;
-  const isForeign = (port: number): boolean => isListenedOn(port) && !(exists && holderOf(port)?.name === 'reknit');
+  const listening = listeningPorts();
+  const isForeign = (port: number): boolean => listening.has(port) && !(exists && holderOf(port)?.name === 'reknit');
   // Programs such as nginx and Redis overwrite their environment, so only the journal knows them.
   const journalled = exists ? [...journalledInstances(dataDir).values()].map(({ pid }) => pid) : [];
   const isOurs = (pid: number): boolean =>
@@ -192,8 +193,10 @@ function portChecks({ dataDir, layout, host, components }: UpPlan, config: Agent
     .flatMap((node) => keyspaceListeners(layout, node, configuredKeyspacePorts(config, layout)))
     .filter(({ port }) => isForeign(port))
     .map((listener) => () => requireFreeForKeyspaces([listener], host?.seat.address));
+  const ours = socketsHeldBy((pid) => exists && isOurs(pid));
+  const mayBeTaken = (port: number): boolean => listening.get(port)?.some((socket) => !ours.has(socket)) === true;
   const componentChecks = components
-    .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter((port) => isListenedOn(port)) }))
+    .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter(mayBeTaken) }))
     .map((each) => () => requireFreeForComponents([each], isOurs));
   const agentChecks = Object.entries({ 'fleet.hosts': config.gossip?.listen, metrics: config.metricsListen }).map(
     ([field, address]) =>

@@ -10,6 +10,7 @@ import {
   instantiate,
   kindObstacle,
   listenersOn,
+  listeningPorts,
   listenObstacle,
   type ProcessComponent,
   type ProcessDriver,
@@ -116,8 +117,11 @@ function findTakenPort(component: ProcessComponent, { newPorts }: ApplyAnswer, m
   if ((component.policy.hosts?.length ?? 0) > 1) return undefined;
   const { processes = { listenersOn } } = machine;
   const host = instantiate(component, { instance: 1, port: undefined }).env[ADDRESS_VARIABLE];
-  const taken = newPorts
-    .filter(({ subject }) => subjectsOf(component).includes(subject))
+  const subjects = new Set(subjectsOf(component));
+  const added = newPorts.filter(({ subject }) => subjects.has(subject));
+  const listening = machine.processes === undefined && added.length > 1 ? listeningPorts() : undefined;
+  const taken = added
+    .filter(({ port }) => listening?.has(port) ?? true)
     .map(({ port }) => [port, host && `${host}:${port}`] as const)
     .find((at) => processes.listenersOn?.(...at).length);
   return taken && `${describeTakenPort(...taken)}; stop that process, or choose other ports`;
