@@ -74,7 +74,8 @@ function unlessGone(error: unknown): undefined {
 /** The parents of the root stay open, because another user's backup may come to lie beside it. Returns the topmost folder that was made. */
 async function makeFolders(root: string, folder: string): Promise<string | undefined> {
   const parent = dirname(resolve(root));
-  const first = await mkdir(parent, { recursive: true, mode: 0o755 });
+  // If this fails, the attempt below reports why.
+  const first = await mkdir(parent, { recursive: true, mode: 0o755 }).catch(() => undefined);
   // The umask may have closed them. A share may have no modes.
   for (let at = parent; first !== undefined && at.startsWith(first); at = dirname(at))
     await chmod(at, 0o755).catch(() => undefined);

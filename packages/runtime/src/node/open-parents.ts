@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 /**
@@ -7,6 +7,8 @@ import { dirname, resolve } from 'node:path';
  */
 export function makeOpenParents(path: string): string | undefined {
   const parent = dirname(resolve(path));
+  // If it is a file, the caller's own attempt gets the clearer error.
+  if (existsSync(parent)) return undefined;
   const first = mkdirSync(parent, { recursive: true });
   // The umask may have closed them.
   if (first !== undefined) for (let at = parent; at.startsWith(first); at = dirname(at)) chmodSync(at, 0o755);
