@@ -1,7 +1,7 @@
 // How the processes of a component are executed: `user:`, `group:`, `limits:` and `log:`.
 import { LOG_DEFAULTS } from '../rules.js';
 import { absolute } from './paths.js';
-import { parsed, size, template, whole } from './scalars.js';
+import { oneOf, parsed, size, template, whole } from './scalars.js';
 import { field, inOrder, map, type Output, omitEmpty, refine, shorthand, withKeywords } from './schema.js';
 
 /** Hardly a program starts with less, and `memory: 512` has lost its unit. */
@@ -57,6 +57,7 @@ const logSettings = map('a map', {
   keep: field(whole(0, 100), 'The number of rotated files that are kept. `FILE.1` is the newest.', {
     default: LOG_DEFAULTS.keep,
   }),
+  output: field(oneOf(['file', 'pipe']), 'What the program writes to. By default Node.js gets the file, and most others a pipe.'),
 });
 
 export const log = refine(shorthand('file', logFile, logSettings), (settings, given) => {

@@ -97,7 +97,8 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // An instance is restarted only if its own port changes, which its slot shows.
   ports: whole('ports', 'refresh'),
   stop: whole('stop', 'refresh'),
-  log: ({ log: { file: oldFile, ...oldLimits } }, { log: { file, ...limits } }) => [
+  log: ({ log: { file: oldFile, output: oldOutput, ...oldLimits } }, { log: { file, output, ...limits } }) => [
+    ...differs('log.output', 'restart', oldOutput, output),
     ...differs('log.file', 'restart', oldFile, file),
     ...differs('log', 'refresh', oldLimits, limits),
   ],

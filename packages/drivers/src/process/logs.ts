@@ -6,6 +6,7 @@ import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { UnsafePath } from '../files/pinned-path.js';
 import { readEnd } from '../node/exit-files.js';
 import { resolveAccount } from './accounts.js';
+import type { Variables } from './env-file.js';
 import type { ProcessInstance } from './instantiate.js';
 import { LAST_BYTES_MAX, linesOf } from './last-output.js';
 import { LogRotator, type RotatedLog } from './log-rotator.js';
@@ -14,7 +15,7 @@ import type { ProcessPlatform } from './process-platform.js';
 
 export interface LogsOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
-  readonly platform: Pick<ProcessPlatform, 'rotate' | 'endOf' | 'logFiles' | 'relays'>;
+  readonly platform: Pick<ProcessPlatform, 'rotate' | 'endOf' | 'logFiles' | 'relays' | 'chooseOutput'>;
   /** The directory for logs without a path of their own. */
   readonly directory: string;
   readonly instances: () => readonly ProcessInstance[];
@@ -62,9 +63,22 @@ export class Logs {
     return use(file);
   }
 
-  /** Starts a process whose output reaches the log through a pipe. Returns undefined without starting it if there can be none. */
-  withPipe(instance: ProcessInstance, spawn: (output: number) => ProcessIdentity): ProcessIdentity | undefined {
-    return this.#relays?.start(this.#relayed(instance), spawn);
+  /**
+   * Starts a process whose output reaches the log through a pipe. Returns undefined without starting it if its program needs the
+   * file, or if there can be no pipe.
+   * @param variables those that were declared for it
+   */
+  withPipe(
+    instance: ProcessInstance,
+    variables: Variables,
+    spawn: (output: number, more: Variables) => ProcessIdentity,
+  ): ProcessIdentity | undefined {
+    const { runtime, platform, directory } = this.#options;
+    const { subject, command, args, cwd, log } = instance;
+    const chosen = platform.chooseOutput?.({ words: [command, ...args], cwd, env: variables }, log.output, directory);
+    if (chosen?.kind === 'file') return undefined;
+    if (chosen?.warning !== undefined) runtime.log.log('warn', `${subject} ${chosen.warning}`, { subject });
+    return this.#relays?.start(this.#relayed(instance), (output) => spawn(output, chosen?.env ?? {}));
   }
 
   /** Resolves once all that an ended instance has written is in its log. It is undefined if that is so already. */

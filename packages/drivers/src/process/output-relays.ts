@@ -1,9 +1,8 @@
 // Gives a program a pipe as its output, and starts a relay that appends what arrives to the log.
 //
-// The program does not depend on the agent. The relay mends itself, ends when the last writer has closed the pipe, and drops what a full
-// disk refuses. If all its processes are killed at once, the program waits when the pipe is full, until an agent starts another relay. It
-// holds the pipe open for reading too, so it gets no SIGPIPE. No other output does better: an open of /dev/stderr empties a file, and fails
-// for a socket.
+// The program does not depend on the agent. The relay replaces its `cat`, ends when the last writer has closed the pipe, and drops what a full
+// disk refuses. If both its processes are killed, the program waits when the pipe is full, until an agent starts another relay. It
+// holds the pipe open for reading too, so it gets no SIGPIPE. An open of /dev/stderr would empty a file, and fail for a socket.
 import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { attempt, type Millis, messageOf } from '@reknit/base';

@@ -8,6 +8,7 @@ import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes, Runtime } from '@reknit/runtime';
 import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
+import { chooseOutput } from './choose-output.js';
 import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { type LogFiles, logFiles } from './log-files.js';
@@ -43,6 +44,8 @@ export interface ProcessPlatform {
   readonly logFiles?: LogFiles;
   /** Without it, every program writes to its log directly. */
   relays?(runtime: Pick<Runtime, 'clock' | 'processes' | 'log'>, directory: string): OutputRelays;
+  /** Without it, every program that can gets a pipe. */
+  chooseOutput?: typeof chooseOutput;
   /** Sets the output aside if it is too large, and brings it back if it was removed. */
   // biome-ignore lint/suspicious/noConfusingVoidType: a platform may rotate at once and return nothing
   rotate(path: string, options: RotationOptions): Promise<Rotation> | void;
@@ -74,6 +77,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   },
   logFiles,
   relays: (runtime, directory) => new OutputRelays(runtime, directory),
+  chooseOutput,
   rotate,
   readEffort,
   lookAt,

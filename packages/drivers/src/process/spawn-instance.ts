@@ -3,6 +3,7 @@ import type { ExitStatus } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { isFront } from '../proxy/proxy-component.js';
+import type { Variables } from './env-file.js';
 import { listenersOf } from './instance-sockets.js';
 import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
 import type { Logs } from './logs.js';
@@ -19,7 +20,7 @@ export interface Spawner {
   readonly secrets: Secrets;
 }
 
-type Output = Pick<SpawnOptions, 'logFile' | 'descriptors'>;
+type Output = Pick<SpawnOptions, 'logFile' | 'descriptors' | 'env'>;
 
 /** Python holds its output back in blocks unless it writes to a terminal. An empty value, declared or inherited, lets it do that. */
 const unbuffered = (): Readonly<Record<string, string>> => ({ PYTHONUNBUFFERED: process.env.PYTHONUNBUFFERED ?? '1' });
@@ -49,15 +50,18 @@ export function spawnInstance(
   managed.variables = options.env;
   const env = { ...unbuffered(), ...options.env, ...marks };
   const spawn = (files: Output & Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
-    spawnAs(runtime.processes, { ...options, command, args, env, ...files }, ({ code, signal }) => {
+    spawnAs(runtime.processes, { ...options, command, args, ...files, env: { ...env, ...files.env } }, ({ code, signal }) => {
       onExit({ ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) });
     });
   const start = (output: Output): ProcessIdentity =>
     trees?.start(subject, marks[LAUNCH_VARIABLE]!, (marker) => spawn({ ...output, ...marker }), limits) ?? spawn(output);
-  // Any program may start a script that opens /dev/stderr, which would empty a file. Databases and Reknit's proxies do not.
-  const needsPipe = managed.component.replication === undefined && !isFront(managed.component);
+  // Databases and Reknit's proxies never open /dev/stderr, which would empty a file.
+  const mayNeedPipe =
+    instance.log.output === 'pipe' || (managed.component.replication === undefined && !isFront(managed.component));
+  const throughPipe = (output: number, more: Variables): ProcessIdentity =>
+    start({ logFile: '/dev/null', descriptors: { output }, env: more });
   const process =
-    (needsPipe ? logs.withPipe(instance, (output) => start({ logFile: '/dev/null', descriptors: { output } })) : undefined) ??
+    (mayNeedPipe ? logs.withPipe(instance, options.env, throughPipe) : undefined) ??
     logs.withOpen(instance, options.ids, (logFile) => start({ logFile }));
   const created = platform.endOf(logs.fileOf(instance));
   managed.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });

@@ -18,7 +18,7 @@ const FLOODED = Array.from({ length: 100_000 }, (_, at) => `${at + 1}\n`).join('
 const relaysOf = (pid: number): readonly number[] =>
   listPids().filter((each) => readLink(`/proc/${each}/fd/0`) === readLink(`/proc/${pid}/fd/1`));
 
-const PARTS = ['guard', 'writer', 'cat'] as const;
+const PARTS = ['writer', 'cat'] as const;
 type Part = (typeof PARTS)[number];
 const wordsOf = (pid: number): readonly string[] => readText(`/proc/${pid}/cmdline`).split('\0').slice(0, -1);
 
@@ -57,35 +57,29 @@ describe.runIf(process.platform === 'linux')('a script', () => {
     await expect.poll(() => bench.read(LOG), PATIENCE).toBe('one\ntwo\n');
   });
 
-  test('logs without an agent while the processes of its relay are killed again and again', async () => {
+  test('logs without an agent while the cat of its relay is killed again and again', async () => {
     const bench = new DriverBench();
     const driver = bench.doomedDriver(shell(`${after('go')}; ${FLOOD}`));
     const { pid } = bench.start(driver).process;
     driver.end();
     let relay = await relayOf(pid);
-    const rounds: readonly (readonly Part[])[] = [['guard'], ['writer'], ['cat'], ['writer', 'cat'], ['guard', 'cat']];
-    for (const parts of [...rounds, ...rounds]) {
-      const killed = parts.map((part) => relay[part]);
-      killAtOnce(killed);
-      relay = await relayOf(pid, killed);
-    }
-    for (const part of PARTS) {
-      process.kill(-entryOf(relay[part])!.group, 'SIGKILL');
-      relay = await relayOf(pid, [relay[part]]);
+    for (const target of [(cat) => cat, (cat) => -entryOf(cat)!.group, (cat) => cat]) {
+      process.kill(target(relay.cat), 'SIGKILL');
+      relay = await relayOf(pid, [relay.cat]);
     }
     bench.write('go');
     await expect.poll(() => Object.values(relay).some((each) => bench.isAlive(each)), PATIENCE).toBe(false);
     expect(bench.read(LOG)).toBe(FLOODED);
   });
 
-  test('logs through a cat that has lost both shells, until the next agent replaces it', async () => {
+  test('logs through a cat that has lost its shell, until the next agent replaces it', async () => {
     const bench = new DriverBench();
     const declared = shell(`${after('go')}; ${FLOOD}; exec sleep 600`);
     const driver = bench.doomedDriver(declared);
     const { pid } = bench.start(driver).process;
     driver.end();
     const before = await relayOf(pid);
-    killAtOnce([before.guard, before.writer]);
+    process.kill(-entryOf(before.writer)!.group, 'SIGKILL');
     bench.write('go');
     await expect.poll(() => bench.read(LOG), PATIENCE).toBe(FLOODED);
     bench.driver(declared);
@@ -105,15 +99,14 @@ describe.runIf(process.platform === 'linux')('a script', () => {
       const sh = bench.path('sh');
       symlinkSync(`/bin/${name}`, sh);
       const { args, env = {} } = RELAY_COMMAND;
-      const script = env.LOG_SCRIPT?.replaceAll('/bin/sh', sh);
-      const options = { env: { ...env, LOG_SCRIPT: script }, input: FLOODED, encoding: 'utf8', killSignal: 'SIGKILL' } as const;
+      const options = { env, input: FLOODED, encoding: 'utf8', killSignal: 'SIGKILL' } as const;
       expect(execFileSync(sh, args, { ...options, ...PATIENCE })).toBe(FLOODED);
     },
   );
 
-  test('logs on a system without setpriv', () => {
+  test('logs on a system without setsid', () => {
     const bench = new DriverBench();
-    for (const name of ['cat', 'setsid']) symlinkSync(`/usr/bin/${name}`, bench.path(name));
+    symlinkSync('/usr/bin/cat', bench.path('cat'));
     const { command, args, env } = RELAY_COMMAND;
     const options = { env: { ...env, PATH: bench.directory }, input: FLOODED, encoding: 'utf8' } as const;
     expect(execFileSync(command, args, options)).toBe(FLOODED);
