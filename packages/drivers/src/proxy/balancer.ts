@@ -41,7 +41,7 @@ function readList(path: string): List | undefined {
 const describe = (all: readonly Address[]): string => all.map(({ address, port }) => `${address} port ${port}`).join(', ');
 
 class Balancer {
-  readonly forwarder: Forwarder = new Forwarder(HOLD_MS, () => this.#isDraining && this.#answer());
+  readonly forwarder: Forwarder;
   readonly #path: string;
   readonly #log: (line: string) => void;
   #list: List | undefined;
@@ -51,6 +51,7 @@ class Balancer {
   #news: string | undefined;
 
   constructor(path: string, log: (line: string) => void) {
+    this.forwarder = new Forwarder(HOLD_MS, log, () => this.#isDraining && this.#answer());
     this.#path = path;
     this.#log = log;
   }

@@ -1,9 +1,11 @@
 // Joins each client's connection with one to a destination. Nothing is read from a client until that one stands, so a client that
 // arrives during a failover only waits, and one whose destination refuses it goes to another.
 import { connect, type Socket } from 'node:net';
+import { Admission } from './admission.js';
+import { join, reset } from './join.js';
 import { type Address, isSameAddress } from './route-protocol.js';
 
-/** Each of them holds a file descriptor. */
+/** Each of them holds memory, and is dialled again at every change of the destinations. */
 const WAITING_MAX = 10_000;
 const REDIAL_MS = { first: 25, max: 400 };
 /** A host without power refuses nothing. This limit applies only while another destination is left to try. */
@@ -23,6 +25,7 @@ interface Waiting {
 export class Forwarder {
   /** How long a new connection may wait. */
   holdMs: number;
+  readonly #admission: Admission;
   readonly #onClosed: (() => void) | undefined;
   readonly #waiting: Map<Socket, Waiting> = new Map();
   /** Both sockets of each connection, with its destination. */
@@ -32,16 +35,22 @@ export class Forwarder {
   #turn = 0;
 
   /** @param onClosed it is called when a socket of a joined connection has closed */
-  constructor(holdMs: number, onClosed?: () => void) {
+  constructor(holdMs: number, log: (line: string) => void, onClosed?: () => void) {
     this.holdMs = holdMs;
+    this.#admission = new Admission(2, log);
     this.#onClosed = onClosed;
   }
 
   accept(client: Socket): void {
-    if (this.#waiting.size >= WAITING_MAX) return void client.destroy();
-    const waiting: Waiting = { deadline: setTimeout(() => client.destroy(), this.holdMs), redialMs: REDIAL_MS.first };
+    client.on('error', () => undefined);
+    if (this.#waiting.size >= WAITING_MAX) return this.#refuse(client, `${WAITING_MAX} already wait for an instance`);
+    if (!this.#admission.admits(this.#waiting.size + this.#joined.size / 2)) return reset(client);
+    const waiting: Waiting = {
+      deadline: setTimeout(() => this.#refuse(client, 'no instance has accepted in time'), this.holdMs),
+      redialMs: REDIAL_MS.first,
+    };
     this.#waiting.set(client, waiting);
-    client.on('error', () => undefined).once('close', () => this.#endWait(client)?.cancel?.());
+    client.once('close', () => this.#endWait(client)?.cancel?.());
     this.#dial(client, waiting);
   }
 
@@ -66,6 +75,12 @@ export class Forwarder {
   close(): void {
     this.closeJoined();
     for (const client of this.#waiting.keys()) client.destroy();
+  }
+
+  /** A FIN would pass for an empty answer. */
+  #refuse(client: Socket, reason: string): void {
+    this.#admission.noteRefusal(`${reason}; see  reknit status`);
+    reset(client);
   }
 
   #endWait(client: Socket): Waiting | undefined {
@@ -106,19 +121,17 @@ export class Forwarder {
       endAttempt();
       if (client.destroyed) return void server.destroy();
       this.#endWait(client);
-      this.#forward(client, server, destination);
-      this.#forward(server, client, destination);
+      this.#track(client, destination);
+      this.#track(server, destination);
+      join(client, server);
     });
   }
 
-  /** `pipe` passes on back-pressure and the end of one direction. A socket closes by itself once both have ended. */
-  #forward(from: Socket, to: Socket, destination: Address): void {
-    this.#joined.set(from, destination);
-    from.once('error', () => to.destroy());
-    from.once('close', () => {
-      this.#joined.delete(from);
+  #track(socket: Socket, destination: Address): void {
+    this.#joined.set(socket, destination);
+    socket.once('close', () => {
+      this.#joined.delete(socket);
       this.#onClosed?.();
     });
-    from.pipe(to);
   }
 }

@@ -19,7 +19,7 @@ export async function startProxy(
   log: (line: string) => void,
   peers: Peers = new Peers(settings.peers),
 ): Promise<() => void> {
-  const forwarder = new Forwarder(settings.holdMs ?? HOLD_MS);
+  const forwarder = new Forwarder(settings.holdMs ?? HOLD_MS, log);
   const servers = await listen(settings, (client) => forwarder.accept(client), log);
   const stopping = new AbortController();
   const onTarget = (target: Target, before: Target | undefined): void => {

@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net';
 import type { ReadableReplica } from '@reknit/recovery';
+import { Admission } from '../admission.js';
 import { type FrontSettings, followPrimary, listen, routeAt } from '../front.js';
 import { Peers } from '../peers.js';
 import { isSameAddress } from '../route-protocol.js';
@@ -11,7 +12,7 @@ import { Announcer } from './events.js';
 import { watchReplicas } from './replica-watch.js';
 import { Session } from './session.js';
 
-/** Each of them holds a file descriptor. */
+/** Each of them holds memory, and gets every event. */
 const SESSIONS_MAX = 10_000;
 
 /** @returns a function that stops it @throws if it cannot listen */
@@ -37,8 +38,10 @@ export async function startSentinel(
       otherSentinels: peers.addresses.filter((each) => each !== address).map((each) => ({ address: each, port })),
     };
   };
+  const admission = new Admission(1, log);
   const accept = (socket: Socket): void => {
-    if (sessions.size >= SESSIONS_MAX) return void socket.destroy();
+    if (sessions.size >= SESSIONS_MAX) admission.noteRefusal(`${SESSIONS_MAX} are open; let the clients share their connections`);
+    if (sessions.size >= SESSIONS_MAX || !admission.admits(sessions.size)) return void socket.destroy();
     const session = new Session(socket, topology);
     sessions.add(session);
     socket.once('close', () => sessions.delete(session));
