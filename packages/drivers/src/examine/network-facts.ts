@@ -16,6 +16,7 @@ import {
   says,
 } from '@reknit/recovery/causes';
 import { askTcp } from '../probes/ask-tcp.js';
+import { serverAt } from '../probes/greetings.js';
 import { isWildcard } from './addresses.js';
 import { descriptorsOf, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
 import { REMOTE, within } from './lanes.js';
@@ -86,11 +87,14 @@ async function contact(
       );
   if (host === undefined || host === '') return host === '' ? { reach: 'unresolved' } : {};
   const unsent = readTcpCounter('TCPRetransFail');
-  const { outcome } = await askTcp(`${host.includes(':') ? `[${host}]` : host}:${port}`, CONNECT_MS);
+  const resolved = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const { outcome } = await askTcp(resolved, CONNECT_MS);
   // Both loopback addresses go by one name here.
   if (outcome === 'refused' && host === '127.0.0.1' && (await askTcp(`[::1]:${port}`, CONNECT_MS)).outcome === 'good')
     return { reach: 'accepted' };
   if (outcome === 'refused') return { reach: 'refused' };
+  // MySQL would count a TLS handshake as a connection error.
+  if (outcome !== 'silent' && serverAt(resolved).isMysql) return { reach: 'accepted' };
   if (outcome !== 'good') return { reach: 'silent', isDroppedHere: readTcpCounter('TCPRetransFail') > unsent };
   return { reach: 'accepted', certificate: wantsCertificate ? await certificateAt(host, port, name, now) : undefined };
 }

@@ -1,9 +1,11 @@
 // A probe that runs a program and passes if it exits with 0. The program leads its own process group, which is ended with
 // it, so that leftover children do not pile up.
 import { type ChildProcess, spawn } from 'node:child_process';
-import type { Millis } from '@reknit/base';
+import { createRedactor, type Millis, type Redactor } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { resolveAccount } from '../process/accounts.js';
+import { envFileEntries } from '../process/launch.js';
+import { secretsIn } from '../process/secrets.js';
 import { timedOut } from './no-answer.js';
 
 type CommandProbe = Extract<ProbeSpec, { readonly kind: 'command' }>;
@@ -14,13 +16,33 @@ const SHOWN_CHARACTERS_MAX = 200;
 /** A local pipe is drained within this time. */
 const DRAIN_MS: Millis = 50;
 
-export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
+interface ProgramVariables {
+  readonly env: Readonly<Record<string, string>>;
+  readonly redact: Redactor;
+}
+
+/** Each start of a program makes new probes. They keep the env files as they were then, because the program does. */
+const variablesByProbe: WeakMap<CommandProbe, ProgramVariables> = new WeakMap();
+
+function variablesOf(probe: CommandProbe): ProgramVariables {
+  const known = variablesByProbe.get(probe);
+  if (known !== undefined) return known;
+  const { program = { env: {} } } = probe;
+  const env = { ...Object.fromEntries(envFileEntries(program)), ...program.env };
+  const variables = { env, redact: createRedactor(secretsIn(env)) };
+  variablesByProbe.set(probe, variables);
+  return variables;
+}
+
+export function askCommand(probe: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
+  const { command, args, cwd, env, runAs = {} } = probe;
+  const program = variablesOf(probe);
   return new Promise((resolve) => {
     const account = resolveAccount(runAs);
     const child = spawn(command, args, {
       ...(cwd === undefined ? {} : { cwd }),
       ...account.ids,
-      env: { ...process.env, ...account.env, ...env },
+      env: { ...program.env, ...process.env, ...account.env, ...env },
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -45,7 +67,7 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
       clearTimeout(timer);
       const ended = (): void => {
         clearTimeout(rest);
-        settle(answerOf(code, signal, lastLineOf(output)));
+        settle(answerOf(code, signal, lastLineOf(program.redact(output.toString()))));
       };
       // Its last output may arrive after its exit, but a grandchild that holds the pipe must not keep us waiting.
       const rest = setTimeout(ended, DRAIN_MS);
@@ -69,4 +91,4 @@ export function killGroup({ pid }: ChildProcess): void {
   }
 }
 
-const lastLineOf = (output: Buffer): string => output.toString().trimEnd().split('\n').at(-1)!.slice(0, SHOWN_CHARACTERS_MAX);
+const lastLineOf = (output: string): string => output.trimEnd().split('\n').at(-1)!.slice(0, SHOWN_CHARACTERS_MAX);

@@ -1,5 +1,5 @@
 // Runs any declared probe once. It always answers within the timeout, give or take a timer's resolution, and leaves
-// nothing behind.
+// behind only a connection that waits for its server's greeting.
 import { type Millis, messageOf, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { askKind } from '../kinds/ask-kind.js';
@@ -7,6 +7,9 @@ import { askCommand } from './ask-command.js';
 import { askGrpc } from './ask-grpc.js';
 import { askHttp } from './ask-http.js';
 import { askTcp } from './ask-tcp.js';
+import { serverAt } from './greetings.js';
+import { SPEAKS_MYSQL } from './no-answer.js';
+import { addressOf } from './probe-address.js';
 
 export async function askProbe(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
   try {
@@ -20,11 +23,11 @@ export async function askProbe(probe: ProbeSpec, timeoutMs: Millis): Promise<Pro
 function ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
   switch (probe.kind) {
     case 'http':
-      return askHttp(probe, timeoutMs);
+      return unlessMysql(addressOf(probe)!, timeoutMs, () => askHttp(probe, timeoutMs));
     case 'tcp':
       return askTcp(probe.address, timeoutMs);
     case 'grpc':
-      return askGrpc(probe, timeoutMs);
+      return unlessMysql(probe.address, timeoutMs, () => askGrpc(probe, timeoutMs));
     case 'command':
       return askCommand(probe, timeoutMs);
     case 'driver':
@@ -32,4 +35,16 @@ function ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
     default:
       return unreachable(probe);
   }
+}
+
+/** MySQL counts a request in another protocol as a connection error. So a port that fails is asked once what it speaks. */
+async function unlessMysql(address: string, timeoutMs: Millis, request: () => Promise<ProbeAnswer>): Promise<ProbeAnswer> {
+  const server = serverAt(address);
+  if (server.isMysql) {
+    const answer = await askTcp(address, timeoutMs);
+    return answer.outcome === 'good' ? SPEAKS_MYSQL : answer;
+  }
+  const answer = await request();
+  if ((answer.outcome === 'bad' || answer.outcome === 'silent') && server.isUnasked) void askTcp(address, timeoutMs);
+  return answer;
 }

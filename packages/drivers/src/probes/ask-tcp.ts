@@ -4,20 +4,37 @@ import net from 'node:net';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
-import { REFUSED, timedOut } from './no-answer.js';
+import { GREETS_WITHIN_MS, serverAt } from './greetings.js';
+import { HOST_BLOCKED, REFUSED, timedOut } from './no-answer.js';
+
+const ACCEPTED: ProbeAnswer = { outcome: 'good', detail: 'accepted' };
 
 /** @param address `host:port`, `[ipv6]:port` */
-export function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer> {
+export async function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer> {
+  const server = serverAt(address);
+  if (server.isSilent) return timedOut('probe.silent', GREETS_WITHIN_MS);
+  const answer = server.isBehind ? ACCEPTED : await connect(address, timeoutMs, (socket) => server.finish(socket));
+  // Another server may take the port next.
+  if (answer === REFUSED) server.greeting = undefined;
+  return answer === ACCEPTED && server.greeting === 'blocked' ? HOST_BLOCKED : answer;
+}
+
+function connect(address: string, timeoutMs: Millis, finish: (socket: net.Socket) => void): Promise<ProbeAnswer> {
   return new Promise((resolve) => {
     const socket = net.connect(endpointOf(address));
-    const settle = (answer: ProbeAnswer): void => {
+    const fail = (answer: ProbeAnswer): void => {
       timer.cancel();
       resolve(answer);
       socket.destroy();
     };
-    const timer = answerTimeout(timeoutMs, () => settle(timedOut('probe.no-connection', timeoutMs)));
-    socket.once('connect', () => settle(isConnectedToItself(socket) ? REFUSED : { outcome: 'good', detail: 'accepted' }));
-    socket.on('error', (error) => settle(outcomeOf(error)));
+    const timer = answerTimeout(timeoutMs, () => fail(timedOut('probe.no-connection', timeoutMs)));
+    socket.on('error', (error) => fail(outcomeOf(error)));
+    socket.once('connect', () => {
+      if (isConnectedToItself(socket)) return fail(REFUSED);
+      timer.cancel();
+      resolve(ACCEPTED);
+      finish(socket);
+    });
   });
 }
 

@@ -8,6 +8,7 @@
 import type { Millis } from '@reknit/base';
 import type { DetectSpec, Instruments, Probe, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { type Clock, type ProcessState, sleep } from '@reknit/runtime';
+import { addressOf } from '../probes/probe-address.js';
 import { ProbeBackOff } from './probe-back-off.js';
 
 export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
@@ -145,12 +146,6 @@ export function probedPort(detect: readonly DetectSpec[]): number | undefined {
   const sign = heartbeatProbe(detect);
   const address = sign === undefined ? undefined : addressOf(sign.probe);
   return address === undefined ? undefined : Number(address.split(':').at(-1));
-}
-
-function addressOf(probe: ProbeSpec): string | undefined {
-  if (probe.kind !== 'http') return 'address' in probe ? probe.address : undefined;
-  const { hostname, port, protocol } = new URL(probe.url);
-  return `${hostname}:${port === '' ? (protocol === 'https:' ? 443 : 80) : port}`;
 }
 
 const healthOf = ({ outcome }: ProbeAnswer): Probe['health'] => (outcome === 'good' || outcome === 'bad' ? outcome : 'silent');

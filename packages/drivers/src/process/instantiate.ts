@@ -68,13 +68,14 @@ function optionsOf({ user, group, envFiles, expandEnv, limits, hooks, reload, ru
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
 
-/** A probe's command runs as the program does: the program's user may be able to change it. */
+/** A probe's command gets the program's variables, and runs as its user, who may be able to change it. */
 function forInstance<Spec extends { readonly probe: ProbeSpec }>(
   spec: Spec,
-  { user, group }: ProcessOptions,
+  { user, group, envFiles, expandEnv }: ProcessOptions,
   target: DriverTarget,
 ): Spec {
   if (spec.probe.kind === 'driver') return { ...spec, probe: { ...spec.probe, target } };
-  if (spec.probe.kind !== 'command' || (user === undefined && group === undefined)) return spec;
-  return { ...spec, probe: { ...spec.probe, runAs: { user, group } } };
+  if (spec.probe.kind !== 'command') return spec;
+  const program = { env: target.env, ...(envFiles && { envFiles }), ...(expandEnv && { expandEnv }) };
+  return { ...spec, probe: { ...spec.probe, program, ...((user ?? group) !== undefined && { runAs: { user, group } }) } };
 }

@@ -12,6 +12,9 @@ const VALUES_MAX = 10_000;
 
 export type Variable = readonly [name: string, value: string];
 
+export const secretsIn = ({ [ADDRESS_VARIABLE]: _address, ...env }: ProcessInstance['env']): readonly Variable[] =>
+  Object.entries(env);
+
 export class Secrets {
   readonly #fromFiles: Map<string, readonly Variable[]> = new Map();
 
@@ -36,10 +39,9 @@ export class Secrets {
 
   of(instance: ProcessInstance): readonly Variable[] {
     const { subject } = instance;
-    const { [ADDRESS_VARIABLE]: _address, ...env } = instance.env;
     // The log of a process that ended before this agent began is read too.
     if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
-    return [...Object.entries(env), ...(this.#fromFiles.get(subject) ?? [])];
+    return [...secretsIn(instance.env), ...(this.#fromFiles.get(subject) ?? [])];
   }
 
   redactorOf(instance: ProcessInstance): Redactor {

@@ -49,6 +49,12 @@ export type ProbeSpec =
       readonly args: readonly string[];
       readonly cwd?: string;
       readonly env: Readonly<Record<string, string>>;
+      /** Where the variables of its program come from. It gets those that it would otherwise lack. */
+      readonly program?: {
+        readonly env: Readonly<Record<string, string>>;
+        readonly envFiles?: readonly string[];
+        readonly expandEnv?: boolean;
+      };
       /** The user and group as names or numbers. The default is the agent's. */
       readonly runAs?: { readonly user?: string | undefined; readonly group?: string | undefined };
     }

@@ -57,6 +57,8 @@ export const DETAILS = {
   'probe.no-answer': 'no answer within {ms} ms',
   'probe.silent': 'connected, and no answer within {ms} ms',
   'probe.no-connection': 'no connection within {ms} ms',
+  'probe.host-blocked': 'the MySQL server has blocked this host after too many connection errors; run  mysqladmin flush-hosts',
+  'probe.speaks-mysql': 'the port belongs to MySQL or MariaDB; use a  tcp  or  command  probe',
   'probe.still-running': 'still running after {ms} ms',
   'run.promoted': '{name} is the primary of epoch {epoch}',
   'signal.log': '{count} times in the log, last: {line}',

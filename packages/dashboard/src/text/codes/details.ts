@@ -56,6 +56,8 @@ export const DETAILS = {
   'probe.no-answer': '{ms} 毫秒内没有应答',
   'probe.silent': '已连接，但 {ms} 毫秒内没有应答',
   'probe.no-connection': '{ms} 毫秒内未能连接',
+  'probe.host-blocked': 'MySQL 服务器因连接错误过多而封锁了本主机；请运行  mysqladmin flush-hosts',
+  'probe.speaks-mysql': '该端口属于 MySQL 或 MariaDB；请改用  tcp  或  command  探针',
   'probe.still-running': '{ms} 毫秒后仍在运行',
   'run.promoted': '{name} 已成为主库（纪元 {epoch}）',
   'signal.log': '日志中出现 {count} 次，最近一次：{line}',
