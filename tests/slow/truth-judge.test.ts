@@ -344,11 +344,13 @@ describe('rounds', () => {
     expect(kinds).toEqual(expect.arrayContaining(drawn));
     // A world of the checker has a fixed set of machines. tests/e2e/host-change.test.ts adds and removes real ones.
     // Its members are fixed too. tests/e2e/private-store.test.ts adds a store to a running machine.
+    // Its agents keep their version. tests/e2e/one-machine.test.ts upgrades one.
     // It damages no copy of a database either. The simulator's mishaps and tests/release/kept-copies.test.ts choose among copies.
     expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([
       'choose-copy',
       ...SENT_FOR_DATABASE_BACKUPS,
       'use-nodes',
+      'start-successor',
       'change-roster',
     ]);
   });

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
 import { subjectsOf } from '@reknit/drivers';
 import {
+  AgentError,
   type AgentStatus,
   agentConfigPath,
   agentLogPath,
@@ -14,15 +15,17 @@ import {
   successionEnvironment,
   versionOf,
 } from '@reknit/host/agent';
+import type { ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { readAgentConfig } from '../cluster/agent-config.js';
-import { isAgentRunning } from '../cluster/agent-launcher.js';
+import { findAgent, isAgentRunning } from '../cluster/agent-launcher.js';
 import type { AgentProcess } from '../cluster/agent-process.js';
 import { MAIN } from '../cluster/installation.js';
 import { hasLivingAgent } from '../cluster/last-up.js';
 import { lastLineOf, orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';
+import { adoptSettings, readSettings } from './inherited-settings.js';
 import { compareVersions, describeVersion } from './order.js';
 
 /** What starts the next agent when this one dies. A service is a `reknit up` that systemd runs. */
@@ -38,6 +41,8 @@ const real = (path: string): string => orElse(() => realpathSync(path), path);
 export const mainOf = ({ words }: AgentProcess): string => words[words.indexOf('agent') - 1] ?? '';
 
 export const isOfThisPath = (agent: AgentProcess): boolean => real(mainOf(agent)) === real(MAIN);
+
+const hasThisNode = (agent: AgentProcess): boolean => real(`/proc/${agent.process.pid}/exe`) === real(process.execPath);
 
 export function ownerOf(dataDir: string, { process: { pid } }: AgentProcess): Owner {
   if (hasKeeper(dataDir, createNodeProcesses())) return 'keeper';
@@ -60,8 +65,7 @@ export function isCurrent(dataDir: string, agent: AgentProcess, release: string)
     );
   if (running === undefined || compareVersions(running, own) !== 0 || running.digest !== own.digest) return false;
   // A unit names its own Node.js.
-  const hasSameNode = ownerOf(dataDir, agent) === 'service' || real(`/proc/${agent.process.pid}/exe`) === real(process.execPath);
-  return hasSameNode && isOfThisPath(agent);
+  return (ownerOf(dataDir, agent) === 'service' || hasThisNode(agent)) && isOfThisPath(agent);
 }
 
 /** @throws OperationError if it could not be replaced without harm */
@@ -90,17 +94,19 @@ export function requireQuiet(dataDir: string, { declaration, subjects }: AgentSt
 
 /** Resolves once the new agent answers. @throws OperationError */
 export async function replaceRunningAgent(dataDir: string, agent: AgentProcess, timeoutMs: number): Promise<void> {
-  // The agent of a service must stay in its cgroup, so the service starts it.
-  const next = ownerOf(dataDir, agent) === 'service' ? undefined : start(dataDir, agent, [process.execPath, MAIN]);
-  if (next === undefined) createNodeProcesses().signal(agent.process, 'SIGTERM');
+  const processes = createNodeProcesses();
+  const settings = readSettings(agent.process.pid);
+  const next = await startSuccessor(dataDir, agent);
+  if (next === undefined) processes.signal(agent.process, 'SIGTERM');
+  const hasExited = (): boolean => next !== undefined && processes.state(next) === 'gone';
   const deadline = performance.now() + timeoutMs;
-  while (next?.hasExited() !== true && performance.now() < deadline) {
+  while (!hasExited() && performance.now() < deadline) {
     const isNew = readAgentFile(dataDir)?.process.pid !== agent.process.pid;
     if (isNew && (await isAgentRunning(dataDir))) return;
     await sleep(POLL_MS);
   }
   const log = agentLogPath(dataDir);
-  if (next?.hasExited() !== true) throw new OperationError('the new agent has not answered in time', `see ${log}`);
+  if (!hasExited()) throw new OperationError('the new agent has not answered in time', `see ${log}`);
   const cause = `the new agent has exited: ${lastLineOf(log).replace(/^reknit agent: /, '')}`;
   if (hasLivingAgent(dataDir) || isStopping(dataDir)) throw new OperationError(cause, `see ${log}`);
   if (isOfThisPath(agent))
@@ -108,21 +114,58 @@ export async function replaceRunningAgent(dataDir: string, agent: AgentProcess, 
       cause,
       'the programs keep running; correct that or install the older version, and run  reknit up  again',
     );
-  start(dataDir, agent, [agent.words[0]!, mainOf(agent)]);
+  adoptSettings(settings);
+  orElse(() => startHere(dataDir, startOf(dataDir, agent, [agent.words[0]!, mainOf(agent)])), undefined);
   throw new OperationError(cause, 'the older agent is being started again; see  reknit status');
 }
 
+type AgentStart = Required<Pick<SpawnOptions, 'command' | 'env' | 'cwd'>> & { readonly args: string[] };
+
+/**
+ * Programs inherit from the agent, so it must not get the settings of this command's shell.
+ * @returns undefined if the owner of the old agent will start it @throws OperationError
+ */
+async function startSuccessor(dataDir: string, old: AgentProcess): Promise<ProcessIdentity | undefined> {
+  // The agent of a service must stay in its cgroup.
+  if (ownerOf(dataDir, old) === 'service') return undefined;
+  const start = startOf(dataDir, old, [process.execPath, MAIN]);
+  using connection = await findAgent(dataDir);
+  try {
+    if (connection !== undefined) return await connection.call('start-successor', start);
+  } catch (cause) {
+    if (!(cause instanceof AgentError)) throw cause;
+    if (cause.code !== 'outdated')
+      throw new OperationError(`the agent has started no successor: ${cause.message}`, 'see  reknit logs agent');
+  }
+  // An agent up to 0.6.0 cannot start its successor.
+  const lacking = adoptSettings(readSettings(old.process.pid));
+  if (lacking.length === 0) return startHere(dataDir, start);
+  if (isOfThisPath(old) && hasThisNode(old)) return undefined;
+  throw new OperationError(
+    `the agent was left alone, because its programs would get the settings of this shell: ${lacking.join(', ')}`,
+    'run the command in a shell like the one that started Reknit; it needs  prlimit  and  taskset  of util-linux',
+  );
+}
+
 /** It gets the environment and the directory of its predecessor, because programs inherit them. */
-function start(dataDir: string, old: AgentProcess, [node, main]: readonly [string, string]): { hasExited(): boolean } {
+function startOf(dataDir: string, old: AgentProcess, [node, main]: readonly [string, string]): AgentStart {
   const kept = Object.entries(old.environment).filter(([name]) => !OF_ONE_AGENT.includes(name));
-  const env = { ...Object.fromEntries(kept), ...(main === MAIN && successionEnvironment(old.process)) };
+  return {
+    command: node,
+    args: [main, 'agent', '--config', agentConfigPath(dataDir)],
+    env: { ...Object.fromEntries(kept), ...(main === MAIN && successionEnvironment(old.process)) },
+    cwd: old.cwd !== undefined && existsSync(old.cwd) ? old.cwd : dataDir,
+  };
+}
+
+function startHere(dataDir: string, { command, args, env, cwd }: AgentStart): ProcessIdentity {
   const log = openSync(agentLogPath(dataDir), 'a', 0o600);
   try {
-    const cwd = old.cwd !== undefined && existsSync(old.cwd) ? old.cwd : dataDir;
-    const args = [main, 'agent', '--config', agentConfigPath(dataDir)];
-    const child = spawn(node, args, { env, cwd, detached: true, stdio: ['ignore', log, log] }).on('error', () => undefined);
+    const child = spawn(command, args, { env, cwd, detached: true, stdio: ['ignore', log, log] }).on('error', () => undefined);
     child.unref();
-    return { hasExited: () => child.pid === undefined || (child.exitCode ?? child.signalCode) !== null };
+    const started = child.pid === undefined ? undefined : createNodeProcesses().identify(child.pid);
+    if (started === undefined) throw new OperationError(`${command} cannot be started`, 'check the limit on processes');
+    return started;
   } finally {
     closeSync(log);
   }

@@ -9,9 +9,11 @@ import { isUnderWay } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
 import { parseDeclaration, parseNodes, parsePages, parseStore } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
+import { agentLogPath } from '../agent-files.js';
 import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
+import { PROCESS_IDENTITY } from '../process-identity.js';
 import { stopHost } from '../stop-host.js';
 import { markStopping } from '../stop-mark.js';
 import { DATABASE_BACKUP_COMMANDS } from './database-backup.js';
@@ -294,6 +296,13 @@ export const COMMANDS = {
       if (!dryRun) specification.writeNodes({ nodes: parsed, clientEndpoints });
       return { isRecorded: !dryRun };
     },
+  }),
+  /** Starts the agent that will replace this one. As a child it inherits the umask, the limits and all else that programs inherit. */
+  'start-successor': command({
+    input: v.object({ command: TEXT, args: texts(), env: v.record(v.string(), v.string()), cwd: TEXT }),
+    result: PROCESS_IDENTITY,
+    handle: (start, { runtime, config }) =>
+      runtime.processes.spawn({ ...start, logFile: agentLogPath(config.dataDir) }, () => undefined),
   }),
   /** Returns a sentence for each variable or file of these entries that the agent cannot use. It sends nothing. */
   'check-pages': query({
