@@ -19,6 +19,8 @@ export const CORE = [
   'tests/e2e/failover.test.ts',
   // A backup and its restore.
   'tests/e2e/backup-raft.test.ts',
+  // Programs work as they do without Reknit.
+  'tests/e2e/transparency.test.ts',
   // The etcd API.
   'tests/conformance/raft.test.ts',
   // Simulations of all three protocols.
