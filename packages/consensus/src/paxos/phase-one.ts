@@ -46,6 +46,9 @@ export function onPromise(state: PaxosState, from: NodeId, message: Promised): v
   if (role.kind !== 'candidate' || hearing === undefined) return;
   // Ignores answers to another page or to a request from before a crash. Nothing is learned while a snapshot is being installed.
   if (hearing.complete || message.after !== hearing.after || state.installing !== undefined) return;
+  // This proposer has led in this ballot before, and its disk has gone back since. It must not propose two values for a slot in one ballot.
+  if (message.entries.some((slot) => slot.index > state.commit && slot.round === state.round))
+    return campaign(state, (state.round + state.voters.length) as Round, role.cause);
   const { base, baseRound: round } = message;
   if (base > state.commit) return beginInstall(state, { from, index: base, round });
   hear(state, role, message);

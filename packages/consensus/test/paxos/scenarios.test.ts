@@ -51,6 +51,16 @@ describe('ballots', () => {
     world.stabilize();
     expect(statusOf(world, n2)).toMatchObject({ role: 'leader', commit: 3, ready: true });
   });
+
+  it('are given up if a promise shows that their proposer has led in them before its disk went back', () => {
+    const world: World = new Sandbox({ protocol: paxos, voters: [n1, n2, n3] });
+    const promise = { kind: 'promise', round: 1, after: 0, history: 1, decided: 2, base: 0, baseRound: 0, more: false };
+    campaign(world, n1);
+    world.store(n1);
+    world.link(n2, n1).push({ ...promise, entries: [slot(1, 1, 'noop'), slot(2, 1)] } as PaxosMessage);
+    while (world.link(n2, n1).length > 0) world.deliver(n2, n1);
+    expect(statusOf(world, n1)).toMatchObject({ role: 'candidate', round: 4 });
+  });
 });
 
 describe('promises', () => {
