@@ -95,6 +95,7 @@ export type Feature =
   | 'declared-databases'
   | 'deferred-voters'
   | 'fleet-rollouts'
+  | 'fork-repairs'
   | 'hash-checks'
   | 'history-checks'
   | 'keyspaces'
@@ -105,6 +106,7 @@ export type Feature =
   | 'lease-recall'
   | 'postgres-roles'
   | 'program-proxies'
+  | 'quarantine-returns'
   | 'shard-hash-checks'
   | 'shard-recovery'
   | 'short-leases'
@@ -158,6 +160,10 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'program-proxies': 9,
   /** An older member would drop the history from a group's record, and report none. */
   'history-checks': 9,
+  /** An older leader would not read which replicas a forked member wants to hand over. */
+  'fork-repairs': 10,
+  /** An older leader would go on ignoring a quarantined member that has returned. */
+  'quarantine-returns': 10,
 };
 
 /** The level that this version speaks. */

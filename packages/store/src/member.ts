@@ -468,6 +468,11 @@ export class StoreMember {
     return this.#coordinator.quarantine.reports;
   }
 
+  /** The voters of the applied configuration, and those of them that this member hears voting. */
+  get voters(): ClusterCoordinator['voters'] {
+    return this.#coordinator.voters;
+  }
+
   get peerTraffic(): readonly PeerTraffic[] {
     return this.#links.traffic;
   }

@@ -91,6 +91,8 @@ export interface MemberOptions {
   readonly joinsByName?: boolean;
   /** The host calls `prepareDirectory` before each start, and starts the member again after a failure for which `mayHeal` holds. */
   readonly selfHeals?: boolean;
+  /** Only `prepareDirectory` sets it, for a quarantined member without which a keyspace has no majority. */
+  readonly leavesQuarantine?: boolean;
   /** All members and agents of the cluster share this secret. */
   readonly secret: ClusterSecret;
   /** The addresses to listen on for peers, each as `host:port`. */

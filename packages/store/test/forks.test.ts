@@ -81,7 +81,7 @@ test('a history keeps a bounded number of marks, and none that belong to another
 test('a current leader that lacks decided entries is ignored, and an outdated one is left to the protocol', () => {
   const entries = logOf([2, 1, 1, 5]);
   const standing = (round, last) => {
-    const flags = { isWhole: true, asks: false, ignores: false, isLeaving: false, leads: true };
+    const flags = { isWhole: true, asks: false, ignores: false, isLeaving: false, leads: true, handsOver: [] };
     const writer = new ByteWriter();
     writeReport(writer, { outline: outline(entries.slice(0, last)), epoch: 1, round, commit: last, last, backed: 0, ...flags });
     const status = { epoch: 1, round: 3, commit: 6, role: 'follower' };

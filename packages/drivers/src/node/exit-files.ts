@@ -31,10 +31,10 @@ export function readExitMark(disk: Disk, dataDirectory: string): ExitMark | unde
   return parseAs(EXIT_MARK, text ?? '');
 }
 
-/** The tombstone of a member that was removed from its cluster. */
+/** The tombstone of a member that was removed from its cluster, or its note of an unsafe recovery that has given it up. */
 export function readRemoval(disk: Disk, dataDirectory: string): string | undefined {
-  const tombstone = readEnd(disk, `${dataDirectory}/removed.json`, EXIT_FILE_BYTES_MAX);
-  return tombstone === undefined
+  const read = (name: string): string | undefined => readEnd(disk, `${dataDirectory}/${name}`, EXIT_FILE_BYTES_MAX);
+  return (read('removed.json') ?? read('abandoned.json')) === undefined
     ? undefined
     : 'its member was removed from the cluster, and joins again only with an empty directory';
 }

@@ -3,7 +3,8 @@
 //
 //   1. members that serve never differ once they have met,
 //   2. no data are deleted that hold a key which the cluster lacks, and
-//   3. the cluster becomes whole by itself, or says what it waits for. That is not promised if it was reconfigured between the snapshots.
+//   3. the cluster becomes whole by itself, also if its members, its protocol or its shards changed between the snapshots. It may wait
+//      for a person only if a shard moved so often that no disk on the majority's history has any of it.
 import { type Millis, utf8Decode } from '@reknit/base';
 import { createRangeRequest, decodeRangeResponse, encodeRangeRequest } from '@reknit/etcd-api';
 import type { Group } from '@reknit/store';
@@ -14,6 +15,7 @@ import {
   type SelfHealingReport,
   SHARDED,
 } from './self-healing-cluster.js';
+import { newestTable, replicasOf } from './sharded/final-shards.js';
 import type { SimulatedMember } from './simulated-member.js';
 
 export interface ForkOptions extends SelfHealingOptions {
@@ -58,7 +60,6 @@ class ForkRun {
   readonly #held = new Map<string, Set<string>>();
   /** The incarnations of the directories that must exist for ever. */
   readonly #precious = new Set<string>();
-  #isReconfigured = false;
   #linkedLooks = new Map<string, number>();
 
   constructor(options: ForkOptions) {
@@ -97,7 +98,7 @@ class ForkRun {
         leader?.start();
         cluster.pass(prng.tail(1000));
       }
-      if (prng.chance(0.15)) this.#reconfigure(member);
+      if (prng.chance(0.2)) this.#reconfigure(member);
       return prng.chance(0.85) ? [member.takeSnapshot()] : [];
     });
   }
@@ -112,16 +113,25 @@ class ForkRun {
       },
       'another keyspace': () =>
         cluster.ask('Keyspaces/Create', { name: `k${cluster.events.length}`, shards: 1, id: `${cluster.world.now}` }),
+      'moved shards': () => {
+        const { name, member } = cluster.pick(cluster.members);
+        const holdsAny = (): boolean => [...member!.replicas].length > 0;
+        if (cluster.size === 3 || !holdsAny()) return;
+        cluster.ask('Keyspaces/Drain', { member: name, id: `drain ${cluster.world.now}` });
+        cluster.until(() => (holdsAny() ? `${name} is not drained` : undefined));
+        cluster.ask('Keyspaces/Drain', { member: name, cancel: true, id: `cancel ${cluster.world.now}` });
+      },
       'another member': () => {
-        if (next.member!.forks.kept.length > 0) return;
-        next.wipe();
-        next.start();
+        // An earlier snapshot then brings back a member that the later ones know as removed.
+        const replaced = cluster.prng.chance(0.5) ? next : cluster.pick(cluster.members);
+        if (replaced.member!.forks.kept.length > 0) return;
+        replaced.wipe();
+        replaced.start();
       },
     };
     const [name, change] = cluster.pick(Object.entries(changes));
     cluster.untilWhole();
     cluster.events.push(name);
-    this.#isReconfigured = true;
     change();
     cluster.untilWhole();
   }
@@ -154,8 +164,16 @@ class ForkRun {
       cluster.isLoaded = false;
     }
     const [told] = cluster.members.flatMap(({ member, waitsFor }) => member?.forks.whyUnserved() ?? waitsFor ?? []);
-    if (told === undefined && !this.#isReconfigured) cluster.violations.push(`nobody says why: ${whyNot()}`);
-    return told ?? whyNot();
+    const why = told ?? whyNot();
+    if (why !== undefined && !this.#hasEmptyShard()) cluster.violations.push(`it does not heal: ${why}`);
+    return why;
+  }
+
+  #hasEmptyShard(): boolean {
+    const staying = this.#cluster.members.filter(({ member }) => member?.forks.isLeaving === false);
+    if (!staying.every(({ member }) => [...member!.groups].every(({ hasLeader }) => hasLeader))) return false;
+    const shards = newestTable(staying)?.keyspaces.flatMap((keyspace) => keyspace.shards) ?? [];
+    return shards.some((shard) => replicasOf(staying, shard).every(({ addedIn, log }) => addedIn > 0 && log.lastIndex === 0));
   }
 
   #whyUnequal(): string | undefined {

@@ -30,7 +30,7 @@ export interface ApiMember {
   readonly authEnabled: boolean;
   readonly groups: Iterable<Group>;
   readonly slices: Slices;
-  readonly forks: Pick<ForkGuard, 'whyUnserved' | 'kept'>;
+  readonly forks: Pick<ForkGuard, 'whyUnserved' | 'kept' | 'takesPart' | 'leavingPeers'>;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants' | 'whyNeeded'>;
   readonly scrubber: Pick<DamageReports, 'note'>;
   readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;

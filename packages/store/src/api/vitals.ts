@@ -28,7 +28,7 @@ export type VitalsMember = ApiMember &
     readonly wal: Pick<Wal, 'statistics'>;
     readonly scrubber: Pick<Scrubber, 'tornAtStart'>;
     readonly tickListeners: Set<TickListener>;
-    reaches(node: NodeId): boolean;
+    readonly voters: { readonly all: readonly NodeId[]; readonly voting: readonly NodeId[] };
   };
 
 export const vitalsNow = (member: VitalsMember): object => ({
@@ -72,6 +72,7 @@ function vitalsOf(member: VitalsMember): object {
   const { loopDelay, lostShare, logSync, logSyncP99, suspected } = member.vitals;
   const { pendingSince, room } = member.wal.statistics();
   const { keyspaces } = member.shards.table;
+  const [forked, { kept }] = [member.forks.whyUnserved(), member.forks];
   return {
     loopDelayMs: Math.round(loopDelay),
     lostShare,
@@ -83,15 +84,13 @@ function vitalsOf(member: VitalsMember): object {
     logRoomBytes: room,
     store: storeSignals(member),
     tornAtStart: member.scrubber.tornAtStart ?? null,
-    voters: votersOf(member, suspected),
+    voters: votersOf(member),
+    forked: forked && { why: forked, votes: member.forks.takesPart(member.self.nodeId) },
+    keptForks: kept.length > 0 ? kept : undefined,
     leads: [...member.groups].filter(({ status }) => status.role === 'leader').map(({ name }) => name),
   };
 }
 
-/** Counts all voters and those that this member reaches, including itself. Returns null before the genesis. */
-function votersOf(member: VitalsMember, suspected: Vitals['suspected']): unknown {
-  const voters = member.reconfiguration.applied?.members.filter(({ role }) => role === 'voter');
-  if (!member.started || voters === undefined) return null;
-  const reached = voters.filter(({ id }) => member.reaches(id) && !suspected.includes(id));
-  return { all: voters.length, reached: reached.length };
-}
+/** Counts all voters and those that this member hears voting, including itself. Returns null before the genesis. */
+const votersOf = ({ started, voters }: VitalsMember): unknown =>
+  started ? { all: voters.all.length, reached: voters.voting.length } : null;

@@ -4,9 +4,11 @@ import { type ByteReader, type Millis, toHex } from '@reknit/base';
 import type { NodeId, ReconfigurableStatus } from '@reknit/consensus';
 import { addressOfUrl, type Runtime } from '@reknit/runtime';
 import { metMembers } from '../configuration/epoch-at-start.js';
+import { voterIds } from '../configuration/plans.js';
 import { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
 import { ForkGuard } from '../forks/fork-guard.js';
+import { StrandedShards } from '../forks/stranded-shards.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { MemberOptions } from '../options.js';
 import { DUPLICATE_SEEN } from '../peers/duplicates.js';
@@ -15,14 +17,17 @@ import type { News, RefusalReason } from '../peers/handshake.js';
 import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { StartError } from '../start-error.js';
-import { type DataDirectory, removedError, type Tombstone } from '../storage/data-directory.js';
+import type { DataDirectory, Tombstone } from '../storage/data-directory.js';
+import { abandonedError, removedError } from '../storage/exclusions.js';
 import { type AdmissionContext, admit } from './admission.js';
 import { GenesisRound } from './genesis.js';
 import { type ClusterMember, nodeIdOf } from './identity.js';
 import type { Membership } from './membership.js';
 import { Quarantine } from './quarantine.js';
+import { RemovalCheck } from './removal-check.js';
 import { readContents } from './self-heal/directory.js';
 import { encodeReport, type PeerReport } from './self-heal/messages.js';
+import { neededMembers } from './self-heal/return.js';
 import { type CheckedMember, SelfChecks } from './self-heal/self-checks.js';
 import { vouch } from './vouch.js';
 
@@ -35,7 +40,7 @@ const FOUNDERS_AWAITED_FOR: Millis = 5000;
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
-  readonly options: Pick<MemberOptions, 'protocol' | 'learnersMax' | 'selfHeals'>;
+  readonly options: Pick<MemberOptions, 'protocol' | 'learnersMax' | 'selfHeals' | 'leavesQuarantine'>;
   readonly self: ClusterMember;
   readonly directory: DataDirectory;
   readonly membership: Membership;
@@ -62,6 +67,8 @@ export class ClusterCoordinator {
   readonly forks: ForkGuard;
   readonly #host: CoordinatorHost;
   readonly #genesis: GenesisRound;
+  readonly #removal: RemovalCheck;
+  readonly #stranded: StrandedShards;
   readonly #selfChecks: SelfChecks | undefined;
   #checkNewsAt: Millis = 0;
   #foundersDueAt: Millis | undefined;
@@ -69,9 +76,14 @@ export class ClusterCoordinator {
   constructor(host: CoordinatorHost) {
     const { runtime, self, directory, membership, groups, links, failed } = host;
     this.#host = host;
+    this.#removal = new RemovalCheck(host.member, {
+      removed: (reason) => this.#leave(reason),
+      abandoned: (branch) => this.#giveWay(branch),
+      forked: () => this.forks.leaveUnlessCompared(),
+    });
     this.#selfChecks =
       host.options.selfHeals === true
-        ? new SelfChecks(host.member, { isEmpty: this.#isEmpty, leave: (reason) => this.#leave(reason) })
+        ? new SelfChecks(host.member, { isEmpty: this.#isEmpty, askIfRemoved: (peer) => this.#removal.ask(peer) })
         : undefined;
     this.#genesis = new GenesisRound(directory, membership.cluster.members, self, host.options.protocol, {
       announce: () => {
@@ -95,9 +107,11 @@ export class ClusterCoordinator {
       now: host.ownTime,
     });
     this.reconfiguration = reconfiguration;
-    this.quarantine = new Quarantine({ log: runtime.log, directory, membership, groups, reconfiguration, writer, failed });
+    const [{ log }, hasReturned] = [runtime, host.options.leavesQuarantine === true];
+    this.quarantine = new Quarantine({ log, directory, hasReturned, membership, groups, reconfiguration, writer, failed });
     const fail = (error: StartError): void => host.member.fail(error);
     this.forks = new ForkGuard({ runtime, self: self.nodeId, directory, groups, levelOf: host.levelOf, fail });
+    this.#stranded = new StrandedShards(host.member, this.forks);
     this.#connect();
   }
 
@@ -111,7 +125,10 @@ export class ClusterCoordinator {
   tick(own: Millis): void {
     this.#genesis.remind();
     this.forks.tick(own);
+    this.#host.membership.isOutvoted = !this.forks.followsTable;
+    this.#stranded.tick(own);
     this.#checkNews(own);
+    this.#removal.tick(own);
     this.#nameMissingFounders(own);
     this.#selfChecks?.tick(own);
   }
@@ -126,6 +143,14 @@ export class ClusterCoordinator {
       runtime.log.log('info', 'the first start of a new or restored cluster needs all its members', { missing: missing.join() });
   }
 
+  /** A member that is quarantined or has another history is linked, but its vote counts nowhere. */
+  get voters(): { readonly all: readonly NodeId[]; readonly voting: readonly NodeId[] } {
+    const { directory, membership, member } = this.#host;
+    const founders = (): readonly NodeId[] => membership.cluster.members.map(({ nodeId }) => nodeId);
+    const all = directory.configuration === undefined ? founders() : voterIds(directory.configuration.members);
+    return { all, voting: all.filter((id) => member.shards.answers(id) && !this.quarantine.has(id) && this.forks.takesPart(id)) };
+  }
+
   readonly #isEmpty = (): boolean => {
     const { runtime, directory } = this.#host;
     return directory.genesis?.started !== true && readContents(runtime.disk, directory.path).held === undefined;
@@ -133,10 +158,12 @@ export class ClusterCoordinator {
 
   #report(): PeerReport {
     const { membership, directory, member } = this.#host;
-    const { members = [], removed = [] } = membership.configuration ?? {};
-    const living = members.filter(({ id }) => member.shards.answers(id)).map(({ name }) => name);
-    const incarnations = members.flatMap(({ incarnation }) => incarnation ?? []);
-    return { isEmpty: this.#isEmpty(), genesis: directory.genesis, living, incarnations, removed };
+    const { records, removed } = membership;
+    const answers = (id: NodeId): boolean => member.shards.answers(id);
+    const living = records.filter(({ id }) => answers(id)).map(({ name }) => name);
+    const incarnations = records.flatMap(({ incarnation }) => incarnation ?? []);
+    const needed = neededMembers(directory.configuration, answers, (shard) => this.#stranded.has(shard));
+    return { isEmpty: this.#isEmpty(), genesis: directory.genesis, living, incarnations, removed, needed };
   }
 
   /** Returns true if the part was consumed or must be ignored, and false if it is for the peer monitor or a group. */
@@ -205,11 +232,13 @@ export class ClusterCoordinator {
   onRefused(peer: NodeId, reason: RefusalReason, detail: string): void {
     this.#host.runtime.log.log('warn', 'a peer refused the session', { peer, reason, detail });
     if (reason === 'incarnation' || reason === 'not-me') this.#genesis.onRefused(detail);
-    if (reason === 'removed') this.#leave(detail);
+    if (reason === 'not-me') this.#removal.onDisplaced(peer);
+    if (reason === 'removed') this.#removal.onTold(peer, detail);
   }
 
   /** A configuration has come from an entry of `_system` or from a snapshot. */
   onConfiguration(configuration: Configuration): void {
+    this.forks.storedConfiguration.onApplied(configuration);
     if (this.#host.membership.learn(configuration)) {
       this.#connect();
       this.#host.configurationStored();
@@ -233,7 +262,7 @@ export class ClusterCoordinator {
   }
 
   #others(): readonly ClusterMember[] {
-    return this.#host.membership.cluster.members.filter(({ nodeId }) => nodeId !== this.#host.self.nodeId);
+    return this.#host.membership.linkable.filter(({ nodeId }) => nodeId !== this.#host.self.nodeId);
   }
 
   #connect(): void {
@@ -247,6 +276,12 @@ export class ClusterCoordinator {
     writer.bytes(this.#genesis.notice());
     endPart(writer, lengthAt);
     this.#host.wake();
+  }
+
+  #giveWay(branch: string): void {
+    const { directory } = this.#host;
+    directory.noteAbandoned(branch);
+    this.#host.failed(abandonedError(directory.path, branch));
   }
 
   /** Ends this member for good. The tombstone keeps its directory from being used again. */

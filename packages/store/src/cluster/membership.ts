@@ -1,6 +1,6 @@
 // The cluster's members as this member knows them: the configuration that it applied last or was told, whichever is newer. A file
 // keeps the applied one for the start, when `_system` cannot be read yet. One that was only told is never stored, because it may
-// belong to a forked history.
+// belong to a forked history. For the same reason it only adds peers, and removes nobody.
 
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
@@ -14,7 +14,8 @@ import {
 import type { MemberOptions } from '../options.js';
 import type { News } from '../peers/handshake.js';
 import { StartError } from '../start-error.js';
-import { DataDirectory, removedError } from '../storage/data-directory.js';
+import { DataDirectory } from '../storage/data-directory.js';
+import { removedError } from '../storage/exclusions.js';
 import { changedFounders } from './bootstrap.js';
 import { type Cluster, type ClusterId, type ClusterMember, deriveCluster, findSelf, memberOf, nodeIdOf } from './identity.js';
 import { checkLevel } from './level.js';
@@ -52,6 +53,8 @@ function openDirectory(runtime: Runtime, options: MemberOptions, described: Clus
 }
 
 export class Membership {
+  /** The majority has another history. This member then links with anyone who tells it news, because its shards may need them. */
+  isOutvoted = false;
   readonly #directory: DataDirectory;
   readonly #token: string;
   readonly #id: ClusterId;
@@ -129,22 +132,40 @@ export class Membership {
     return { branch: genesis.branch, configuration: encodeConfiguration(this.#configuration) };
   }
 
-  /** Takes a peer's configuration, and returns true, if it is of this branch and newer. Throws MalformedBytesError. */
+  /** Takes a peer's configuration, and returns true, if it is of this branch, is newer, and has this member. Throws MalformedBytesError. */
   told({ branch, configuration }: News): boolean {
     if (branch !== this.#directory.genesis?.branch) return false;
     const told = decodeConfiguration(configuration);
-    if (told.version <= (this.#configuration?.version ?? 0)) return false;
+    const isNews = this.isOutvoted || told.version > (this.#configuration?.version ?? 0);
+    if (!isNews || !told.members.some(({ id }) => id === this.#self)) return false;
     this.#configuration = told;
     this.#show(told);
     return true;
   }
 
+  /** The members to link with: those of the applied configuration, and those of a told one. */
+  get linkable(): Cluster['members'] {
+    return this.unconfirmed === undefined ? this.#cluster.members : this.records.map((member) => memberOf(member));
+  }
+
+  /** The records of those members. There are none before the genesis. */
+  get records(): readonly MemberRecord[] {
+    const applied = (this.#directory.configuration ?? this.#atGenesis())?.members ?? [];
+    const told = this.unconfirmed?.members.filter(({ id }) => !this.isRemoved(id)) ?? [];
+    return [...told, ...applied.filter(({ id }) => !told.some((member) => member.id === id))];
+  }
+
+  /** The ids whose removal this member has applied. */
+  get removed(): readonly NodeId[] {
+    return this.isOutvoted ? [] : (this.#directory.configuration?.removed ?? []);
+  }
+
   knows(node: NodeId): boolean {
-    return this.isRemoved(node) || this.#cluster.members.some(({ nodeId }) => nodeId === node);
+    return this.isRemoved(node) || this.linkable.some(({ nodeId }) => nodeId === node);
   }
 
   isRemoved(node: NodeId): boolean {
-    return this.#configuration?.removed.includes(node) === true;
+    return this.removed.includes(node);
   }
 
   /**
@@ -154,7 +175,7 @@ export class Membership {
    */
   objection(from: NodeId, incarnation: string): Objection | undefined {
     if (this.isRemoved(from)) return { reason: 'removed', detail: `member ${from} was removed from this cluster` };
-    const member = this.configuration?.members.find(({ id }) => id === from);
+    const member = this.records.find(({ id }) => id === from);
     if (member?.incarnation === undefined || member.incarnation === incarnation) return undefined;
     const began = `member ${member.name || from} began with data directory ${member.incarnation}`;
     return { reason: 'incarnation', detail: `${began}, and now shows ${incarnation}` };

@@ -1,6 +1,6 @@
 // A peer whose log ends below what it acknowledged to this leader has lost a write, through its disk or a restored copy. It may
 // have forgotten a vote as well. So the leader stops counting it, ignores it, and tells it to end for good. Its data is kept, and
-// it can rejoin as a learner with a new directory.
+// it can rejoin as a learner with a new directory. If that leaves no majority to admit it, see self-heal/return.ts.
 //
 // Each side begins a session by reporting what its logs hold. Only a leader that has had acknowledgements from it can judge that.
 
@@ -11,13 +11,16 @@ import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Group } from '../group/group.js';
 import { beginPart, endPart, PartKind, readAddress, writeAddress } from '../peers/frames.js';
 import type { StartError } from '../start-error.js';
-import { type DataDirectory, lostWriteError } from '../storage/data-directory.js';
+import type { DataDirectory } from '../storage/data-directory.js';
+import { lostWriteError } from '../storage/exclusions.js';
 import { speaks } from './level.js';
 import type { Membership } from './membership.js';
 
 export interface QuarantineHost {
   readonly log: Logger;
   readonly directory: DataDirectory;
+  /** This member was quarantined, and has returned because a keyspace has no majority without it. */
+  readonly hasReturned: boolean;
   readonly membership: Pick<Membership, 'cluster'>;
   readonly groups: Iterable<Group>;
   readonly reconfiguration: Pick<Reconfiguration, 'applied'>;
@@ -36,7 +39,7 @@ interface Position {
 
 export class Quarantine {
   readonly #host: QuarantineHost;
-  /** An entry stays for the life of this process, because ids are never reused. */
+  /** An entry stays until that member returns, because ids are never reused. */
   readonly #distrusted = new Map<NodeId, string>();
 
   constructor(host: QuarantineHost) {
@@ -51,16 +54,20 @@ export class Quarantine {
     });
   }
 
+  has(peer: NodeId): boolean {
+    return this.#distrusted.has(peer);
+  }
+
   onPeerUp(peer: NodeId): void {
     if (this.#distrusted.has(peer)) this.#tell(peer);
-    else if (speaks(this.#host.reconfiguration.applied, 'log-positions')) this.#sayPositions(peer);
+    else if (this.#host.hasReturned || speaks(this.#host.reconfiguration.applied, 'log-positions')) this.#sayPositions(peer);
   }
 
   /** Returns true if the part was consumed or must be ignored. */
   onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): boolean {
+    if (kind === PartKind.positions && fresh) this.#onPositions(from, reader);
     if (this.#distrusted.has(from)) return kind !== PartKind.pulse;
-    if (kind === PartKind.distrusted && fresh) this.#onDistrusted(reader.string());
-    else if (kind === PartKind.positions && fresh) this.#onPositions(from, reader);
+    if (kind === PartKind.distrusted && fresh && !this.#host.hasReturned) this.#onDistrusted(reader.string());
     return kind === PartKind.distrusted || kind === PartKind.positions;
   }
 
@@ -74,16 +81,30 @@ export class Quarantine {
         writeAddress(writer, { ...log.identity, group: address });
         writer.u64(log.heldThrough).u64(log.hardState?.round ?? 0);
       }
+      if (this.#host.hasReturned) writer.bool(true);
     });
   }
 
   #onPositions(from: NodeId, reader: ByteReader): void {
+    let loss = this.#distrusted.get(from);
     for (let left = reader.u32(); left > 0; left--) {
       const { group: id, branch, epoch } = readAddress(reader);
       const at = { epoch, held: reader.u64(), round: reader.u64() };
       const group = [...this.#host.groups].find(({ identity }) => identity.group === id && identity.branch === branch);
-      const lost = group && lostBy(group, from, at);
-      if (lost !== undefined) this.#distrust(from, lost);
+      loss ??= group && lostBy(group, from, at);
+    }
+    if (loss === undefined) return;
+    if (reader.remaining > 0 && reader.bool()) this.#readmit(from);
+    else if (!this.#distrusted.has(from)) this.#distrust(from, loss);
+  }
+
+  /** Forgets what the peer has acknowledged, and treats its link as new. */
+  #readmit(peer: NodeId): void {
+    this.#distrusted.delete(peer);
+    for (const group of this.#host.groups) {
+      group.onPeerLost(peer);
+      group.distrust(peer);
+      group.onPeerUp(peer);
     }
   }
 

@@ -16,7 +16,7 @@ import { closed, closedUnchanged, type Request, resumed, stopping } from './chan
 import { learnersOf } from './epoch-at-start.js';
 import { groupRecordOf } from './group-record.js';
 import { LearnerProgress } from './learner-progress.js';
-import { aimOf, leaver, newcomer } from './plans.js';
+import { aimOf, leaver, newcomer, voterIds } from './plans.js';
 import type { Configuration, Plan } from './record.js';
 import { risesTo, type UpgradeParticipant } from './upgrade.js';
 
@@ -129,6 +129,7 @@ export class Reconfiguration {
   #drive(): void {
     const configuration = this.applied;
     const plan = configuration?.plan;
+    if (configuration !== undefined && this.#bringUpToDate(configuration)) return;
     if (configuration === undefined || plan === undefined) return this.#cancelPreparations();
     const leaving = leaver(plan);
     if (leaving !== undefined && this.#host.reaches(leaving)) this.#reachedIn = plan.id;
@@ -141,6 +142,21 @@ export class Reconfiguration {
     }
     const system = this.#host.group('_system');
     if (system?.status.role === 'leader') this.#advance(configuration, plan);
+  }
+
+  /**
+   * After disks have gone back, `default` may go on in an epoch that `_system` has left. Its leader then ends that epoch again, and returns
+   * true. Any other leader of such an epoch is deposed, and can decide nothing.
+   */
+  #bringUpToDate({ epoch, members, protocol }: Configuration): boolean {
+    const group = this.#host.group('default');
+    if (group?.status.role !== 'leader' || group.status.epoch >= epoch) return false;
+    const [next, voters] = [(group.status.epoch + 1) as Epoch, voterIds(members).toSorted()];
+    const preferred = this.#preferred(voters, group);
+    const stage = { epoch: next, protocol, voters, plan: `again ${next}`, learners: [], preferred };
+    group.prepare(stage);
+    group.stop(stage);
+    return true;
   }
 
   #resumeAddition(): void {

@@ -5,7 +5,7 @@
 //  2. The replica hears a peer only while that peer's last report agrees with this history.
 //  3. While any peer is ignored, fork-guard.ts has all of them asked again, and judges the answers.
 import { type ByteReader, EMPTY_BYTES, speaks } from '@reknit/base';
-import type { Entry, Epoch, NodeId, ReconfigurableEffects, ReconfigurableStatus } from '@reknit/consensus';
+import type { Entry, Epoch, NodeId, ReconfigurableEffects, ReconfigurableReplica, ReconfigurableStatus } from '@reknit/consensus';
 import { levelOf } from '../cluster/level.js';
 import { groupRecordOf, writeGroupRecordLazily } from '../configuration/group-record.js';
 import { Operation } from '../group/envelope.js';
@@ -30,10 +30,14 @@ interface ComparedGroup extends Pick<GroupOptions, 'name' | 'log' | 'space'> {
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void;
 }
 
+type ComparedReplica = Pick<ReconfigurableReplica, 'status' | 'step'>;
+
 export interface ComparedPeer {
   standing: Standing;
   /** Its last report on the present link. */
   report: HistoryReport | undefined;
+  /** The rounds of questions since then. */
+  unanswered: number;
 }
 
 interface Peer extends ComparedPeer {
@@ -47,7 +51,7 @@ export class Comparison {
   readonly #host: GroupHost;
   readonly #group: ComparedGroup;
   readonly #sender: GroupSender;
-  readonly #replica: { status(): ReconfigurableStatus };
+  readonly #replica: ComparedReplica;
   readonly #history = new History();
   readonly #peers = new Map<NodeId, Peer>();
   /** The peers that are owed a report. */
@@ -60,7 +64,7 @@ export class Comparison {
   /** The majority has another history, so the replica hears nobody any more. */
   isOutvoted: boolean;
 
-  constructor(host: GroupHost, group: ComparedGroup, sender: GroupSender, replica: { status(): ReconfigurableStatus }) {
+  constructor(host: GroupHost, group: ComparedGroup, sender: GroupSender, replica: ComparedReplica) {
     this.#host = host;
     this.#group = group;
     this.#sender = sender;
@@ -111,7 +115,12 @@ export class Comparison {
   hears(id: NodeId): boolean {
     if (this.isOutvoted) return false;
     const peer = this.#peer(id);
-    if (peer.standing.kind !== 'unmet') return peer.standing.kind === 'agrees' && !this.#leadsBehind(peer.report);
+    // The suspicion brings fresh reports.
+    if (peer.standing.kind === 'agrees' && this.#leadsBehind(peer.report)) this.#settle(id, { kind: 'suspect' }, peer.report!);
+    if (peer.standing.kind !== 'unmet')
+      return (
+        peer.standing.kind === 'agrees' && !this.#hasOtherPlan(id, peer.report) && !this.#host.forks.shuns(id, this.#group.name)
+      );
     // An older version must still learn that it is too old.
     const canReport = speaks(this.#host.forks.levelOf(id) ?? Number.POSITIVE_INFINITY, 'history-checks');
     if (this.#enabled() && canReport && this.#awaitsReports) this.#ask(id);
@@ -126,8 +135,18 @@ export class Comparison {
     return role === 'leader' && report.epoch === epoch && report.round <= round && report.commit > last;
   }
 
+  /** The answer can change without a report of this group, because it rests on the comparison of another. */
+  #hasOtherPlan(id: NodeId, report: HistoryReport | undefined): boolean {
+    const { name, status } = this.#group;
+    if (report === undefined || report.epoch <= status.epoch) return false;
+    // A shard whose majority has followed another history's plan can only go on from there. The table then follows it.
+    if (name !== '_system' && name !== 'default' && report.backed > this.#history.index) return false;
+    return this.#host.forks.doubtsPlansOf(id, name);
+  }
+
   onReport(id: NodeId, reader: ByteReader): void {
     const [report, peer] = [readReport(reader), this.#peer(id)];
+    peer.unanswered = 0;
     // A report proves the level to a member whose `_system` lags behind.
     this.#enable();
     if (report.asks) {
@@ -136,12 +155,16 @@ export class Comparison {
     }
     if (!report.isWhole && (peer.report === undefined || peer.standing.kind !== 'agrees')) return this.#ask(id);
     if (peer.report === undefined) this.#warnIfOutOfReach(id, report.outline);
-    const { name, log, status } = this.#group;
+    const { log, status } = this.#group;
     const standing = standingOf(outlineOf(this.#history, log), status, report);
-    // `_system` plans the epochs of all groups, so none may follow a plan of another history.
-    const hasOtherPlan = name !== '_system' && report.epoch > status.epoch && this.#host.forks.doubtsPlansOf(id);
-    this.#settle(id, standing.kind === 'agrees' && hasOtherPlan ? { kind: 'suspect' } : standing, report);
+    this.#settle(id, standing.kind === 'agrees' && this.#hasOtherPlan(id, report) ? { kind: 'suspect' } : standing, report);
     if (report.ignores && peer.standing.kind !== 'forked') this.#fillUpTo(report.last);
+    if (report.last === 0 && status.progress.some((each) => each.id === id && each.match > 0)) this.#beginAnewWith(id);
+  }
+
+  /** The peer's disk has gone back to before this shard existed. It opened the replica after the link was up, so no quarantine saw that. */
+  #beginAnewWith(peer: NodeId): void {
+    for (const kind of ['peer-lost', 'peer-distrusted', 'peer-connected'] as const) this.#replica.step({ kind, peer });
   }
 
   /** Reports on the old link may have been lost, and the peer may return with another disk. */
@@ -190,7 +213,10 @@ export class Comparison {
 
   askAll(): void {
     this.#oweAll();
-    for (const id of this.#peers.keys()) this.#ask(id);
+    for (const [id, peer] of this.#peers) {
+      peer.unanswered++;
+      this.#ask(id);
+    }
   }
 
   /** A report can arrive on a link that never comes up in both directions, and whose loss is then not announced. */
@@ -241,6 +267,7 @@ export class Comparison {
       isLeaving: this.#host.forks.isLeaving,
       leads: role === 'leader',
       backed: this.backed,
+      handsOver: this.#group.name === '_system' ? this.#host.forks.handsOver : [],
       ...{ epoch, round, commit, last },
     };
   }
@@ -263,7 +290,14 @@ export class Comparison {
   #peer(id: NodeId): Peer {
     const known = this.#peers.get(id);
     if (known !== undefined) return known;
-    const peer: Peer = { standing: { kind: 'unmet' }, report: undefined, needsWhole: true, isAsked: false, agreed: 0 };
+    const peer: Peer = {
+      standing: { kind: 'unmet' },
+      report: undefined,
+      unanswered: 0,
+      needsWhole: true,
+      isAsked: false,
+      agreed: 0,
+    };
     this.#peers.set(id, peer);
     this.#owed.add(id);
     return peer;
@@ -287,6 +321,13 @@ export class Comparison {
 
   get ignoresAny(): boolean {
     return [...this.#peers.values()].some(({ standing }) => isIgnored(standing));
+  }
+
+  /** It differs from a peer, or may. A leaving peer that is only suspected will never be compared any further. */
+  get awaitsVerdict(): boolean {
+    return [...this.#peers.values()].some(
+      ({ standing, report }) => standing.kind === 'forked' || (standing.kind === 'suspect' && report?.isLeaving !== true),
+    );
   }
 
   /** The index up to which a majority of the voters is known to have applied this history. */

@@ -2,16 +2,21 @@
 //
 //  1. It serves no group in which it differs from a peer, unless a majority is on its side.
 //  2. Once a majority is on the other side, it is *outvoted*. It notes that durably, serves nothing, and no longer votes in that group.
-//  3. It stops, so that it can be replaced, as soon as each of its other groups has a majority without it.
+//  3. It stops, so that it can be replaced, as soon as each of its other groups has a majority without it. It asks the leader of
+//     `_system` to move its replica of any shard that has none, because the other voters may be leaving too.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
+import { speaks } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
+import type { GroupName } from '../options.js';
 import { JOIN_AS_NEW_MEMBER, StartError } from '../start-error.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import { describeForks, type Fork, keptForks } from './fork-note.js';
+import type { HistoryReport } from './report.js';
 import { isIgnored } from './standing.js';
+import { StoredConfiguration } from './stored-configuration.js';
 
 const ASK_EVERY: Millis = 200;
 /** Each step waits for this many rounds of questions, in which the members on this side can be heard too. */
@@ -28,6 +33,7 @@ export interface ForkGuardHost {
 }
 
 export class ForkGuard {
+  readonly storedConfiguration: StoredConfiguration;
   readonly #host: ForkGuardHost;
   /** For how many rounds in a row the majority of a group has been on the other side. */
   readonly #lostRounds = new WeakMap<Group, number>();
@@ -37,10 +43,12 @@ export class ForkGuard {
   #askAt: Millis = 0;
   #spareRounds = 0;
   #neededBy: string | undefined;
+  handsOver: readonly number[] = [];
 
   constructor(host: ForkGuardHost) {
     const { runtime, directory } = host;
     this.#host = host;
+    this.storedConfiguration = new StoredConfiguration(directory);
     this.#forks = directory.forks;
     this.#isWatching = this.isLeaving;
     this.#kept = keptForks(runtime.disk, directory.path);
@@ -54,6 +62,11 @@ export class ForkGuard {
     return this.#forks.length > 0;
   }
 
+  /** A member that is outvoted in `_system` or `default` is heard in neither, so its configuration is outdated. */
+  get followsTable(): boolean {
+    return !this.isOutvotedIn('_system') && !this.isOutvotedIn('default');
+  }
+
   /** The directories in which this member's predecessors have left a forked history. */
   get kept(): readonly string[] {
     if (this.#kept.length > 0) this.#kept = keptForks(this.#host.runtime.disk, this.#host.directory.path);
@@ -63,8 +76,60 @@ export class ForkGuard {
   readonly levelOf = (peer: NodeId): number | undefined => this.#host.levelOf(peer);
   readonly isOutvotedIn = (name: string): boolean => this.#forks.some(({ keyspace }) => keyspace === name);
 
-  doubtsPlansOf(peer: NodeId): boolean {
-    return !this.isLeaving && isIgnored(this.#host.groups.named('_system')?.comparison.peers.get(peer)?.standing);
+  /** `_system` plans the epochs of all groups, and `default` shares its epochs. So `_system` goes first, and only where `default` can follow. */
+  doubtsPlansOf(peer: NodeId, name: GroupName): boolean {
+    const { groups } = this.#host;
+    const system = groups.named('_system');
+    const { standing, report } = system?.comparison.peers.get(peer) ?? {};
+    if (this.isLeaving || system === undefined) return false;
+    if (name === '_system') return groups.named('default')?.comparison.peers.get(peer)?.standing.kind === 'forked';
+    return isIgnored(standing) || (name === 'default' && report !== undefined && report.epoch > system.status.epoch);
+  }
+
+  /** If `_system` and `default` each needed another forked member, neither could ever leave. So both go on with the same majority if there is one. */
+  shuns(peer: NodeId, name: GroupName): boolean {
+    const { groups } = this.#host;
+    if (!this.#isWatching || this.isLeaving || (name !== '_system' && name !== 'default')) return false;
+    if (!groups.core.some(({ comparison }) => comparison.peers.get(peer)?.standing.kind === 'forked')) return false;
+    const [first = [], second = []] = groups.core.map((group) => agreeingVoters(group, () => false));
+    return first.filter((id) => second.includes(id)).length + 1 > groups.named(name)!.status.stage.voters.length / 2;
+  }
+
+  /** The peers that are leaving, each with the ids of the shards that it wants to hand over. */
+  get leavingPeers(): ReadonlyMap<NodeId, readonly number[]> {
+    const peers = this.#host.groups.named('_system')?.comparison.peers ?? [];
+    return new Map([...peers].flatMap(([id, { report }]) => (report?.isLeaving ? [[id, report.handsOver] as const] : [])));
+  }
+
+  /** Tells whether that member takes part in `_system` and `default` on the majority's history, as far as this one knows. */
+  takesPart(member: NodeId): boolean {
+    const { self, groups } = this.#host;
+    if (member === self) return groups.core.every((group) => !group.comparison.isOutvoted && unbackedFork(group) === undefined);
+    return groups.core.every(({ comparison }) => {
+      const { standing, report } = comparison.peers.get(member) ?? {};
+      // An outvoted member reports that nobody backs it.
+      return comparison.isOutvoted ? report !== undefined && report.backed > 0 : !isIgnored(standing);
+    });
+  }
+
+  /** The shard goes on from that peer's history. */
+  concede(group: Group, peer: NodeId): void {
+    const { name, space, comparison } = group;
+    const standing = comparison.peers.get(peer)?.standing;
+    if (standing?.kind === 'forked' && !comparison.isOutvoted)
+      this.#outvote(group, { keyspace: name, partsAt: standing.partsAt, revision: space.revision });
+  }
+
+  /** A majority has another history. Unless one of it is linked, none of this member's groups can compare or need it. */
+  leaveUnlessCompared(): void {
+    const { directory, groups } = this.#host;
+    const peers = groups.named('_system')?.comparison.peers.values() ?? [];
+    if ([...peers].some(({ standing }) => standing.kind === 'forked')) return;
+    if (!this.isOutvotedIn('_system'))
+      this.#forks = [...this.#forks, { keyspace: '_system', revision: groups.named('_system')?.space.revision ?? 0 }];
+    directory.writeForks(this.#forks);
+    this.#isWatching = true;
+    this.#leave();
   }
 
   /** A group has begun to ignore a peer. */
@@ -79,16 +144,22 @@ export class ForkGuard {
       return this.#neededBy === undefined
         ? this.#verdict
         : `${this.#verdict}; it stays while keyspace ${this.#neededBy} has no majority without it`;
-    const doubts = [...(group === undefined ? this.#host.groups : [group])].flatMap((each) => unbackedFork(each) ?? []);
+    // `_system` says which members and shards there are, so a doubt about it concerns every group.
+    const groups = [...this.#host.groups].filter((each) => (group ?? each) === each || each.name === '_system');
+    const doubts = groups.flatMap((each) => unbackedFork(each) ?? this.#storedFork(each) ?? []);
     if (doubts.length === 0) return undefined;
     return `the history of this member parts from that of a peer ${describeForks(doubts)}, and no majority is on its side`;
   }
 
   /** Call this about ten times a second. */
   tick(own: Millis): void {
+    this.storedConfiguration.tick(this.#host.groups.named('_system'));
+    this.#isWatching ||= this.storedConfiguration.isForked;
     if (!this.#isWatching || own < this.#askAt) return;
     this.#askAt = own + ASK_EVERY;
-    const watched = [...this.#host.groups].filter(({ comparison }) => this.isLeaving || comparison.ignoresAny);
+    const doubtsSystem = this.storedConfiguration.isForked || this.#host.groups.named('default')?.comparison.ignoresAny === true;
+    const isDoubted = ({ name, comparison }: Group): boolean => comparison.ignoresAny || (name === '_system' && doubtsSystem);
+    const watched = [...this.#host.groups].filter((group) => this.isLeaving || isDoubted(group));
     for (const group of watched) {
       group.comparison.forgetUnlinked();
       group.comparison.askAll();
@@ -102,40 +173,86 @@ export class ForkGuard {
     return `the history of this member parts from that of the majority ${describeForks(this.#forks)}`;
   }
 
+  #storedFork({ name, space }: Group): Fork | undefined {
+    return name === '_system' && this.storedConfiguration.isForked ? { keyspace: name, revision: space.revision } : undefined;
+  }
+
+  /**
+   * Both sides can have a majority only if one has changed its voters since they parted. The side that stays in the cluster wins then,
+   * and otherwise the later configuration.
+   */
+  #lostFork(group: Group): Fork | undefined {
+    const { name, space, status, comparison } = group;
+    const system = this.#host.groups.named('_system')!;
+    const winsTie = (id: NodeId, { isLeaving, epoch }: HistoryReport): boolean => {
+      if (group === system) return epoch > status.epoch;
+      if (isLeaving !== this.isLeaving) return this.isLeaving;
+      return epoch > status.epoch && (isLeaving || !isIgnored(system.comparison.peers.get(id)?.standing));
+    };
+    for (const [id, { standing, report }] of comparison.peers) {
+      if (standing.kind !== 'forked' || report === undefined || report.backed < standing.provenAt) continue;
+      if (comparison.backed < standing.provenAt || winsTie(id, report))
+        return { keyspace: name, partsAt: standing.partsAt, revision: space.revision };
+    }
+    return agreeingVoters(group, () => false).length > status.stage.voters.length / 2 ? this.#storedFork(group) : undefined;
+  }
+
   #judge(group: Group): void {
-    const fork = lostFork(group);
+    const fork = this.#lostFork(group);
     const rounds = fork === undefined ? 0 : (this.#lostRounds.get(group) ?? 0) + 1;
     this.#lostRounds.set(group, rounds);
-    if (fork === undefined || rounds < ROUNDS_PER_STEP) return;
+    if (fork !== undefined && rounds >= ROUNDS_PER_STEP) this.#outvote(group, fork);
+  }
+
+  #outvote(group: Group, fork: Fork): void {
     this.#forks = [...this.#forks, fork];
     this.#host.directory.writeForks(this.#forks);
     group.comparison.isOutvoted = true;
     this.#host.runtime.log.log('error', 'the majority has another history, so this member no longer serves', { ...fork });
   }
 
-  /** A linked voter knows nothing of this shard, so the majority's table does not have it. */
+  /** A linked voter knows nothing of this shard, or no longer, so the majority's table does not have it. */
   #isOnlyInFork({ status, comparison }: Group): boolean {
-    const lacksIt = (id: NodeId): boolean => this.levelOf(id) !== undefined && comparison.peers.get(id)?.report === undefined;
-    return this.isOutvotedIn('_system') && status.stage.voters.some((id) => id !== this.#host.self && lacksIt(id));
+    const { peers } = this.#host.groups.named('_system')!.comparison;
+    const lacksIt = (id: NodeId): boolean => {
+      const { report, unanswered = 0 } = comparison.peers.get(id) ?? {};
+      // A peer that hangs answers for `_system` neither.
+      const hasClosed = unanswered > (peers.get(id)?.unanswered ?? 0) + 2 * ROUNDS_PER_STEP;
+      return this.levelOf(id) !== undefined && (report === undefined || hasClosed);
+    };
+    return !this.followsTable && status.stage.voters.some((id) => id !== this.#host.self && lacksIt(id));
   }
 
   #leaveIfSpare(): void {
     const { runtime, directory, groups, self } = this.#host;
     const sound = [...groups].filter(({ comparison }) => !comparison.isOutvoted);
     for (const group of sound) {
-      const successor = agreeingVoters(group, () => false)[0];
+      const successor = this.#successorIn(group);
       if (group.status.role === 'leader' && successor !== undefined) group.transfer(successor);
     }
     // Of two leaving members, the one with the lower id may count on the other.
     const needs = (group: Group): boolean =>
       group.status.stage.voters.includes(self) &&
       agreeingVoters(group, (id) => id > self).length <= group.status.stage.voters.length / 2;
-    const neededBy = sound.find((group) => needs(group) && !this.#isOnlyInFork(group))?.name;
+    const needing = sound.filter((group) => needs(group) && !goesOnWithout(group) && !this.#isOnlyInFork(group));
+    const shards = needing.filter((group) => !groups.core.includes(group)).map(({ address }) => address);
+    this.handsOver = speaks(directory.configuration, 'fork-repairs') ? shards : [];
+    const neededBy = needing[0]?.name;
     if (neededBy !== undefined && neededBy !== this.#neededBy)
       runtime.log.log('warn', 'this forked member stays while a keyspace has no majority without it', { keyspace: neededBy });
     this.#neededBy = neededBy;
     this.#spareRounds = neededBy === undefined ? this.#spareRounds + 1 : 0;
-    if (this.#spareRounds !== ROUNDS_PER_STEP) return;
+    if (this.#spareRounds === ROUNDS_PER_STEP) this.#leave();
+  }
+
+  /** Only a leader that follows `_system` learns of a move, so any such voter is better than one that does not. */
+  #successorIn(group: Group): NodeId | undefined {
+    const isBetter = (id: NodeId): boolean => !this.followsTable && this.takesPart(id);
+    return agreeingVoters(group, () => false)[0] ?? agreeingVoters(group, isBetter)[0];
+  }
+
+  #leave(): void {
+    const { runtime, directory } = this.#host;
     const cause = `${this.#verdict}, as after a restore of disks from different moments`;
     const cure = `${directory.path} may hold acknowledged writes that the cluster lacks, so ${JOIN_AS_NEW_MEMBER}`;
     // The host closes the member, which must not happen in the middle of a tick.
@@ -158,12 +275,10 @@ function unbackedFork({ name, space, comparison }: Group): Fork | undefined {
   return undefined;
 }
 
-/** Both sides can have a majority only if one has changed its voters since they parted. The later configuration wins then. */
-function lostFork({ name, space, status, comparison }: Group): Fork | undefined {
-  for (const { standing, report } of comparison.peers.values()) {
-    if (standing.kind !== 'forked' || report === undefined || report.backed < standing.provenAt) continue;
-    if (comparison.backed < standing.provenAt || report.epoch > status.epoch)
-      return { keyspace: name, partsAt: standing.partsAt, revision: space.revision };
-  }
-  return undefined;
+/** This replica's voters may be outdated. A peer that ignores it, or is epochs ahead, shows a majority that does not include it. */
+function goesOnWithout({ comparison, status }: Group): boolean {
+  return [...comparison.peers.values()].some(({ report }) => {
+    if (report === undefined || report.isLeaving) return false;
+    return report.ignores ? report.backed > 0 : report.epoch > status.epoch && report.backed > status.last;
+  });
 }

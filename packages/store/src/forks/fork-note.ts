@@ -5,8 +5,8 @@ export const FORK_NOTE = 'forked.json';
 
 export interface Fork {
   readonly keyspace: string;
-  /** The first entry that differs from the majority's. */
-  readonly partsAt: number;
+  /** The first entry that differs from the majority's. It is unknown if the majority has no link with this member. */
+  readonly partsAt?: number | undefined;
   /** The revision that this member's history has reached. */
   readonly revision: number;
 }
@@ -18,7 +18,9 @@ export interface ForkNote {
 }
 
 export const describeForks = (forks: readonly Fork[]): string =>
-  forks.map(({ keyspace, partsAt }) => `at entry ${partsAt} of keyspace ${keyspace}`).join(', and ');
+  forks
+    .map(({ keyspace, partsAt }) => `${partsAt === undefined ? 'in' : `at entry ${partsAt} of`} keyspace ${keyspace}`)
+    .join(', and ');
 
 /** Returns the directories with a fork's data. `--self-heal` keeps them inside the data directory, and an agent beside it. */
 export function keptForks(disk: Disk, dataDirectory: string): readonly string[] {

@@ -20,6 +20,8 @@ export interface HistoryReport {
   readonly last: number;
   /** A majority of the sender's voters has applied the sender's history up to here. */
   readonly backed: number;
+  /** In a report on `_system`: the ids of the shards that cannot do without the leaving sender. */
+  readonly handsOver: readonly number[];
 }
 
 export function writeReport(writer: ByteWriter, report: HistoryReport): void {
@@ -28,6 +30,7 @@ export function writeReport(writer: ByteWriter, report: HistoryReport): void {
   for (const mark of marks) writer.u64(mark.index).u32(mark.epoch).u64(mark.round).bool(mark.isNoop).u32(mark.hash).u32(mark.sum);
   writer.bool(report.isWhole).bool(report.asks).bool(report.ignores).bool(report.isLeaving).bool(report.leads);
   writer.u32(report.epoch).u64(report.round).u64(report.commit).u64(report.last).u64(report.backed);
+  for (const shard of report.handsOver) writer.u32(shard);
 }
 
 /** Throws MalformedBytesError. */
@@ -44,6 +47,7 @@ export function readReport(reader: ByteReader): HistoryReport {
     commit: reader.u64(),
     last: reader.u64(),
     backed: reader.u64(),
+    handsOver: Array.from({ length: reader.remaining >>> 2 }, () => reader.u32()),
   };
 }
 

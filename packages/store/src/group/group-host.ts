@@ -20,9 +20,15 @@ import type { DamageReports } from './state-damage.js';
 interface MemberForks {
   /** The member is outvoted in some group. */
   readonly isLeaving: boolean;
+  /** The ids of the shards that cannot do without this leaving member. */
+  readonly handsOver: readonly number[];
+  /** The peers that are leaving, each with the ids of the shards that it wants to hand over. */
+  readonly leavingPeers: ReadonlyMap<NodeId, readonly number[]>;
   isOutvotedIn(name: GroupName): boolean;
-  /** Tells whether `_system` ignores that peer, while this member is not known to be the one that is wrong. */
-  doubtsPlansOf(peer: NodeId): boolean;
+  /** Tells whether that group must not follow the peer into a later epoch, while this member is not known to be the one that is wrong. */
+  doubtsPlansOf(peer: NodeId, name: GroupName): boolean;
+  /** Tells whether that group must ignore the peer because of a fork in another. */
+  shuns(peer: NodeId, name: GroupName): boolean;
   levelOf(peer: NodeId): number | undefined;
   watch(): void;
 }

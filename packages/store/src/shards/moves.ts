@@ -8,10 +8,14 @@ import type { CopyLimit } from '../group/copy-pace.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate, transferTarget } from '../group/leadership.js';
 import { LeadReturn } from './lead-return.js';
-import { type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
+import { fits, planOf } from './refit.js';
+import { allReplicas, type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
 
 /** A copy that makes no progress for this long goes on, but no longer keeps the member from sending another. */
 const STALLED_AFTER: Millis = 10_000;
+
+/** A replica or its table may lag for a moment, so it waits this long before it tests whether the two really differ. */
+const MISFIT_AFTER: Millis = 1000;
 
 /** The copy that this replica has begun as the leader. A snapshot that is on its way outlasts the leadership. */
 interface Copy {
@@ -35,6 +39,8 @@ export class ShardDriver {
   /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
   #proven: ConfigurationEpoch | undefined;
   #copy: Copy | undefined;
+  /** The record that does not fit this replica's epoch. `stage` is set once a read barrier has shown that the replica does not lag. */
+  #misfit: { readonly shard: ShardRecord; testAt: Millis; stage?: ConfigurationEpoch } | undefined;
 
   constructor(self: NodeId, group: Group, rate: CopyLimit) {
     this.#rate = rate;
@@ -78,6 +84,8 @@ export class ShardDriver {
     const { epoch, role, leader } = this.#group.status;
     this.#return.observe({ leader, preferred: shard.replicas[0]!.member }, now);
     this.#followCopy(shard, now);
+    if (!this.#fits(shard)) this.#testMisfit(shard, now);
+    if (!fits(shard, this.#group.status.stage)) return;
     if (shard.move === undefined) this.#returnLeadership(shard, now, successors);
     else if (epoch === shard.epoch) this.#move(shard, shard.move);
     else if (epoch === shard.epoch + 1 && role === 'leader') this.#prove();
@@ -86,9 +94,34 @@ export class ShardDriver {
   /** Returns the record that ends the shard's move, or the same record while its outcome is not proven. */
   closed(shard: ShardRecord): ShardRecord {
     const stage = this.#proven;
-    if (shard.move === undefined || stage?.epoch !== shard.epoch + 1) return shard;
+    if (shard.move === undefined || stage?.epoch !== shard.epoch + 1 || !fits(shard, stage)) return shard;
     const replicas = stage.plan === planOf(shard.move, 'done') ? replicasAfter(shard) : shard.replicas;
     return { ...shard, epoch: stage.epoch, protocol: stage.protocol, replicas, move: undefined };
+  }
+
+  /** Returns the shard's epoch, if it is proven that this record does not describe it. */
+  misfitOf(shard: ShardRecord): ConfigurationEpoch | undefined {
+    return this.#misfit?.shard === shard ? this.#misfit.stage : undefined;
+  }
+
+  /** The record must also list this replica while it votes. */
+  #fits(shard: ShardRecord): boolean {
+    const { id, status } = this.#group;
+    const isListed = allReplicas(shard).some((replica) => replica.member === this.#self && replica.id === id);
+    return fits(shard, status.stage) && (isListed || !status.stage.voters.includes(this.#self));
+  }
+
+  /** The record was read before the barrier, and is replaced by compare-and-set. Without a fork, one of the two would thus show a change. */
+  #testMisfit(shard: ShardRecord, now: Millis): void {
+    const group = this.#group;
+    if (this.#misfit?.shard !== shard) this.#misfit = { shard, testAt: now + MISFIT_AFTER };
+    const misfit = this.#misfit;
+    if (now < misfit.testAt || !group.hasLeader || group.status.role === 'learner') return;
+    misfit.testAt = now + MISFIT_AFTER;
+    const ready = (): void => {
+      if (!this.#fits(shard) && group.status.role !== 'learner') misfit.stage = group.status.stage;
+    };
+    group.read({ ready, failed: () => undefined });
   }
 
   #followCopy({ epoch, move }: ShardRecord, now: Millis): void {
@@ -169,5 +202,3 @@ export class ShardDriver {
     this.#group.transfer(member);
   }
 }
-
-const planOf = ({ id }: Move, outcome: 'done' | 'cancelled'): string => `move ${id} ${outcome}`;

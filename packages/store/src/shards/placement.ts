@@ -1,5 +1,5 @@
 // Chooses members for replicas, by the ring and by the weights and failure domains in the table. All functions are pure.
-// No choice puts two replicas of a shard into one domain. If no domain is left, the replica stays where it is.
+// No choice puts two replicas of a shard into one domain. If no domain is left, the replica stays where it is, unless its member has forked.
 import type { NodeId } from '@reknit/consensus';
 import { type BoundedMove, movesAfterJoin, movesAfterLoss, type RebalancePolicy, Ring } from '@reknit/hashring';
 import {
@@ -11,6 +11,7 @@ import {
   replicasAfter,
   roomIn,
   type ShardTable,
+  shardWithId,
 } from './table.js';
 
 /** A member's state, as its last pulse gives it. */
@@ -86,6 +87,32 @@ export function wantedRepairs(table: ShardTable, candidates: Candidates): readon
     planned.push(...paired(table, keyspace, moves, leaving));
   }
   return planned;
+}
+
+/**
+ * Returns the moves that free forked members. The successor of such a member separates replicas that end up in one domain.
+ * @param leaving the ids of the shards that each member wants to hand over
+ */
+export function wantedHandOvers(
+  table: ShardTable,
+  { usable, accepts }: Candidates,
+  leaving: ReadonlyMap<NodeId, readonly number[]>,
+): readonly WantedMove[] {
+  const room = roomIn(table);
+  return [...leaving].flatMap(([from, ids]) =>
+    ids.flatMap((id) => {
+      const placed = shardWithId(table, id);
+      const holders = membersOf(placed?.shard.replicas ?? []);
+      if (placed === undefined || !holders.includes(from)) return [];
+      const { keyspace, index } = placed;
+      const others = holders.filter((member) => member !== from);
+      const domainsWith = (member: NodeId): number => countDomains(table, [...others, member]);
+      const [to] = usable
+        .filter((member) => !holders.includes(member) && accepts(member, keyspace) && room(member) > 0)
+        .sort((left, right) => domainsWith(right) - domainsWith(left) || room(right) - room(left));
+      return to === undefined ? [] : { keyspace, index, from, to };
+    }),
+  );
 }
 
 /** Returns the moves that give new, returned and changed members their share, and that separate replicas of one domain. */

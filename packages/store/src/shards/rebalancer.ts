@@ -4,7 +4,15 @@ import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Configuration } from '../configuration/record.js';
 import type { CopiesAllowed } from './failed-copies.js';
-import { type Candidates, type ReportOf, type WantedMove, wantedRepairs, wantedShares, withPlacements } from './placement.js';
+import {
+  type Candidates,
+  type ReportOf,
+  type WantedMove,
+  wantedHandOvers,
+  wantedRepairs,
+  wantedShares,
+  withPlacements,
+} from './placement.js';
 import {
   isSame,
   type KeyspaceRecord,
@@ -26,6 +34,8 @@ export interface RebalancerView {
   /** Returns how long a member has been unreachable, or undefined if it is reachable. */
   silentFor(member: NodeId): Millis | undefined;
   readonly reportOf: ReportOf;
+  /** The members with a forked history, each with the ids of the shards that keep it from leaving. */
+  readonly leaving?: ReadonlyMap<NodeId, readonly number[]>;
   /** Without it, no copy has failed. */
   copiesAllowed?(member: NodeId, keyspace: KeyspaceRecord): CopiesAllowed;
 }
@@ -45,6 +55,7 @@ export function rebalance(configuration: Configuration, view: RebalancerView): S
     Number(from !== undefined && view.silentFor(from) === undefined && table.draining.includes(from));
   for (const repair of wantedRepairs(table, candidates).toSorted((left, right) => isDrain(left) - isDrain(right)))
     starter.copy(repair);
+  for (const handOver of wantedHandOvers(table, candidates, view.leaving ?? new Map())) starter.copy(handOver);
   const shares = starter.isRepairing(usable) ? undefined : wantedShares(table, candidates);
   for (const share of shares ?? []) starter.copy(share);
   for (const { shard } of shardsOf(table)) starter.switchProtocol(shard);
@@ -61,6 +72,7 @@ export function candidatesOf(configuration: Configuration, view: RebalancerView)
     usable: eligible.filter(isThere),
     accepts: (member, keyspace) => {
       if (view.silentFor(member) !== undefined || view.reportOf(member)?.hasRoom !== true) return false;
+      if (view.leaving?.has(member) === true) return false;
       const allowed = view.copiesAllowed?.(member, keyspace) ?? 'all';
       return allowed === 'all' || (allowed === 'repairs' && lacksReplica(keyspace));
     },

@@ -27,6 +27,7 @@ import {
   replicaName,
   type ShardTable,
   shardsOf,
+  shardWithId,
 } from './table.js';
 
 /** Entries that lie before this many of the newest segments are copied forward. It is more than a group keeps for its followers. */
@@ -56,6 +57,8 @@ export interface Replica {
   readonly group: Group;
   readonly driver: ShardDriver;
   readonly calls: Set<ServedCall>;
+  /** The table has dropped it, and a later epoch of its shard has confirmed a read. */
+  isSuperseded: boolean;
 }
 
 interface OpenReplica extends Replica {
@@ -113,8 +116,10 @@ export class Replicas {
       if (replica !== undefined) wanted.set(replica.id, [placed, replica]);
     }
     // A replica that differs from a peer may hold writes that no other has, so it stays until that is judged.
-    for (const replica of this.#open.values())
-      if (!wanted.has(replica.group.id) && !replica.group.comparison.ignoresAny) this.#close(replica);
+    for (const replica of this.#open.values()) {
+      const { id, comparison } = replica.group;
+      if (!wanted.has(id) && !comparison.awaitsVerdict && !this.#mayStillVote(replica, table)) this.#close(replica);
+    }
     for (const id of this.#between.keys()) if (!wanted.has(id)) this.#dropState(id);
     // A table can only have dropped the ids that it has given out.
     const isDropped = (id: number): boolean => id >= FIRST_ID && id < table.nextId && !wanted.has(id);
@@ -164,6 +169,15 @@ export class Replicas {
     for (const { spender } of this.#open.values()) this.#budget.leave(spender);
     for (const replica of this.#open.values()) this.#close(replica);
     for (const id of this.#between.keys()) this.#dropState(id);
+  }
+
+  /**
+   * After disks have gone back, the table may have dropped this replica by a move that the shard knows nothing of. It may then hold the
+   * only copy. So one that has not seen the end of its vote stays until the shard is seen to serve without it.
+   */
+  #mayStillVote({ group: { address, status }, isSuperseded }: Replica, table: ShardTable): boolean {
+    const votes = status.stage.voters.includes(this.#host.shared.self) && ['running', 'stopping'].includes(status.handOver.kind);
+    return votes && !isSuperseded && shardWithId(table, address) !== undefined;
   }
 
   #isOpen(id: number): boolean {
@@ -261,7 +275,7 @@ export class Replicas {
       if (group === undefined) this.#budget.leave(spender);
     }
     const driver = new ShardDriver(self, group, this.#copyRate);
-    this.#open.set(placed.shard.id, { group, driver, spender, calls: new Set(), lastApplied: -1 });
+    this.#open.set(placed.shard.id, { group, driver, spender, calls: new Set(), isSuperseded: false, lastApplied: -1 });
     groups.shards.add(group);
     // A replica's time begins with its first tick. Input before that could not set its timers.
     group.tick(runtime.clock.now(), shared.ownTime());

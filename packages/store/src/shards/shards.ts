@@ -15,6 +15,7 @@ import { FailedCopies } from './failed-copies.js';
 import { logMoves, nameIn } from './move-log.js';
 import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
+import { refitted } from './refit.js';
 import { Relay } from './relay/relay.js';
 import { Replacement } from './replacement.js';
 import { Replicas, type ReplicasHost } from './replicas.js';
@@ -134,6 +135,7 @@ export class Shards implements MonitoredGroup {
       rebuildAfter: shared.options.rebuildReplicasAfter ?? REBUILD_AFTER,
       silentFor: (member) => (this.answers(member) ? undefined : own - (this.#silentSince.get(member) ?? own)),
       reportOf: this.reportOf,
+      leaving: shared.forks.leavingPeers,
       copiesAllowed: (member, keyspace) => this.#failedCopies.allowed(member, keyspace, own),
     };
   }
@@ -169,9 +171,9 @@ export class Shards implements MonitoredGroup {
     this.replacement.check();
     if (!this.#isSettled || this.replicas.hasDamaged) {
       this.#beginNextCopy(own);
+      this.#isSettled = isSettled(this.#followed) && !this.replicas.hasDamaged;
       this.#drive(own);
       this.#failedCopies.observe(this.#followed, this.reportOf, own);
-      this.#isSettled = isSettled(this.#followed) && !this.replicas.hasDamaged;
     } else if (own >= this.#returnAt || !this.#host.groups.shards.allAsleep) this.#drive(own);
     this.#proposeChanges(own);
   }
@@ -216,6 +218,7 @@ export class Shards implements MonitoredGroup {
       if (driver === undefined) continue;
       driver.drive(shard, own, successors);
       this.#returnAt = Math.min(this.#returnAt, driver.returnsAt);
+      if (driver.misfitOf(shard) !== undefined) this.#isSettled = false;
     }
   }
 
@@ -296,6 +299,7 @@ export class Shards implements MonitoredGroup {
   /** Returns undefined if the mere passing of time can change what the rebalancer decides. */
   #timelessInputs({ version, members }: Configuration): string | undefined {
     if (!this.#isSettled || !this.#failedCopies.isEmpty || !members.every(({ id }) => this.answers(id))) return undefined;
+    if (this.#host.shared.forks.leavingPeers.size > 0) return undefined;
     const reports = members.map(({ id }) => this.reportOf(id));
     return JSON.stringify([version, reports.map((report) => [report?.hasRoom, report?.placement])]);
   }
@@ -303,10 +307,23 @@ export class Shards implements MonitoredGroup {
   /** Adds what only this member knows: the replicas that it has opened, closed or found damaged, and the moves that are proven. */
   #withReports(table: ShardTable): ShardTable {
     const { self } = this.#host.shared;
-    const reported = withShards(table, (shard) => this.#reportOn(shard));
+    let { nextId } = table;
+    const changed = withShards(table, (shard) => this.#refit(shard, () => nextId++) ?? this.#reportOn(shard));
+    const reported = nextId === table.nextId ? changed : { ...changed, nextId };
     if (!table.deleted.some(({ holders }) => holders.includes(self))) return reported;
     const deleted = table.deleted.map((each) => ({ ...each, holders: each.holders.filter((holder) => holder !== self) }));
     return { ...reported, deleted: deleted.filter(({ holders }) => holders.length > 0) };
+  }
+
+  #refit(shard: ShardRecord, takeId: () => number): ShardRecord | undefined {
+    const { self, runtime, directory } = this.#host.shared;
+    const { driver, group } = this.replicas.of(shard.id) ?? {};
+    const stage = driver?.misfitOf(shard);
+    if (stage === undefined || group === undefined) return undefined;
+    const fields = { keyspace: group.name, recordedEpoch: shard.epoch, epoch: stage.epoch };
+    runtime.log.log('warn', 'a shard has gone on from another moment than the table, which follows it', fields);
+    const witness = { member: self, id: group.id, addedIn: group.addedIn || undefined };
+    return refitted(shard, { stage, witness, removed: directory.configuration!.removed, unusedId: takeId() });
   }
 
   #reportOn(record: ShardRecord): ShardRecord {

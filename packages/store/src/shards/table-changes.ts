@@ -53,6 +53,8 @@ interface Create {
 export interface Succession {
   readonly id: number;
   readonly from: SurvivingReplica | 'empty' | 'fill';
+  /** A survey has found it lost, and no replica with data. */
+  readonly isEmpty?: boolean;
 }
 
 interface Recover extends Required<Pick<Create, 'issued' | 'down'>> {
@@ -199,9 +201,9 @@ function recover(now: Configuration, before: ShardTable, change: Recover, view: 
   const revision = nextRevision(before, change.issued);
   const reaches = (member: NodeId): boolean => view.reaches(member) && !change.down.includes(member);
   let table: ShardTable = { ...before, lastJump: revision };
-  for (const { id, from } of change.shards) {
+  for (const { id, from, isEmpty = false } of change.shards) {
     const placed = shardWithId(table, id);
-    if (placed === undefined || !mayBeSucceeded(placed.shard, from, reaches))
+    if (placed === undefined || !(isEmpty || mayBeSucceeded(placed.shard, from, reaches)))
       return precondition('a shard has changed since it was surveyed; plan its recovery again');
     const { keyspace, shard: lost, name } = placed;
     const replaced = (next: ShardRecord): ShardTable => ({

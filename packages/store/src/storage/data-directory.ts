@@ -10,13 +10,12 @@ import { type Cluster, type ClusterMember, nodeIdOf } from '../cluster/identity.
 import { type Configuration, configurationOf, storedConfiguration } from '../configuration/record.js';
 import { FORK_NOTE, type Fork, type ForkNote } from '../forks/fork-note.js';
 import { isRestored, RESTORED, type RestoredRecord } from '../restore/restored-record.js';
-import { JOIN_AS_NEW_MEMBER, REPLACE_OR_RESTORE, StartError } from '../start-error.js';
+import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { addChecksum, durably, makeReserve, RESERVE, readJsonFile, replaceJsonFile } from './atomic-file.js';
+import { ABANDONED, abandonedError, lostWriteError, QUARANTINED, removedError, TOMBSTONE } from './exclusions.js';
 
 /** Older versions would refuse a directory with a higher format, so anything new comes with a cluster level instead. */
 const DATA_FORMAT = 2;
-const TOMBSTONE = 'removed.json';
-const QUARANTINED = 'quarantined.json';
 const UNSAFE_RECOVERY = 'unsafe-recovery.json';
 const JOINING = 'joining.json';
 
@@ -130,8 +129,7 @@ export class DataDirectory {
     }
     const found = readOwn(disk, path, 'identity.json', (value) => value as Identity);
     if (found !== undefined) checkIdentity(found, path, cluster, self, hasChanged(disk, path));
-    refuseRemoved(disk, path);
-    refuseQuarantined(disk, path);
+    refuseExcluded(disk, path);
     makeReserve(disk, path);
     checkWritable(disk, path);
     const directory = new DataDirectory(runtime, path, found ?? createIdentity(runtime, path, cluster, self));
@@ -197,6 +195,11 @@ export class DataDirectory {
     this.writeTombstone(tombstone);
   }
 
+  /** After this no member starts in this directory until a person deletes the note. @param branch the one that has gone on without it */
+  noteAbandoned(branch: string): void {
+    this.#write(ABANDONED, { branch });
+  }
+
   /** After this no member starts in this directory until an operator has looked at its disk. */
   quarantine(why: { readonly reason: string }): void {
     this.#write(QUARANTINED, why);
@@ -248,31 +251,16 @@ function checkWritable(disk: Disk, path: string): void {
   }
 }
 
-/** The member's data is kept, because it may hold the last copy of something. */
-export const lostWriteError = (path: string, reason: string): StartError =>
-  new StartError(
-    'lost-write',
-    `the disk of ${path} lost writes that this member had acknowledged (${reason})`,
-    `its vote can no longer be trusted, so replace this member, on another disk if this one is to blame: ${JOIN_AS_NEW_MEMBER}`,
-  );
-
-function refuseQuarantined(disk: Disk, path: string): void {
-  const found = readOwn(disk, path, QUARANTINED, (value) => value as { readonly reason: string });
-  if (found !== undefined) throw lostWriteError(path, found.reason);
+/** Throws StartError if a note keeps members from starting in this directory. */
+function refuseExcluded(disk: Disk, path: string): void {
+  const read = <T>(name: string): T | undefined => readOwn(disk, path, name, (value) => value as T);
+  const tombstone = read<Tombstone>(TOMBSTONE);
+  if (tombstone !== undefined) throw removedError(path, tombstone.reason);
+  const abandoned = read<{ readonly branch: string }>(ABANDONED);
+  if (abandoned !== undefined) throw abandonedError(path, abandoned.branch);
+  const quarantined = read<{ readonly reason: string }>(QUARANTINED);
+  if (quarantined !== undefined) throw lostWriteError(path, quarantined.reason);
 }
-
-function refuseRemoved(disk: Disk, path: string): void {
-  const tombstone = readOwn(disk, path, TOMBSTONE, (value) => value as Tombstone);
-  if (tombstone === undefined) return;
-  throw removedError(path, tombstone.reason);
-}
-
-export const removedError = (path: string, reason: string): StartError =>
-  new StartError(
-    'member-removed',
-    `the member of the data directory ${path} was removed from its cluster (${reason})`,
-    'to add it again as a new member, start it with --join and another, empty --data-dir',
-  );
 
 /** Tells whether the disk refused to open the log or the state. */
 export const isRefusal = (error: unknown): error is Error => error instanceof DiskError || error instanceof AccessError;

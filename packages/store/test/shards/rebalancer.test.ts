@@ -200,3 +200,18 @@ it('rebuilds a lost member before it goes on with a drain', () => {
   const { moves } = settle(draining, [idOf(1)], zones);
   expect(moves.map(({ from }) => from)).toEqual([...Array(6).fill(idOf(1)), ...Array(6).fill(idOf(0))]);
 });
+
+describe('a forked member', () => {
+  it.each([
+    ['another member', 'abcde'],
+    ['a member of a used failure domain, if there is no other', 'abccc'],
+  ])('hands only the replica that it names to %s', (_, domains) => {
+    const reportOf = reports(inDomains(domains));
+    const now = created(5, 4, reportOf);
+    const { shard } = [...shardsOf(tableOf(now))].find((each) => membersOf(each.shard.replicas).includes(idOf(0)))!;
+    const leaving = new Map([[idOf(0), [shard.id]]]);
+    const table = rebalance(now, { rebuildAfter: 1, silentFor: () => undefined, reportOf, leaving });
+    const moved = [...shardsOf(table)].map((each) => each.shard).filter(({ move }) => move !== undefined);
+    expect(moved).toMatchObject([{ id: shard.id, move: { from: idOf(0), to: { addedIn: 1 } } }]);
+  });
+});

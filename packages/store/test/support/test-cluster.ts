@@ -173,8 +173,9 @@ export class TestMember {
       waiting: (why) => void (this.waitsFor = why),
       done: (outcome) => {
         if (outcome instanceof StartError) return this.#fail(outcome.message);
-        if (this.waitsFor !== '') this.#homes = new Map();
-        this.#create(runtime);
+        const { leavesQuarantine = false } = outcome;
+        if (this.waitsFor !== '' && !leavesQuarantine) this.#homes = new Map();
+        this.#create(runtime, { leavesQuarantine });
       },
     });
   }
@@ -200,6 +201,17 @@ export class TestMember {
   wipe(): void {
     this.#homes = new Map();
     this.#options = { ...this.#options, dataDirectory: `${this.#options.dataDirectory}-again` };
+  }
+
+  /** Takes a snapshot of the volume. The returned function cuts the power, and makes the volume go back to it. */
+  takeSnapshot(): () => void {
+    const [options, homes] = [this.#options, new Map(this.#homes)];
+    const restores = [this.machine.disk.takeSnapshot(), ...[...homes.values()].map((home) => home.takeSnapshot())];
+    return () => {
+      this.machine.crash();
+      for (const restore of restores) restore();
+      [this.#options, this.#homes] = [options, homes];
+    };
   }
 
   /** Starts a call of etcd's API, and lets no time pass. */
@@ -256,11 +268,11 @@ export class TestMember {
     return answers[0]!;
   }
 
-  #create(runtime: Runtime): void {
+  #create(runtime: Runtime, change: Partial<MemberOptions> = {}): void {
     try {
       const member = new StoreMember(
         runtime,
-        { passwords: simulatedPasswords(runtime.clock), ...this.#options },
+        { passwords: simulatedPasswords(runtime.clock), ...this.#options, ...change },
         {
           ready: () => {
             this.ready = true;

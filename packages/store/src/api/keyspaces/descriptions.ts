@@ -123,7 +123,10 @@ const BEING_RESTORED: ShardReport = { error: 'being restored', code: 'error.shar
 export function describeShard(member: ApiMember, shard: ShardRecord, index: number, report: ShardReport): ShardDescription {
   const { id, epoch, protocol, replicas, move } = shard;
   const { copiedBytes, ...figures } = report;
-  const unavailable = replicas.filter((replica) => replica.damaged === true || !member.shards.answers(replica.member));
+  // A forked member votes only in the shards that it wants to hand over.
+  const votes = (holder: NodeId): boolean =>
+    member.shards.answers(holder) && (member.forks.leavingPeers.get(holder)?.includes(id) ?? true);
+  const unavailable = replicas.filter((replica) => replica.damaged === true || !votes(replica.member));
   return {
     ...{ index, id, epoch, protocol },
     members: replicas.map((replica) => nameOf(member, replica.member)),

@@ -64,7 +64,7 @@ function successionOf(
   const unconfirmed = found.missing.filter((each) => !off.includes(each));
   if (unconfirmed.length > 0)
     return precondition(`${unconfirmed.join(', ')} may still serve shard ${name}, and must be confirmed as off; ${again}`);
-  if (from !== 'survivor') return { id, from };
+  if (from !== 'survivor') return { id, from, isEmpty: found.survivors.length === 0 };
   const best = found.survivors[0]?.member;
   const replica = allReplicas(keyspace.shards[found.index]!).find((each) => nameOf(member, each.member) === best);
   if (replica !== undefined && best === survivor) return { id, from: { ...replica, epoch: found.survivors[0]!.epoch } };

@@ -10,7 +10,7 @@ import { HOLDINGS, type Sink } from './exchange.js';
 import { LocalCall } from './local-call.js';
 import { OutgoingCall } from './relayed-call.js';
 
-interface Holdings {
+export interface Holdings {
   /** A majority has confirmed a read. */
   readonly serves: boolean;
   readonly epoch: number;
@@ -65,12 +65,20 @@ export const holdingsMethod = (member: ApiMember): Method => ({
 });
 
 export function survey(member: ApiMember, { shards }: KeyspaceRecord, done: (shards: readonly ShardSurvey[]) => void): void {
+  askHolders(member, shards, (answers) => done(shards.map((each, index) => judge(member, each, index, answers))));
+}
+
+/** A replica that gives no answer has undefined. */
+export function askHolders(
+  member: ApiMember,
+  shards: readonly ShardRecord[],
+  done: (answers: ReadonlyMap<ReplicaRecord, Holdings | undefined>) => void,
+): void {
   const asked = shards.flatMap((shard) => allReplicas(shard).map((replica) => ({ shard, replica })));
   const answers = new Map<ReplicaRecord, Holdings | undefined>();
   for (const { shard, replica } of asked) {
     ask(member, shard.id, replica.member, (holdings) => {
-      if (answers.has(replica) || answers.set(replica, holdings).size < asked.length) return;
-      done(shards.map((each, index) => judge(member, each, index, answers)));
+      if (!answers.has(replica) && answers.set(replica, holdings).size === asked.length) done(answers);
     });
   }
 }
@@ -107,7 +115,10 @@ function judge(
   });
   const survivors = ranked(usable.map((each) => ({ ...answers.get(each)!, member: nameOf(member, each.member) })));
   // Damaged replicas still vote, so a shard that cannot replace them may confirm reads. Any other that does is out of sight, not lost.
-  const hasLostMajority = isLost(shard, () => true) || (isLost(shard, reaches) && !survivors.some(({ serves }) => serves));
+  // After disks have gone back, all replicas may be ones that have yet to receive the shard.
+  const isEmpty = usable.length === 0 && all.every((each) => answers.get(each) !== undefined);
+  const hasLostMajority =
+    isEmpty || isLost(shard, () => true) || (isLost(shard, reaches) && !survivors.some(({ serves }) => serves));
   return {
     index,
     id: shard.id,
@@ -119,7 +130,7 @@ function judge(
 }
 
 /** Ranks as an election would. Under Multi-Paxos a log with a later round may lack decided entries, so those count first. */
-function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
+export function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
   const decided = Math.max(...survivors.map(({ decidedIndex }) => decidedIndex));
   return survivors.toSorted(
     (left, right) =>

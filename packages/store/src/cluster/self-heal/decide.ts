@@ -1,9 +1,9 @@
 // The pure decisions of a self-healing member: which failures it heals, and what it does once it has asked its peers.
-import type { NodeId } from '@reknit/consensus';
 import type { StartError, StartErrorCode } from '../../start-error.js';
 import type { Genesis } from '../../storage/data-directory.js';
 import type { Contents } from './directory.js';
-import type { Heard } from './inquiry.js';
+import type { AskedPeer, Heard } from './inquiry.js';
+import { mustReturn } from './return.js';
 
 const NEEDS_NEW_DATA: readonly StartErrorCode[] = [
   'log-damaged',
@@ -32,15 +32,6 @@ export function firstStep(
   return NEEDS_NEW_DATA.includes(failure.code) && peers > 0 ? 'ask' : 'fail';
 }
 
-export interface AskedPeer {
-  readonly name: string;
-  /** The id that it would have as a founder. */
-  readonly nodeId: NodeId;
-  readonly address: string;
-  /** A text says why there is none. */
-  readonly answer: Heard | string;
-}
-
 export interface Situation {
   readonly contents: Contents;
   /** The cluster that the configured members would found. */
@@ -52,7 +43,7 @@ export interface Situation {
 }
 
 export type NextStep =
-  | { readonly kind: 'found' | 'resume' | 'drop-genesis' }
+  | { readonly kind: 'found' | 'resume' | 'return' | 'drop-genesis' }
   | { readonly kind: 'apply'; readonly at: readonly AskedPeer[] }
   | { readonly kind: 'wait'; readonly why: string };
 
@@ -73,6 +64,7 @@ export function nextStep(situation: Situation): NextStep {
   // The others may need this founder for their first majority, so it cannot wait for an admission.
   const hasBegun = (peer: Heard): boolean => peer.genesis?.started === true && peer.genesis.branch === genesis?.branch;
   if (held === undefined && heardFrom(peers).some(hasBegun)) return { kind: 'resume' };
+  if (mustReturn(contents, peers)) return { kind: 'return' };
   const used = peers.filter(({ answer }) => typeof answer !== 'string' && !answer.isEmpty);
   if (used.length > 0) return { kind: 'apply', at: used };
   if (held === undefined && !clusterExists) return foundingStep(situation);

@@ -10,14 +10,20 @@ import { allReplicas, shardsOf } from '../../shards/table.js';
 import { tableOf } from '../../shards/table-changes.js';
 import { StartError } from '../../start-error.js';
 import { type Genesis, type Identity, incarnationToJoin, readOwn } from '../../storage/data-directory.js';
-import type { HeldData } from './messages.js';
+import { QUARANTINED, TOMBSTONE } from '../../storage/exclusions.js';
+import type { HeldData, OutAs } from './messages.js';
 
 const ASIDE = 'set-aside-';
 /** It receives files that hold no vote and no entry. A start ignores a leftover with this ending. */
 const UNUSED = 'unused.tmp';
 /** A member takes no write with less free space than this. */
 const WORKING_BYTES = 256 * 1024 * 1024;
-const SIGNS_OF_DATA: readonly string[] = ['configuration.json', 'keyspaces', 'removed.json', 'quarantined.json', RESTORED];
+const SIGNS_OF_DATA: readonly string[] = ['configuration.json', 'keyspaces', TOMBSTONE, QUARANTINED, RESTORED];
+const NOTES: readonly (readonly [file: string, outAs: OutAs])[] = [
+  [TOMBSTONE, 'removed'],
+  [FORK_NOTE, 'forked'],
+  [QUARANTINED, 'quarantined'],
+];
 
 export interface Contents {
   readonly identity: Identity | undefined;
@@ -26,6 +32,7 @@ export interface Contents {
   readonly held: HeldData | undefined;
   /** The member's own, in the stored configuration. */
   readonly peerUrls?: readonly string[] | undefined;
+  readonly outAs?: OutAs | undefined;
 }
 
 export function readContents(disk: Disk, path: string): Contents {
@@ -47,7 +54,8 @@ export function readContents(disk: Disk, path: string): Contents {
   );
   const shards = identity && configuration && own.map(({ shard }) => shard.id);
   const peerUrls = configuration?.members.find(({ id }) => id === self)?.peerUrls;
-  return { identity, genesis, peerUrls, held: { branch: genesis?.branch, shards } };
+  const outAs = NOTES.find(([file]) => has(file))?.[1];
+  return { identity, genesis, peerUrls, outAs, held: { branch: genesis?.branch, shards } };
 }
 
 /**
@@ -57,6 +65,13 @@ export function readContents(disk: Disk, path: string): Contents {
 export function stageSuccessor(runtime: Runtime, path: string): string {
   clearStaging(runtime.disk, path);
   return incarnationToJoin(runtime, stagingOf(path).entries);
+}
+
+/** Lets a quarantined member start again. */
+export function liftQuarantine(disk: Disk, path: string): void {
+  removeIfThere(disk, stagingOf(path).root);
+  disk.remove(`${path}/${QUARANTINED}`);
+  disk.syncDirectory(path);
 }
 
 /** Empties a directory that holds no data. */

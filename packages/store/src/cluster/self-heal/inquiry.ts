@@ -1,5 +1,6 @@
 // Asks whoever listens at a peer address for its report. That needs no majority, and changes nothing.
 import type { Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import { INQUIRY } from '../../peers/handshake.js';
 import type { Answer, Application } from '../join.js';
 import { decodeReport, NO_REPORT, type PeerReport } from './messages.js';
@@ -13,6 +14,15 @@ export interface Heard extends PeerReport {
   readonly nodeId: string;
   readonly incarnation: string;
   readonly bootId: string;
+}
+
+export interface AskedPeer {
+  readonly name: string;
+  /** The id that it would have as a founder. */
+  readonly nodeId: NodeId;
+  readonly address: string;
+  /** A text says why there is none. */
+  readonly answer: Heard | string;
 }
 
 /** It names no URL, so that a version which takes it for an application admits nobody. */

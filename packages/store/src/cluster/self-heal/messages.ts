@@ -5,6 +5,11 @@ import { fields, list, malformed, text, whole } from '../../configuration/record
 import type { Genesis } from '../../storage/data-directory.js';
 import { genesisOf } from '../genesis-notice.js';
 
+/** Why a member has stopped although its data are readable. */
+export type OutAs = 'quarantined' | 'forked' | 'removed';
+
+const OUT_AS: readonly OutAs[] = ['quarantined', 'forked', 'removed'];
+
 export interface PeerReport {
   /** Its directory has never taken part in a cluster, and was not restored. */
   readonly isEmpty: boolean;
@@ -15,9 +20,19 @@ export interface PeerReport {
   readonly incarnations: readonly string[];
   /** The ids of all removed members. */
   readonly removed: readonly string[];
+  /** The incarnations of the members that it does not hear, and without which a keyspace has no majority. */
+  readonly needed: readonly string[];
+  readonly outAs?: OutAs | undefined;
 }
 
-export const NO_REPORT: PeerReport = { isEmpty: false, genesis: undefined, living: [], incarnations: [], removed: [] };
+export const NO_REPORT: PeerReport = {
+  isEmpty: false,
+  genesis: undefined,
+  living: [],
+  incarnations: [],
+  removed: [],
+  needed: [],
+};
 
 /** What a directory says about its data. A field is undefined if its file cannot be read. */
 export interface HeldData {
@@ -53,13 +68,15 @@ export const encodeReport = (report: PeerReport): string => JSON.stringify(repor
 /** Returns undefined for a malformed one. */
 export function decodeReport(json: string): PeerReport | undefined {
   try {
-    const { isEmpty, genesis, living, incarnations, removed } = parse(json);
+    const { isEmpty, genesis, living, incarnations, removed, needed = [], outAs } = parse(json);
     return {
       isEmpty: isEmpty === true,
       genesis: optional(genesis, (given) => genesisOf(fields(given))),
       living: list(living, text),
       incarnations: list(incarnations, text),
       removed: list(removed, text),
+      needed: list(needed, text),
+      outAs: OUT_AS.find((known) => known === outAs),
     };
   } catch (error) {
     if (error instanceof MalformedBytesError) return undefined;

@@ -13,9 +13,9 @@ import { carryOutRecovery } from '../../unsafe-recovery/carry-out.js';
 import { decodeAdmission } from '../admission.js';
 import { type Cluster, type ClusterMember, deriveCluster, findSelf, type InitialMember } from '../identity.js';
 import { type Answer, type Application, askToJoin, storeAdmission } from '../join.js';
-import { type AskedPeer, firstStep, heardFrom, nextStep, withBranch } from './decide.js';
-import { type Contents, forgetUnused, readContents, setAside, stageSuccessor, swapUnused } from './directory.js';
-import { heardIn, inquiryOf } from './inquiry.js';
+import { firstStep, heardFrom, nextStep, withBranch } from './decide.js';
+import { type Contents, forgetUnused, liftQuarantine, readContents, setAside, stageSuccessor, swapUnused } from './directory.js';
+import { type AskedPeer, heardIn, inquiryOf } from './inquiry.js';
 import { encodeClaim, encodeReport, NO_REPORT } from './messages.js';
 
 /** Only peers or a person can end the wait, so it has no end. The member is not ready meanwhile, and says why. */
@@ -152,9 +152,9 @@ class Preparation {
         this.#clusterExists ||= !this.#cluster.members.some(({ nodeId }) => nodeId === peer);
       },
       onApplicant: ({ inquires }, answer) => {
-        const { held, genesis } = this.#contents;
+        const { held, genesis, outAs } = this.#contents;
         if (inquires && !this.#closed)
-          answer({ kind: 'report', report: encodeReport({ ...NO_REPORT, isEmpty: held === undefined, genesis }) });
+          answer({ kind: 'report', report: encodeReport({ ...NO_REPORT, isEmpty: held === undefined, genesis, outAs }) });
         else answer({ kind: 'refused', reason: 'not-ready', detail: `${name} cannot use its own data` });
       },
     });
@@ -188,6 +188,10 @@ class Preparation {
         return this.#wait(step.why);
       case 'resume':
         return this.#options;
+      case 'return':
+        liftQuarantine(disk, path);
+        this.#runtime.log.log('warn', 'this member has lost writes, but returns, because a keyspace has no majority without it');
+        return { ...this.#options, leavesQuarantine: true };
       case 'apply':
         return this.#apply(step.at[this.#rounds % step.at.length]!, asked);
       case 'drop-genesis':

@@ -1,12 +1,14 @@
 // What a self-healing member watches while its store is open: a genesis that does not complete, a removal that no link reports, and
 // damage in its state. Each leads to a failure, after which the host prepares the directory again.
 import type { Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import { addressOfUrl } from '@reknit/runtime';
 import type { ApiMember } from '../../api/context.js';
+import type { Reconfiguration } from '../../configuration/reconfiguration.js';
 import { StartError } from '../../start-error.js';
 import type { DataDirectory } from '../../storage/data-directory.js';
+import type { ClusterMember } from '../identity.js';
 import { type Answer, type Application, askToJoin } from '../join.js';
-import { heardIn, inquiryOf } from './inquiry.js';
 import { encodeClaim } from './messages.js';
 
 /** A genesis among founders that have just answered takes far less, and so does the answer of a peer. */
@@ -14,6 +16,7 @@ const CHECK_EVERY: Millis = 10_000;
 
 export type CheckedMember = ApiMember & {
   readonly directory: DataDirectory;
+  readonly reconfiguration: Pick<Reconfiguration, 'propose'>;
   readonly scrubber: { readonly stateDamaged: boolean };
   fail(error: StartError): void;
 };
@@ -21,7 +24,8 @@ export type CheckedMember = ApiMember & {
 interface SelfChecksHost {
   /** Tells whether the directory has never taken part in a cluster. */
   isEmpty(): boolean;
-  leave(reason: string): void;
+  /** Asks whoever listens at that peer's address whether this member is still in the cluster. */
+  askIfRemoved(peer: NodeId): void;
 }
 
 export class SelfChecks {
@@ -56,12 +60,8 @@ export class SelfChecks {
 
   /** If all peers of an old volume have been replaced since, no session gets as far as its refusal. */
   #askIfRemoved(): void {
-    const { self, directory } = this.#member;
-    this.#askNextPeer(inquiryOf(self.name), (answer) => {
-      const heard = heardIn(answer);
-      if (typeof heard === 'string' || heard.genesis?.branch !== directory.genesis?.branch) return;
-      if (heard.removed.includes(self.nodeId)) this.#host.leave('as its peers report');
-    });
+    const peer = this.#nextPeer();
+    if (peer !== undefined) this.#host.askIfRemoved(peer.nodeId);
   }
 
   /** It asks a peer for its own replacement instead of stopping, so that two damaged members never cost the majority. */
@@ -79,9 +79,14 @@ export class SelfChecks {
   }
 
   #askNextPeer(application: Application, answered: (answer: Answer) => void): void {
-    const { runtime, options, self, cluster } = this.#member;
-    const others = cluster.members.filter(({ nodeId }) => nodeId !== self.nodeId);
-    const peer = others[this.#questions++ % others.length];
+    const { runtime, options } = this.#member;
+    const peer = this.#nextPeer();
     if (peer !== undefined) askToJoin(runtime, options.secret, addressOfUrl(peer.peerUrls[0]!), application, answered);
+  }
+
+  #nextPeer(): ClusterMember | undefined {
+    const { self, cluster } = this.#member;
+    const others = cluster.members.filter(({ nodeId }) => nodeId !== self.nodeId);
+    return others[this.#questions++ % others.length];
   }
 }
