@@ -58,6 +58,8 @@ test('a forked member exits, and with --self-heal rejoins and keeps its data', {
   expect(await keysAt(late.endpoint)).toEqual(['before', 'after']);
   const metrics = async () => (await fetch(`http://${late.endpoint}/metrics`)).text();
   expect(await metrics()).toContain('reknit_kept_forks 1');
+  const status = () => bench.command('status', '--endpoints', first.endpoint);
+  expect(await status()).toMatchObject({ code: 1, output: expect.stringContaining('may hold acknowledged writes') });
 
   const aside = () => readdirSync(late.dataDirectory).filter((name) => name.startsWith('set-aside-'));
   const kept = `${late.dataDirectory}/${aside()[0]}`;
@@ -69,6 +71,7 @@ test('a forked member exits, and with --self-heal rejoins and keeps its data', {
   expect(await keysOfKept(kept)).toEqual(['before', 'forgotten']);
   rmSync(kept, { recursive: true });
   expect(await metrics()).toContain('reknit_kept_forks 0');
+  await expect.poll(async () => (await status()).code, PATIENTLY).toBe(0);
 });
 
 test('an agent rebuilds a forked member, and is degraded until a person deletes its data', { timeout: WITHIN_MS }, async () => {

@@ -45,6 +45,21 @@ tests:
         exp_samples:
           - { labels: '{cluster="rolled-back"}', value: 1 }
 
+  - name: forks
+    interval: 1m
+    input_series:
+      - { series: 'reknit_history_forked{job="reknit-member", cluster="well", host="a"}', values: 0x10 1x2 0x17 }
+      - { series: 'reknit_kept_forks{job="reknit-member", cluster="well", host="a"}', values: 0x30 }
+      - { series: 'reknit_history_forked{job="reknit-member", cluster="stuck", host="a"}', values: 1x30 }
+      - { series: 'reknit_kept_forks{job="reknit-member", cluster="healed", host="a"}', values: 0x10 1x19 }
+      - { series: 'reknit_kept_forks{job="reknit-member", cluster="discarded", host="a"}', values: 1x10 0x19 }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="ReknitForked", cluster="stuck"}', value: 1 }
+          - { labels: '{alertname="ReknitForkKept", cluster="healed"}', value: 1 }
+
   - name: incidents, space and backups
     interval: 1m
     input_series:

@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 test('promtool accepts the configuration, and the alerts fire only in their cases', () => {
   const checked = promtool('check', 'config', monitoring('prometheus.yml'));
-  expect(checked).toMatchObject({ status: 0, stdout: expect.stringContaining('8 rules found') });
+  expect(checked).toMatchObject({ status: 0, stdout: expect.stringContaining('10 rules found') });
   const { status, stderr } = promtool('test', 'rules', `${ROOT}/tests/peers/alerts.test.yml`);
   expect(status, stderr).toBe(0);
 });
@@ -46,7 +46,7 @@ test('the board counts the first incident of a kind, whose series begins at 1', 
 
 test('every alert names a runbook that exists', () => {
   const runbooks = [...readFileSync(monitoring('alerts.yml'), 'utf8').matchAll(/runbook: (.*)/g)].map(([, path]) => path);
-  expect(runbooks.filter((path) => existsSync(`${ROOT}/${path}`))).toHaveLength(8);
+  expect(runbooks.filter((path) => existsSync(`${ROOT}/${path}`))).toHaveLength(10);
 });
 
 async function api(path: string, parameters: Record<string, string> = {}) {

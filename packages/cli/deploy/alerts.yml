@@ -35,6 +35,22 @@ groups:
           summary: Members of {{ $labels.cluster }} are gone but still count for the quorum, so the next failure stops it. Start or remove them.
           runbook: docs/containers.md
 
+      # The member has healed by then, but the writes of its old history have not.
+      - alert: ReknitForkKept
+        expr: max by (cluster, host) (reknit_kept_forks{job="reknit-member"}) > 0
+        labels: { severity: page }
+        annotations:
+          summary: The member on {{ $labels.host }} has set aside data that may hold acknowledged writes which {{ $labels.cluster }} lacks. Save what you need, and delete them.
+          runbook: docs/damaged-data.md
+
+      - alert: ReknitForked
+        expr: max by (cluster, host) (reknit_history_forked{job="reknit-member"}) == 1
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: The member on {{ $labels.host }} has another history than its peers, refuses clients, and has not been replaced. "reknit status" says why.
+          runbook: docs/damaged-data.md
+
       - alert: ReknitNeedsOperator
         expr: sum by (cluster, host) (reknit_open_incidents{job="reknit-agent", phase=~"escalated|awaiting-approval"}) > 0
         for: 2m

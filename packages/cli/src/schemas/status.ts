@@ -19,13 +19,15 @@ const MEMBER = {
   endpoint: text(),
   role: MEMBER_ROLE,
   ...optionals({
-    votes: flag('false for a learner'),
+    votes: flag('false for a learner, and for a member that the majority has outvoted'),
     id: text(),
     leaderId: text(),
     version: text(),
     ...v.entriesFromList(['revision', 'raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize'], integer()),
     replica: object(REPLICA, 'of the keyspace `default`, in the words of its protocol; absent if the member does not report it'),
     alarm: text('the alarm that is raised about it, such as NOSPACE'),
+    forked: text('why it refuses clients, if a peer has another history'),
+    keptForks: texts('its directories with the data of a forked history, which only a person deletes'),
     reason: text('why it is unreachable'),
     code: text('the code of that reason, if it has one'),
     process: object(

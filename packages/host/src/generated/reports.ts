@@ -369,6 +369,8 @@ export const MEMBER_EVIDENCE = schemaOf<MemberEvidence>()({
   leader: v.optional(v.string()),
   alarm: v.optional(v.string()),
   reason: v.optional(v.string()),
+  forked: v.optional(v.string()),
+  keptFork: v.optional(v.string()),
 });
 
 export const UPSTREAMS_MEMORY = schemaOf<UpstreamsMemory>()({

@@ -28,11 +28,14 @@ export function evidenceOf(answers: Answers, now: number): HealthEvidence {
 
 const memberEvidence = (member: MemberView): MemberEvidence => ({
   name: member.name,
-  votes: member.votes,
+  // A majority is counted among all voters, so the missing vote of a forked one counts against it.
+  votes: member.votes || member.forked !== undefined,
   status: isLed(member) ? 'follows-leader' : member.role === 'no leader' ? 'no-leader' : 'unreachable',
   leader: member.leaderId,
   alarm: member.alarm,
   reason: member.reason,
+  forked: member.forked,
+  keptFork: member.keptForks?.[0],
 });
 
 const localName = (dataDir: string | undefined): string =>

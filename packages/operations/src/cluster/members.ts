@@ -1,5 +1,6 @@
 // Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
 // for which etcd's Status has no fields.
+import { attempt } from '@reknit/base';
 import { failedWithCode, saidBy } from '@reknit/base/codes';
 import { type Client, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
@@ -10,7 +11,7 @@ export interface MemberView {
   /** The member's name, or its endpoint if no member reports one. */
   readonly name: string;
   readonly role: MemberRole;
-  /** This is false for a learner, and true if it is unknown. */
+  /** This is false for a learner and for a member that the majority has outvoted, and true if it is unknown. */
   readonly votes: boolean;
   readonly id?: string;
   readonly leaderId?: string;
@@ -24,6 +25,10 @@ export interface MemberView {
   readonly replica?: ReplicaView;
   /** The alarm that is raised about it, such as `NOSPACE`. */
   readonly alarm?: string;
+  /** Why it refuses clients, if a peer has another history. */
+  readonly forked?: string;
+  /** Its directories with the data of a forked history. */
+  readonly keptForks?: readonly string[];
   /** The reason why the member is unreachable. */
   readonly reason?: string;
   /** The code of that reason, if it has one. */
@@ -109,6 +114,18 @@ const isNotAdmitted = (error: EtcdError): boolean =>
   /user name is empty|authentication failed|permission denied/.test(error.message) || failedWithCode(error, 'error.needs-secret');
 
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
+  const [view, forks] = await Promise.all([statusOf(client, access, endpoint, timeoutMs), forksOf(access, endpoint, timeoutMs)]);
+  return { ...view, ...forks };
+}
+
+async function forksOf(access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<Partial<MemberView>> {
+  const outcome = await getFrom(access, `${endpoint}/reknit/vitals`, timeoutMs);
+  const vitals = outcome.kind === 'answered' && outcome.status === 200 ? attempt(() => JSON.parse(outcome.body)) : undefined;
+  const { forked, keptForks }: { forked?: { why: string; votes: boolean }; keptForks?: readonly string[] } = vitals ?? {};
+  return { ...(forked && { forked: forked.why, votes: forked.votes }), ...(keptForks && { keptForks }) };
+}
+
+async function statusOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   try {
     const [status, replica] = await Promise.all([
       client.maintenance.status(endpoint, { timeoutMs }),

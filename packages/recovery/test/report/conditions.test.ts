@@ -280,3 +280,19 @@ it('the stop of a component that only a trace has led to excuses no failure', ()
   const subjects = [web(1, 'failing', { needs: ['db'], tracedNeeds: ['db'] }), member('db-1', 'stopped', { component: 'db' })];
   expect(derive([host('a', { subjects })])['component/web']).not.toHaveProperty('expected');
 });
+
+describe('a member without an agent', () => {
+  const withThird = (more: Partial<MemberEvidence>) =>
+    derive([], { members: [answer('n1'), answer('n2'), { ...answer('n3'), ...more }] });
+
+  it('is degraded while it keeps the data of a fork', () => {
+    const seen = withThird({ keptFork: '/data/set-aside-1' });
+    expect(seen.health).toBe('degraded');
+    expect(describeCondition(seen['member/n3'])).toContain('/data/set-aside-1 may hold acknowledged writes');
+  });
+
+  it('is down while it has another history, and says so', () => {
+    const seen = withThird({ status: 'no-leader', forked: 'its history parts at entry 7' });
+    expect(describeCondition(seen['member/n3'])).toContain('is down: it refuses clients: its history parts at entry 7');
+  });
+});

@@ -61,6 +61,7 @@ export const CONDITIONS = {
   'member.alarm': 'it follows the leader, but its alarm {alarm} makes the store refuse writes',
   'member.diverged': 'its data differ from those of the others, so the store refuses writes',
   'member.follows': 'it follows the leader',
+  'member.forked': 'it refuses clients: {reason}',
   'member.full':
     'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space; the alarm ends once there is room',
   'member.no-leader': 'it has no leader',

@@ -57,6 +57,7 @@ export const CONDITIONS = {
   'member.alarm': '正在跟随领导者，但它的 {alarm} 警报使存储拒绝写入',
   'member.diverged': '数据与其他成员不一致，存储因此拒绝写入',
   'member.follows': '正在跟随领导者',
+  'member.forked': '拒绝客户端请求：{reason}',
   'member.full': '配额或磁盘已满，存储因此拒绝写入；请删除键并压缩、调高 cluster.quota 或释放空间；有空间后警报会自动解除',
   'member.no-leader': '没有领导者',
   'member.no-reads': '无法处理读取（{error}）',

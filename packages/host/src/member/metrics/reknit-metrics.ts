@@ -65,12 +65,11 @@ export function collectReknitMetrics({ gauge }: Collectors, member: StoreMember,
   gauge('reknit_blocked_share', 'The share of recent time in which own work blocked the loop.', () => member.vitals.lostShare);
   gauge('reknit_suspected_peers', 'Peers that the failure detector suspects.', () => member.vitals.suspected.length);
   gauge('reknit_peers_up', 'Peers with a session in both directions.', () => member.peersUp);
-  const voters = () => member.cluster.members.filter(({ role }) => role === 'voter');
-  gauge('reknit_voters', 'Members that count for the quorum, running or not.', () => voters().length);
+  gauge('reknit_voters', 'Members that count for the quorum, running or not.', () => member.voters.all.length);
   gauge(
     'reknit_failure_tolerance',
-    'How many more voters may fail, of those that this member hears. It is negative without a quorum.',
-    () => voters().filter(({ nodeId }) => member.shards.answers(nodeId)).length - Math.floor(voters().length / 2) - 1,
+    'How many more voters may fail, of those that this member hears voting. It is negative without a quorum.',
+    () => member.voters.voting.length - Math.floor(member.voters.all.length / 2) - 1,
   );
   gauge('reknit_client_connections', 'Client connections.', () => server.statistics().connections);
   gauge('reknit_open_calls', 'Calls under way.', () => server.statistics().openCalls);

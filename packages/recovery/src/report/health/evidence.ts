@@ -235,6 +235,10 @@ export interface MemberEvidence {
   /** The alarm that is raised about it, such as `NOSPACE`. */
   readonly alarm?: string | undefined;
   readonly reason?: string | undefined;
+  /** Why it refuses clients, if a peer has another history. */
+  readonly forked?: string | undefined;
+  /** The first of its directories with the data of a forked history. */
+  readonly keptFork?: string | undefined;
 }
 
 export interface HealthEvidence {

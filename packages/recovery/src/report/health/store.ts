@@ -57,7 +57,9 @@ function membersOf(
     const reported = subject === undefined ? undefined : judgeReported(subject, known);
     const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
     const judgement = isOutsider ? { ...reported, ...notListed() } : withAnswer(reported, answer, now);
-    const needsMajority = answer?.status === 'no-leader' || (subject?.activity === 'failing' && subject.needs.includes('store'));
+    const needsMajority =
+      (answer?.status === 'no-leader' && answer.forked === undefined) ||
+      (subject?.activity === 'failing' && subject.needs.includes('store'));
     const hasAlarm = subject?.refusesWrites === true || (answer?.alarm !== undefined && judgement.state !== 'ok');
     return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm }];
   });
@@ -79,6 +81,8 @@ const brokenCertificates = (known: readonly HealthCondition[], host: string | un
 /** A direct answer is newer than a report, but the report knows the cause. */
 function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | undefined, now: number): Judgement {
   if (answer === undefined) return reported!;
+  if (answer.forked !== undefined)
+    return { state: 'down', reason: say('member.forked', { reason: answer.forked }), evidenceAt: now };
   if (answer.status === 'follows-leader')
     return reported === undefined || reported.state === 'unknown' ? judgeFollower(answer, now) : reported;
   if (reported !== undefined && reported.state !== 'ok') return { ...reported, state: 'down', evidenceAt: now };
@@ -86,7 +90,12 @@ function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | un
   return { state: 'down', reason: answer.status === 'no-leader' ? say('member.no-leader') : silence, evidenceAt: now };
 }
 
-function judgeFollower({ alarm }: MemberEvidence, now: number): Judgement {
+/** It judges the members that no agent reports on. An agent names a kept fork as a problem of its host. */
+function judgeFollower({ name, alarm, keptFork: path }: MemberEvidence, now: number): Judgement {
+  if (alarm === undefined && path !== undefined) {
+    const reason = say('agent.kept-fork', { member: name, path });
+    return { state: 'degraded', reason, next: `cat ${path}/forked.json`, evidenceAt: now };
+  }
   if (alarm === undefined) return { state: 'ok', reason: say('member.follows'), evidenceAt: now };
   const reason = say('member.alarm', { alarm });
   return { state: 'degraded', reason, next: 'reknit alarm list', evidenceAt: now };
