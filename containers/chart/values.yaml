@@ -13,8 +13,8 @@ updateStrategy: RollingUpdate
 # Makes every rollout wait while a member is not ready. It needs Kubernetes 1.30, and the right to create a ValidatingAdmissionPolicy.
 rolloutPolicy: false
 
-# Change this only by the procedure in docs/containers.md.
-replicas: 3
+# The default is 3. Change it only by the procedure in docs/containers.md.
+replicas: null
 
 # Spreads the pods evenly over the zones, and makes each zone a failure domain. Turn it off with fewer than three zones.
 zones: true
@@ -39,6 +39,7 @@ storage:
   size: 10Gi
   className: ""
   # The data directory within the volume. A restore fills another one.
+  # The volume records the one in use, and "member" follows that record. "./member" really goes back to the first.
   directory: member
 
 resources:
@@ -58,7 +59,7 @@ backupSecret: ""
 # A ReadWriteMany claim that is mounted at /backup, for {to: /backup/store}.
 backupClaim: ""
 
-# More flags of `reknit node`. The history is compacted after an hour, unless you give --auto-compaction-retention here.
+# More flags of `reknit node`. The history is compacted after an hour, unless these or the variables below say otherwise.
 flags: []
 # More entries for the container's `env` and `envFrom`.
 extraEnv: []
@@ -69,5 +70,5 @@ podAnnotations:
   prometheus.io/port: "2381"
 
 clusterDomain: cluster.local
-# Use "[::]" with IPv6.
+# Use "::" with IPv6.
 listenAddress: 0.0.0.0

@@ -20,9 +20,46 @@ test.each([
   [{ flags: ['--auto-compaction-mode=periodic'] }, ['1h']],
   [{ flags: ['--auto-compaction-retention=5m'] }, ['5m']],
   [{ extraEnv: [{ name: 'ETCD_AUTO_COMPACTION_RETENTION', value: '5m' }] }, []],
+  [{ flags: ['--auto-compaction-mode=revision'] }, []],
+  [{ flags: ['--auto-compaction-mode', 'revision'] }, []],
+  [{ extraEnv: [{ name: 'ETCD_AUTO_COMPACTION_MODE', value: 'revision' }] }, []],
+  [{ extraEnvFrom: [{ configMapRef: { name: 'own' } }] }, []],
 ])('with %j, the flags set the retention %j', (values, expected) => {
   const { args } = render(values).template.spec.containers[0];
   expect(args.join(' ').match(/(?<=--auto-compaction-retention=)\S+/g) ?? []).toEqual(expected);
+});
+
+test('the default retention precedes extraEnvFrom, so that a later source overrides it', () => {
+  const own = { configMapRef: { name: 'own' } };
+  const { objects, template } = render({ extraEnvFrom: [own] });
+  expect(template.spec.containers[0].envFrom).toEqual([{ configMapRef: { name: 'shop-defaults' } }, own]);
+  expect(objects.find(({ metadata }) => metadata.name === 'shop-defaults').data).toEqual({
+    ETCD_AUTO_COMPACTION_RETENTION: '1h',
+  });
+});
+
+test.each(['::', '[::]'])('the listen address %s gives URLs with brackets', (listenAddress) => {
+  const { args } = render({ listenAddress }).template.spec.containers[0];
+  expect(args.join(' ').match(/(?<=--listen-\w+-urls=)\S+/g)).toEqual([
+    'https://[::]:2379',
+    'https://[::]:2380',
+    'http://[::]:2381',
+  ]);
+});
+
+test('there are three pods by default, and their claim template has the kind that Kubernetes gives it', () => {
+  expect(render({})).toMatchObject({ replicas: 3, volumeClaimTemplates: [{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' }] });
+});
+
+test.each([
+  ['member', 'follow'],
+  ['./member', 'write'],
+  ['restored', 'write'],
+])('with the directory %s, the record on the volume has the mode %s', (directory, value) => {
+  expect(render({ storage: { directory } }).template.spec.containers[0].env).toContainEqual({
+    name: 'ETCD_DIRECTORY_RECORD',
+    value,
+  });
 });
 
 test.each([{ replicaCount: 5 }, { storage: { storageClass: 'fast' } }, { zones: 'false' }])('%j is refused', (values) => {
@@ -41,7 +78,11 @@ test('the name, labels, environment, affinity and account reach the pods, and le
   expect(selector).toEqual(render({}).selector);
   expect(template).toMatchObject({
     metadata: { labels: { ...selector.matchLabels, team: 'a', tier: 'b' } },
-    spec: { affinity, serviceAccountName: 'etcd', containers: [{ envFrom, env: expect.arrayContaining([variable]) }] },
+    spec: {
+      affinity,
+      serviceAccountName: 'etcd',
+      containers: [{ envFrom: expect.arrayContaining(envFrom), env: expect.arrayContaining([variable]) }],
+    },
   });
 });
 

@@ -136,6 +136,8 @@ const STEPS = {
   async 'roll-back'() {
     const dropped = pods().slice(3);
     await untilTolerance(2);
+    await assert.rejects(upgrade('replicas=3'), /while store-3 may still be a member/);
+    await assert.rejects(run(`helm upgrade store ${CONTAINERS}/chart --set image=reknit-member:next`), /from 5 pods to 3/);
     await run('helm rollback store');
     await untilPods(3);
     await untilTolerance(0);
@@ -196,6 +198,12 @@ const DISASTERS = {
       '--from': '--key-file /etc/reknit/backup/key --from',
     });
     await untilReady(...before);
+    await expectStored(backedUp);
+    // This is the directory of an upgrade without --reuse-values, and of a new install.
+    const restored = pods();
+    await upgrade('storage.directory=member');
+    await run('kubectl rollout status statefulset/store --timeout=5m');
+    await untilReady(...restored);
     await expectStored(backedUp);
   },
   async 'etcd-snapshot'() {

@@ -1,8 +1,10 @@
-{{- if lt (int .Values.replicas) 3 }}
+{{- $replicas := int (include "reknit.replicas" .) }}
+{{- if lt $replicas 3 }}
 {{- fail "replicas must be at least 3, because a member heals from a majority of the others" }}
 {{- end }}
+{{- include "reknit.refuseShrinking" . }}
 {{- $members := list }}
-{{- range until (int .Values.replicas) }}
+{{- range until $replicas }}
 {{- $name := printf "%s-%d" (include "reknit.name" $) . }}
 {{- $members = append $members (printf "%s=https://%s.%s:2380" $name $name (include "reknit.domain" $)) }}
 {{- end }}

@@ -7,6 +7,9 @@
 {{- include "reknit.refuseUnsafeRollout" . }}
 {{- end }}
 {{- $host := printf "$(POD_NAME).%s" (include "reknit.domain" .) }}
+{{- $listen := .Values.listenAddress }}
+{{- if and (contains ":" $listen) (not (hasPrefix "[" $listen)) }}{{ $listen = printf "[%s]" $listen }}{{ end }}
+{{- $retention := include "reknit.defaultRetention" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,7 +17,7 @@ metadata:
   labels: {{ $labels }}
   annotations: { checksum/values: {{ quote $checksum }} }
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "reknit.replicas" . }}
   serviceName: {{ include "reknit.name" . }}-peers
   # The first start needs all members. Updates still take one pod at a time.
   podManagementPolicy: Parallel
@@ -80,9 +83,9 @@ spec:
             - --initial-cluster=$(MEMBERS)
             - --data-dir=/var/lib/reknit/{{ .Values.storage.directory }}
             - --advertise-client-urls=https://{{ $host }}:2379
-            - --listen-client-urls=https://{{ .Values.listenAddress }}:2379
-            - --listen-peer-urls=https://{{ .Values.listenAddress }}:2380
-            - --listen-metrics-urls=http://{{ .Values.listenAddress }}:2381
+            - --listen-client-urls=https://{{ $listen }}:2379
+            - --listen-peer-urls=https://{{ $listen }}:2380
+            - --listen-metrics-urls=http://{{ $listen }}:2381
             - --secret-file=/etc/reknit/cluster/secret
             {{- range list "" "peer-" }}
             - --{{ . }}cert-file=/etc/reknit/tls/tls.crt
@@ -101,8 +104,8 @@ spec:
             {{- end }}
             - {{ printf "--continuous-backup=%s" (toJson .) | quote }}
             {{- end }}
-            {{- if not (regexMatch "(?i)auto.compaction.retention" (toJson (list .Values.flags .Values.extraEnv))) }}
-            - --auto-compaction-retention=1h
+            {{- if and $retention (not .Values.extraEnvFrom) }}
+            - --auto-compaction-retention={{ $retention }}
             {{- end }}
             {{- range .Values.flags }}
             - {{ quote . }}
@@ -114,6 +117,8 @@ spec:
             - name: MEMBERS
               valueFrom:
                 configMapKeyRef: { name: {{ include "reknit.name" . }}-members, key: members }
+            # It is a variable, because an older image would refuse the flag.
+            - { name: ETCD_DIRECTORY_RECORD, value: {{ eq .Values.storage.directory "member" | ternary "follow" "write" }} }
             {{- if .Values.zones }}
             - name: ETCD_FAILURE_DOMAIN
               valueFrom:
@@ -129,7 +134,11 @@ spec:
             - {{ toJson . }}
             {{- end }}
           {{- with .Values.extraEnvFrom }}
-          envFrom: {{ toJson . }}
+          envFrom:
+            {{- if $retention }}
+            - configMapRef: { name: {{ include "reknit.name" $ }}-defaults }
+            {{- end }}
+            {{- toYaml . | nindent 12 }}
           {{- end }}
           ports:
             - { name: client, containerPort: 2379 }
@@ -182,7 +191,9 @@ spec:
           persistentVolumeClaim: { claimName: {{ . }} }
         {{- end }}
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

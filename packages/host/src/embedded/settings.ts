@@ -29,7 +29,7 @@ const OPTION_OF_FLAG: Readonly<Record<string, keyof EmbeddedMemberOptions>> = {
   'log-format': 'log',
   'log-outputs': 'log',
 };
-const PROCESS_FLAGS: readonly string[] = ['config-file', 'fault-switches', 'json', 'version', 'help', 'h'];
+const PROCESS_FLAGS: readonly string[] = ['config-file', 'directory-record', 'fault-switches', 'json', 'version', 'help', 'h'];
 
 /** Rejects with FlagError. The `ETCD_*` variables are not read, because they are the application's. */
 export async function settingsOf(options: EmbeddedMemberOptions, warnings: FlagWarning[]): Promise<MemberSettings> {

@@ -5,6 +5,7 @@ import { createNodeDisk } from '@reknit/runtime/node';
 import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import type { StoreMember } from '@reknit/store';
 import { takeSystemd } from '../systemd.js';
+import { chooseDirectory } from './active-directory.js';
 import { announceReady, notifySystemd } from './announce-ready.js';
 import { checkDirectory } from './check-directory.js';
 import { checkPorts } from './check-ports.js';
@@ -26,14 +27,17 @@ import { tuneHeap } from './tune-heap.js';
 export const isLaunchedByAgent = (): boolean => process.env.REKNIT_LAUNCH !== undefined;
 
 /** Resolves to the exit code. Rejects with FlagError or StartError if the member cannot start or cannot go on. */
-export async function serveMember(settings: MemberSettings, warnings: FlagWarning[], release: string): Promise<number> {
-  const { dataDirectory } = settings;
+export async function serveMember(given: MemberSettings, warnings: FlagWarning[], release: string): Promise<number> {
   tuneHeap();
   tuneCompiler();
   // A member that an agent has launched is not the unit's main process.
   const systemd = isLaunchedByAgent() ? undefined : takeSystemd(process.env);
   systemd?.feedWatchdog();
-  const log = openLogger(settings.log, { member: settings.name });
+  const log = openLogger(given.log, { member: given.name });
+  const dataDirectory = given.directoryRecord
+    ? chooseDirectory(given.dataDirectory, given.directoryRecord, log)
+    : given.dataDirectory;
+  const settings = { ...given, dataDirectory };
   const exitCode = settings.faultSwitches ? exitDueAtStart(dataDirectory) : undefined;
   if (exitCode !== undefined) {
     log.log('error', 'exiting: requested by a fault switch', { exitCode });

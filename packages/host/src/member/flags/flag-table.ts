@@ -49,6 +49,11 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
   join: toggle('with an empty directory, join the running cluster, replacing any unreachable member of this name'),
   'self-heal': toggle('found the cluster, resume, or rejoin with empty or damaged data, as the peers in --initial-cluster allow'),
   'continuous-backup': text('a folder, s3://BUCKET/PREFIX, or "backup" of reknit.yaml: {to: DIR, keyFile: FILE, keep: 7d}'),
+  'directory-record': choice('with --self-heal: write the name of --data-dir into a file beside it, or follow that file', [
+    '',
+    'write',
+    'follow',
+  ]),
   'move-to-tls': toggle('for a cluster that began without TLS: change to https, and accept plain peers until all have'),
   'listen-keyspace': list('serve sharded keyspaces on URLs of their own: NAME=URL,NAME=URL,…'),
   'advertise-keyspace': list('where clients of those keyspaces are told to find this member; default as --listen-keyspace'),

@@ -72,11 +72,12 @@ export async function readSettings(flags: Flags, warnings: FlagWarning[]): Promi
   return {
     name,
     dataDirectory: flags.text('data-dir') || `${name}.reknit`,
+    directoryRecord: readDirectoryRecord(flags),
     limits,
     ...network,
     tls: readTlsSettings(flags, network),
     auth: readAuthSettings(flags, warnings),
-    compaction: readCompaction(flags),
+    compaction: readCompaction(flags, warnings),
     quota: { bytes: positive('quota-backend-bytes') },
     corruptionChecks: {
       atStart: gates.has('InitialCorruptCheck'),
@@ -94,6 +95,10 @@ export async function readSettings(flags: Flags, warnings: FlagWarning[]): Promi
     backup: await readBackup(flags),
   };
 }
+
+/** A member that a person starts on a copy inherits the container's variables, and must leave the record alone. */
+const readDirectoryRecord = (flags: Flags): MemberSettings['directoryRecord'] =>
+  (['write', 'follow'] as const).find((mode) => flags.boolean('self-heal') && mode === flags.text('directory-record'));
 
 async function readBackup(flags: Flags): Promise<MemberSettings['backup']> {
   const text = flags.text('continuous-backup').trim();
@@ -165,16 +170,20 @@ function readGates(flags: Flags, warnings: FlagWarning[]): ReadonlySet<string> {
   return new Set(on.map(([gate]) => gate));
 }
 
-function readCompaction(flags: Flags): CompactionSettings | undefined {
+function readCompaction(flags: Flags, warnings: FlagWarning[]): CompactionSettings | undefined {
   const text = flags.text('auto-compaction-retention') || '0';
   const count = parseInteger(text);
   const byRevision = flags.text('auto-compaction-mode') === 'revision';
+  const origin = flags.origin('auto-compaction-retention');
+  // A variable may be the default of an image or a chart, which cannot know the mode. etcd starts too, and never compacts.
+  if (byRevision && count === undefined && origin.startsWith('variable ') && parseDuration(text) !== undefined)
+    return void warnings.push(ignoredSetting(origin, 'the mode revision needs a number of revisions, so nothing is compacted'));
   const amount = byRevision ? count : count === undefined ? parseDuration(text) : count * HOUR_MS;
   if (amount === undefined || amount < 0) {
     const cure = byRevision
       ? 'the mode revision needs a number of revisions'
       : 'use a duration such as 30m, or a number of hours';
-    throw new FlagError(`invalid value ${JSON.stringify(text)} for ${flags.origin('auto-compaction-retention')}: ${cure}`);
+    throw new FlagError(`invalid value ${JSON.stringify(text)} for ${origin}: ${cure}`);
   }
   if (amount === 0) return undefined;
   return byRevision ? { mode: 'revision', revisions: amount } : { mode: 'periodic', retention: amount };

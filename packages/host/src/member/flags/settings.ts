@@ -8,6 +8,7 @@ import type { MemberTlsSettings } from '../../tls/member-tls.js';
 export interface MemberSettings {
   readonly name: string;
   readonly dataDirectory: string;
+  readonly directoryRecord?: 'write' | 'follow' | undefined;
   /** These options go to the store unchanged. */
   readonly limits: Pick<
     MemberOptions,

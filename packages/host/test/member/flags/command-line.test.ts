@@ -99,6 +99,11 @@ describe('variables', () => {
     expect(await refusal([], { ETCD_DISCOVERY: 'https://d' })).toContain('variable ETCD_DISCOVERY is refused');
   });
 
+  it('a duration as the retention only causes a warning in the mode revision', async () => {
+    const settings = await read([], { ETCD_AUTO_COMPACTION_MODE: 'revision', ETCD_AUTO_COMPACTION_RETENTION: '1h' });
+    expect(settings).toMatchObject({ compaction: undefined, warnings: [expect.stringContaining('nothing is compacted')] });
+  });
+
   it('that are unknown or have no effect are reported without their values', async () => {
     const { warnings } = await read([], {
       ETCD_ROOT_PASSWORD: 'hunter2',
