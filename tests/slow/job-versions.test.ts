@@ -250,3 +250,12 @@ test('a run that a loss of power has cut off is not resumed in the version of th
     }
     expect(runs).not.toContain('v1');
   }));
+
+test.each([ONCE, {}])('a job (%j) still counts as finished after its host was stopped', (job) =>
+  withRuns(job, async ({ world }) => {
+    await world.apply({ kind: 'stop-host', host: 'b' });
+    await world.wait(20_000);
+    const { conditions } = await world.status('a');
+    expect(conditions.find(({ id }) => id === 'component/migrate')).toMatchObject({ state: 'ok' });
+  }),
+);

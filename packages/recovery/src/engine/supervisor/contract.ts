@@ -84,6 +84,8 @@ export interface Down extends Coded {
    */
   readonly kind: 'parked' | 'held' | 'halted' | 'retired' | 'elsewhere' | 'finished';
   readonly reason: string;
+  /** It had finished when it was parked. */
+  readonly wasFinished?: true;
   /** The time at which a halted subject is started again. */
   readonly until?: number;
   /** Present if a step of the ladder is held back, and not a start. It is decided anew when its first reason changes. */

@@ -79,5 +79,8 @@ export function voidMark(step: Step): void {
 }
 
 function park(step: Step): void {
-  stayDown(step, { kind: 'parked', reason: `stopped on purpose by ${step.memory.mark?.by ?? 'somebody'}` });
+  const { state, memory } = step;
+  const wasFinished = state.kind === 'finished' || (state.kind === 'parked' && state.wasFinished === true);
+  const reason = `stopped on purpose by ${memory.mark?.by ?? 'somebody'}`;
+  stayDown(step, { kind: 'parked', reason, ...(wasFinished && { wasFinished }) });
 }

@@ -92,7 +92,7 @@ function examined(
 
 /** An operator who stops a job does not want anything to wait for it. */
 const isAwaitedJob = ({ policy, memory }: SubjectView, { activity }: Finding): boolean =>
-  policy.oneShot === true && !memory.hasFinished && activity !== 'elsewhere' && activity !== 'stopped';
+  policy.oneShot === true && !memory.hasFinished && !['elsewhere', 'stopped', 'finished'].includes(activity);
 
 function whileUnconfirmed({ host, supervisor: { subject, state, incident }, view }: SubjectSources): Partial<SubjectReport> {
   if (host.places.objectionTo(subject) === undefined) return {};
@@ -252,6 +252,14 @@ function describeHold({ roles, remoteJobs }: HostContext, subject: string): Find
 }
 
 function whileStopped({ host, supervisor: { subject, state }, view }: SubjectSources): Finding {
+  // The stop of its host makes the next agent consider it again, but does not undo its run.
+  if (
+    state.kind === 'parked' &&
+    state.wasFinished === true &&
+    view.policy.oneShot === true &&
+    view.memory.mark?.endsWithAgent === true
+  )
+    return { activity: 'finished' };
   const stranded = host.places.planned?.handover.whyStranded(subject);
   if (stranded !== undefined)
     return {

@@ -95,7 +95,9 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
       : isUnknown
         ? 'unknown'
         : 'down';
-  const reason = joined([isJob ? say('component.unfinished') : count, ...describeInstances(leading, hosts.length > 1)]);
+  // A job may have finished before it was stopped.
+  const ofJob = unwell.every(({ activity }) => activity === 'stopped') ? [] : [say('component.unfinished')];
+  const reason = joined([...(isJob ? ofJob : [count]), ...describeInstances(leading, hosts.length > 1)]);
   return {
     state,
     reason: say(`component.${state}`, { reason }),
