@@ -145,7 +145,8 @@ test('the daily commands name no member, replica or election, and exec reaches t
     await expectPlain(line);
   await expectPlain('status', 1);
   expect(await succeeds(bench, 'logs', 'n1')).toContain('ready to serve');
-  for (const line of ['down', 'why --verbose']) await expectPlain(line);
+  await expectPlain('down');
+  await expectPlain('why --verbose', 3);
 });
 
 test('apply adds a database and then a cluster, and the programs, the data and the history stay', async () => {

@@ -175,7 +175,7 @@ test('what the store cannot tell is told by the agent, and without one by its jo
   for (const pid of [pidsOf(healed).n1!, n2, n3]) killQuietly(pid);
   expect(bench.run('status', '--json')).toMatchObject({ code: 3, output: expect.stringContaining('"unreachable"') });
   expect(bench.json<Incidents>('incidents')).toMatchObject({ source: 'journal', incidents: expect.arrayContaining([healedN1]) });
-  expect(bench.run('why', 'n1')).toMatchObject({ code: 0, output: expect.stringContaining('no agent answers here') });
+  expect(bench.run('why', 'n1')).toMatchObject({ code: 3, output: expect.stringContaining('no agent answers here') });
 });
 
 test('each --json has the shape of its schema', async () => {

@@ -269,7 +269,9 @@ function addQueries(program: ReknitCommand): void {
   program
     .command('why')
     .summary('Explain what is wrong, and why it is or is not being repaired')
-    .description('Shows the root cause, its evidence, the next step, and what blocks a repair. A named program is examined anew.')
+    .description(
+      'Shows the root cause, its evidence, the next step, and what blocks a repair. A named program is examined anew. Exit code 3: no agent answers, and only its records are shown.',
+    )
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .option('--verbose', 'also show the recent decisions and incidents, the votes of other hosts, and what was not checked')
     .queries('why')

@@ -22,5 +22,5 @@ export async function why(
   if (options.json === true) jsonDocument<'why'>({ format: 1, ...answer });
   else if (verbose === true) showWhyInFull(createTerminal(), answer);
   else showWhy(createTerminal(), answer);
-  return EXIT.ok;
+  return answer.source === 'agent' ? EXIT.ok : EXIT.unreachable;
 }
