@@ -9,7 +9,7 @@ import { createClient } from '@reknit/client';
 import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
-import { COMMAND_PACE, useBench, type Workbench } from '../support/reknit-command.js';
+import { COMMAND_PACE, expectFailure, useBench, type Workbench } from '../support/reknit-command.js';
 
 const LEASE_MS = 10_000;
 const QUICK = { verify: [{ soak: '100ms' }] };
@@ -181,4 +181,38 @@ test('apply adds a database and then a cluster, and the programs, the data and t
   expect(bench.status().members.map(({ endpoint }) => endpoint)).toEqual([10, 20].map((at) => `http://127.0.0.1:${port + at}`));
   expect([pidOf('web-1'), redis(port, 'getset', 'kept', 'still')]).toEqual([pid, 'yes']);
   expect(bench.json<{ revisions: object[] }>('history').revisions).toHaveLength(2);
+});
+
+test('a taken port of a database ends the first start, and later apply gives it another', async () => {
+  const bench = useBench();
+  const port = await freePortBlock();
+  await using stranger = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  await once(stranger, 'listening');
+  const idle = { command: ['sleep', '1000'], ...QUICK };
+  const declare = (ports: number, others: object = { idle }): void =>
+    bench.write('reknit.yaml', { components: { cache: { driver: 'redis', data: 'var/cache', ports, ...QUICK }, ...others } });
+  const expectRefusal = async (): Promise<void> => {
+    expectFailure(await bench.command('up', '-d', '-f', 'reknit.yaml'), 1, `port ${port} is already in use`);
+    expect(bench.processes(bench.path('.reknit'))).toEqual([]);
+  };
+  declare(port);
+  await expectRefusal();
+
+  bench.write('reknit.yaml', { components: { idle } });
+  await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml');
+  await succeeds(bench, 'down');
+  declare(port, { app: writer(port) });
+  await expectRefusal();
+
+  declare(port);
+  await bench.start('up', '-f', 'reknit.yaml').said(/cache-1/);
+  declare(port + 1);
+  await succeeds(bench, 'apply');
+  expect(redis(port + 1, 'set', 'key', 'value')).toBe('OK');
+  declare(port + 2);
+  expectFailure(await bench.command('apply'), 1, 'while a database runs');
+  await succeeds(bench, 'stop', 'cache');
+  await succeeds(bench, 'apply');
+  await succeeds(bench, 'start', 'cache');
+  expect(redis(port + 2, 'get', 'key')).toBe('value');
 });

@@ -118,10 +118,12 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
     };
   };
   const result = await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
-  const isAdded = ({ name }: ProcessComponent): boolean =>
-    addition !== undefined || result.changes.some(({ kind, component }) => kind === 'added' && component === name);
+  // The rollout checks the writes only of a database that took some before, and one that gets another port did not.
+  const isNew = ({ name }: ProcessComponent): boolean =>
+    addition !== undefined ||
+    result.changes.some(({ kind, component, causes }) => component === name && (kind === 'added' || causes.includes('ports')));
   if (fleet === undefined && !dryRun && (result.rollout?.phase ?? 'applied') === 'applied')
-    await requireWrites(hosts.dataDir, read.components.filter(isAdded));
+    await requireWrites(hosts.dataDir, read.components.filter(isNew));
   return result;
 }
 

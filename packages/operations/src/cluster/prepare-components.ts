@@ -1,6 +1,6 @@
 // What `up` and `run` do about components before they start an agent: they stop instances that are no longer declared, and say which
 // components cannot start. A component that cannot start is an error only if nothing else could run.
-import { type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit/drivers';
+import { isFront, type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit/drivers';
 import { stopDependantsFirst } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { OperationError } from '../common/operation-error.js';
@@ -42,6 +42,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
     }
   }
   if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
+  await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, hasNodes, ours });
   for (const { message } of obstacles) tell(`${message}. Everything else is started.`);
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
@@ -49,6 +50,25 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
     running.filter(({ subject }) => !declared.has(subject)),
     preparation,
   );
+}
+
+/**
+ * On a single machine, a database whose port is taken ends the first start, because its clients would reach the other server. Later it
+ * does so only if everything else would wait for it.
+ */
+async function requireDatabasePorts(
+  components: readonly ProcessComponent[],
+  { isFirstStart, hasNodes, ours }: Record<'isFirstStart' | 'hasNodes', boolean> & { readonly ours: ReadonlySet<number> },
+): Promise<void> {
+  for (const { name, replication, policy } of components) {
+    if (replication === undefined || policy.hosts !== undefined) continue;
+    const parts = components.filter((each) => each.name === name || (isFront(each) && each.name.replace(/-\w+$/, '') === name));
+    const waiting = new Set(parts);
+    for (const needed of waiting)
+      for (const each of components) if (each.policy.dependsOn.includes(needed.name)) waiting.add(each);
+    if (isFirstStart || (!hasNodes && ours.size === 0 && waiting.size === components.length))
+      await requireFreeForComponents(parts, (pid) => ours.has(pid));
+  }
 }
 
 /** Stops undeclared instances with the signal, grace period and order of their last declaration. @returns the pids that remain */

@@ -8,22 +8,32 @@ import { type Change, isRemoval, type Step } from './record.js';
 
 const WHILE_IT_RUNS = 'which cannot be done while a database runs; use  reknit down  on all its hosts, and then  reknit up';
 
+const AT_REST: readonly SubjectStatus['state'][] = ['held', 'waiting', 'halted', 'parked'];
+
 /** Returns the cause and the cure. */
 export function findDatabaseConflict(
   rules: ComponentRules,
   before: readonly Component[],
   after: readonly Component[],
+  subjects: readonly SubjectStatus[] = [],
 ): string | undefined {
   for (const old of before) {
     const next = after.find(({ name }) => name === old.name);
     if (next === undefined || (old.replication ?? next.replication) === undefined) continue;
     if (rules.changedFields(old, next).some(({ name }) => name === 'driver'))
       return `the driver of ${old.name} would change, ${WHILE_IT_RUNS}`;
-    const conflict = whyMoved(old, next) ?? whyRenamed(old, next) ?? whyNoCopyStays(old, next);
+    const conflict =
+      (isAtRest(old, subjects) ? undefined : whyMoved(old, next)) ?? whyRenamed(old, next) ?? whyNoCopyStays(old, next);
     if (conflict !== undefined) return conflict;
   }
   return undefined;
 }
+
+/** Whether each of its instances is known to have no process, and to be about to get none. */
+const isAtRest = ({ replication }: Component, subjects: readonly SubjectStatus[]): boolean =>
+  (replication?.peers ?? []).every((peer) =>
+    subjects.some(({ subject, state, process }) => subject === peer.subject && process === undefined && AT_REST.includes(state)),
+  );
 
 /** The instances of a database know each other's addresses, and only its role keeps a running primary from a second one. */
 function whyMoved(old: Component, next: Component): string | undefined {

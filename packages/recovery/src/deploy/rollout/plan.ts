@@ -181,7 +181,7 @@ export function admit(
     if (response !== undefined) return response;
   }
   const ofDatabase =
-    findDatabaseConflict(view.rules, record.declaration.components, declaration.components) ??
+    findDatabaseConflict(view.rules, record.declaration.components, declaration.components, view.status().subjects) ??
     whyKeptCopyBlocks(changes, view.status().subjects) ??
     whyErased(declaration.components, changes, view.status().subjects);
   if (ofDatabase !== undefined) return { refusal: ofDatabase };
