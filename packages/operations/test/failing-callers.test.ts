@@ -11,9 +11,11 @@ test('only a caller that was well before, and still fails, is warned of', async 
   const failing = await conditionsAfter(5);
   ill.clear();
   const recovering = await conditionsAfter(0.1);
-  const warnings = (component: string, before: typeof well, after: typeof well) =>
-    warningsOfCallers({ changes: [{ kind: 'restarted', component }] } as never, { before, after });
+  const warnings = (component: string, before: typeof well, after: typeof well, causes = ['cwd']) =>
+    warningsOfCallers({ changes: [{ kind: 'restarted', component, causes }] } as never, { before, after });
   expect(warnings('n3', well, failing)).toEqual([expect.stringMatching(/n1 depends on n3.*reknit why n1.*reknit rollback$/)]);
+  expect(warnings('n3', well, failing, ['/a.env'])[0]).toMatch(/restore \/a.env and run {2}reknit apply$/);
+  expect(warnings('n3', well, failing, ['cwd', '/a.env'])[0]).toMatch(/restore \/a.env and run {2}reknit rollback$/);
   expect(warnings('n3', failing, failing)).toEqual([]);
   expect(warnings('n3', well, recovering)).toEqual([]);
   expect(warnings('unrelated', well, failing)).toEqual([]);

@@ -2,6 +2,7 @@
 import { means } from '@reknit/base/codes';
 import type { Rollout } from '@reknit/host/agent';
 import type { HealthCondition } from '@reknit/recovery';
+import { filesChangedBy } from '@reknit/recovery/rollout';
 
 type Conditions = readonly HealthCondition[];
 
@@ -19,18 +20,30 @@ function calleesOf(caller: string, conditions: Conditions): readonly string[] {
   return [...names].slice(1);
 }
 
+/** A rollback restores no file, runs no earlier job, and finds nothing to undo in a restart. */
+function wayBack({ changes, steps = [], isOfFleet }: Rollout, callee: string, conditions: Conditions): string {
+  const flag = isOfFleet ? ' --fleet' : '';
+  const own = changes.filter(({ component }) => component === callee);
+  const files = filesChangedBy(own);
+  const isJob = conditions.some(
+    ({ name, reason, code, values }) => name === callee && means({ text: reason, code, values }, 'component.finished'),
+  );
+  const hasOnlyFiles = own.every(({ causes }) => causes.length > 0 && causes.every((cause) => files.includes(cause)));
+  const isUndone = !isJob && !hasOnlyFiles && steps.every(({ replaces }) => replaces === undefined);
+  if (files.length > 0) return ` , or restore ${files.join(', ')} and run  reknit ${isUndone ? 'rollback' : 'apply'}${flag}`;
+  return isUndone ? ` , or undo the change with  reknit rollback${flag}` : '';
+}
+
 export function warningsOfCallers(
-  { changes, steps = [], isOfFleet }: Rollout,
+  rollout: Rollout,
   { before, after }: { readonly before: Conditions; readonly after: Conditions },
 ): readonly string[] {
-  const changed = changes.flatMap(({ kind, component }) => (kind === 'refreshed' ? [] : (component ?? [])));
-  const isRestart = steps.some(({ replaces }) => replaces !== undefined);
-  const undo = isRestart ? '' : ` , or undo the change with  reknit rollback${isOfFleet ? ' --fleet' : ''}`;
+  const changed = rollout.changes.flatMap(({ kind, component }) => (kind === 'refreshed' ? [] : (component ?? [])));
   return after
     .filter((now) => now.kind === 'component' && fails(now) && before.some((then) => then.id === now.id && !fails(then)))
     .flatMap(({ name }) => {
       const callee = calleesOf(name, [...before, ...after]).find((each) => changed.includes(each));
       if (callee === undefined) return [];
-      return `warning: ${name} depends on ${callee}, and has begun to fail during this rollout; see  reknit why ${name}${undo}`;
+      return `warning: ${name} depends on ${callee}, and has begun to fail during this rollout; see  reknit why ${name}${wayBack(rollout, callee, after)}`;
     });
 }

@@ -19,6 +19,7 @@ import type { Running } from './database-warnings.js';
 import { deploymentIn, nearestDirectory } from './deployment.js';
 import { keptForBackups, withPresentBackups } from './present-backups.js';
 import { hostsOf, onPresentHosts } from './present-hosts.js';
+import { refusePassing, warningOfFiles } from './rollback-refusal.js';
 import { areSameComponents } from './same-components.js';
 
 export interface History {
@@ -75,9 +76,24 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
   };
   const differs = (earlier: Earlier): boolean =>
     restored(earlier).some(({ components }, at) => !areSameComponents(components, present.shares[at]!.components));
-  const target = earlierRevisions(hosts).findLast((each) =>
+  const states = earlierRevisions(hosts);
+  const target = states.findLast((each) =>
     wanted === undefined ? each.outcome === 'applied' && differs(each) : each.revision === wanted,
   );
+  const history = readHistory(agentConfigPath(hosts.dataDir));
+  const since = ({ revision }: Earlier): readonly Revision[] => history.filter((each) => each.revision > revision);
+  const later = target === undefined ? states : states.slice(states.indexOf(target) + 1);
+  // A revision that is asked for by its number may lie far back, but it must undo something.
+  const asPresent = wanted === undefined ? later.find((each) => !differs(each)) : target && !differs(target) ? target : undefined;
+  if (asPresent !== undefined)
+    refusePassing({
+      passed: since(asPresent),
+      target:
+        target === undefined || target === asPresent
+          ? undefined
+          : { revision: target.revision, components: differingNames(restored(target), present.shares) },
+      isFleet: hosts.isFleet,
+    });
   const [whose, orAlone] = options.fleet
     ? [' of the fleet', ' , or go back on one host with  reknit rollback --host NAME']
     : ['', ''];
@@ -87,12 +103,21 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
       : invalidError(`revision ${wanted}${whose} is not in the history`, `see  reknit history${orAlone}`);
   const warnings = [
     ...warningOfUnfinished({ ...target, components: componentsIn(target.shares) }),
+    ...warningOfFiles(since(target)),
     ...keptIn(target).map((name) => `warning: ${name} stays, because a rollback ends no backup; remove it with  reknit apply`),
   ];
   const shares = withUnknownHosts(restored(target), present);
   const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
   const { text: by, code } = say('revision.rollback', { by: options.by, revision: target.revision });
   return await change(hosts, { ...request, code }, { ...options, by });
+}
+
+function differingNames(one: readonly Share[], other: readonly Share[]): readonly string[] {
+  const named = ({ components }: Share, name: string): readonly ProcessComponent[] =>
+    components.filter((each) => each.name === name);
+  return componentsIn([...one, ...other])
+    .map(({ name }) => name)
+    .filter((name) => one.some((share, at) => !areSameComponents(named(share, name), named(other[at]!, name))));
 }
 
 /** A host that has just been removed has no share, but the others' components still name it. */

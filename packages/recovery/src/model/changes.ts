@@ -4,6 +4,9 @@ import type { OpenSet } from './report-fields.js';
 /** A change is suspected of a failure that begins within this time. */
 export const SUSPECTED_MS: number = 15 * 60_000;
 
+/** Tells a file from a field of reknit.yaml. The paths of files are absolute. */
+export const isFilePath = (changed: string): boolean => changed.startsWith('/');
+
 export interface RecentChange {
   readonly kind: OpenSet<'deploy' | 'edit' | 'job'>;
   /** Fields of reknit.yaml, or the path of a file. They are never values. */

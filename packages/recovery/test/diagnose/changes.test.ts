@@ -100,6 +100,8 @@ test.each([
   [{ 'api-1': deploy(0, { rollback: undefined }) }, /^(?!.*rollback).*before revision 7/],
   [{ 'web-1': deploy(0), 'migrate-1': job(9) }, /^first check .* migrate has run since; .*reknit rollback/],
   [{ 'web-1': deploy(0, { isRollingOut: true }) }, /^revision 7 is still being rolled out.*only if .*reknit rollback/],
+  [{ 'api-1': deploy(0, { what: ['/srv/api.env'] }) }, /^(?!.*rollback)check \/srv\/api.env/],
+  [{ 'api-1': deploy(0, { what: ['cwd', '/srv/api.env'] }) }, /reknit rollback.*check \/srv\/api.env/],
   [{ 'web-1': edit(0) }, /^(?!.*rollback)check \/srv\/shop.ini/],
   [{ 'migrate-1': job(0) }, /^(?!.*rollback).*reknit logs migrate/],
 ])('the advice names a rollback only if that undoes the change (%#)', async (changes, advice) => {

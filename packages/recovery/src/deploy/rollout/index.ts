@@ -23,6 +23,7 @@ export {
   currentStep,
   drainedSubjects,
   type FleetRecord,
+  filesChangedBy,
   inheritedFrom,
   isUnderWay,
   leavingSubjects,

@@ -249,7 +249,12 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     .subjects.filter(({ subject }) => subjects.includes(subject))
     .toSorted((a, b) => turnOf(a) - turnOf(b))
     .map((each): Step => ({ action: 'restart', subject: each.subject, replaces: processToReplace(each) }));
-  const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
+  // The new processes read the files that were edited meanwhile, which a later rollback must know.
+  const edited = view
+    .instances()
+    .drift(record.declaration.components)
+    .flatMap((each) => (each.component === name ? [...each.outdatedEnvFiles, ...each.outdatedFiles] : []));
+  const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [...new Set(edited)] }];
   const ofKeptCopy = whyKeptCopyBlocks(changes, view.status().subjects);
   if (ofKeptCopy !== undefined) return { refusal: ofKeptCopy };
   // An operator who restarts the only copy in memory gives its data up.

@@ -2,6 +2,7 @@
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
 
 import type { ProcessIdentity } from '@reknit/runtime';
+import { isFilePath } from '../../model/changes.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { Component, ComponentRules, Declaration } from './components.js';
 
@@ -53,6 +54,11 @@ export interface Change {
   /** The instance counts of a `scaled` change. */
   readonly instances?: { readonly from: number; readonly to: number };
 }
+
+/** Returns the env files and `config` files whose edits these changes deploy. No rollback restores them. */
+export const filesChangedBy = (changes: readonly Change[]): readonly string[] => [
+  ...new Set(changes.flatMap(({ causes }) => causes.filter(isFilePath))),
+];
 
 export interface Step {
   /** `make-room` is a removal before the new declaration takes effect, for its port or its role. `probe` tries changed probes. */

@@ -1,5 +1,7 @@
 // Adds a suspected change to a cause: what it was, when it came, and the way back.
+
 import { codeAndValues, joined, type Message, type Said, say } from '@reknit/base/codes';
+import { isFilePath } from '../../model/changes.js';
 import type { CauseEvidence, RootCause } from '../../model/root-cause.js';
 import { describeSpan, explanationOf, system } from '../causes/cause-entry.js';
 import { isSpecific, likely, nameOf, type Witness } from './links.js';
@@ -32,11 +34,17 @@ export function mechanismBeside(suspect: Suspect, scene: Scene): RootCause {
 }
 
 function wayBack(suspect: Suspect, { heard }: Scene): readonly Said[] {
-  const { kind, revision, rollback, isRollingOut, from } = suspect.change;
+  const { kind, what, revision, rollback, isRollingOut, from } = suspect.change;
   const { component, host, isOnlyHost } = suspect.witness.place;
   if (kind === 'job') return [say('fix.recent-change.job', { component })];
-  if (kind !== 'deploy' && isOnlyHost) return [say('fix.recent-change.edit-here', { file: fileOf(suspect), component })];
-  if (kind !== 'deploy') return [say('fix.recent-change.edit', { file: fileOf(suspect), component, host })];
+  const restore = (file: string | Message): Said =>
+    isOnlyHost
+      ? say('fix.recent-change.edit-here', { file, component })
+      : say('fix.recent-change.edit', { file, component, host });
+  if (kind !== 'deploy') return [restore(fileOf(suspect))];
+  const files = what.filter(isFilePath);
+  const ofFiles = files.length === 0 ? [] : [restore(files.join(', '))];
+  if (files.length > 0 && files.length === what.length) return ofFiles;
   const jobs = heard.filter(({ timeline }) =>
     timeline?.changes.some((each) => each.kind === 'job' && (each.from >= from || each.revision === revision)),
   );
@@ -50,7 +58,7 @@ function wayBack(suspect: Suspect, { heard }: Scene): readonly Said[] {
           : say('fix.recent-change.deploy', { revision, host });
   const names = [...new Set(jobs.map(({ place }) => place.component))];
   const step = isRollingOut ? say('fix.recent-change.rolling-out', { revision, step: undo }) : undo;
-  return names.length === 0 ? [step] : [say('fix.recent-change.migrated', { jobs: names }), step];
+  return [...(names.length === 0 ? [] : [say('fix.recent-change.migrated', { jobs: names })]), step, ...ofFiles];
 }
 
 function historyOf(suspect: Suspect, now: number): CauseEvidence {
