@@ -9,6 +9,7 @@ import {
   deploymentIn,
   nearestDirectory,
   SupervisedCluster,
+  stopEvenIfMoved,
 } from '@reknit/operations/cluster';
 import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
@@ -65,7 +66,10 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, flags: Down
     if (remote !== undefined) return { wasRunning: true, moves: await stopOtherHost(remote, { by, handsOver }, tell) };
     const moves: MoveStep[] = [];
     const options = { handsOver, onProgress: tell, onMoves: (steps: readonly MoveStep[]) => moves.push(...steps) };
-    return { wasRunning: await SupervisedCluster.shutDown(deployment, by, tell, options), moves };
+    return {
+      wasRunning: await stopEvenIfMoved(deployment, () => SupervisedCluster.shutDown(deployment, by, tell, options)),
+      moves,
+    };
   };
   const systemd = remote === undefined && !dryRun ? takeSystemd(process.env) : undefined;
   await announceStopping(systemd, dataDir);

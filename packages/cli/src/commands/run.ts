@@ -1,9 +1,9 @@
 // `reknit run`: one component in the foreground, healed, without any file.
-import { resolve } from 'node:path';
 import {
   acquireRunLock,
   completeSettings,
   isAgentRunning,
+  pathToStart,
   planLayout,
   readLastUp,
   readLayout,
@@ -26,7 +26,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
   const runtime = createNodeRuntime({ log: { log: () => undefined } });
   requireEither(command, observe, runtime.processes);
   const component = componentOf(command, options);
-  const dataDir = resolve(options.data ?? `${DATA_DEFAULT}/${name}`);
+  const dataDir = pathToStart(options.data ?? `${DATA_DEFAULT}/${name}`);
   const layout = readLayout(dataDir) ?? planLayout({ ...completeSettings({ nodes: 1 }), nodes: 0 }, 'cluster');
   if (layout.nodes.length > 0) throw invalidError(`${dataDir} holds a cluster`, 'choose another directory with --data');
   await acquireRunLock(dataDir, component, runtime.disk);

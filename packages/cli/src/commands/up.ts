@@ -16,11 +16,13 @@ import {
   namedDirectory,
   namedStartDeclaration,
   type PlanOptions,
+  pathToStart,
   placementFlagsOf,
   planUp,
   readSettings,
   refuseAgentOfOtherContainer,
   refuseMisreadings,
+  rememberTryHere,
   requireLinux,
   storageFlagsOf,
   withJoining,
@@ -54,6 +56,7 @@ export async function up({ detach, ...given }: UpOptions): Promise<number> {
   const file = Object.keys(given).length === 0 ? await askForFile() : undefined;
   const options = file === undefined ? given : { file };
   if (detach === true) return await runDetached(options);
+  rememberTryHere(options);
   const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
   return await runInForeground(...start);
 }
@@ -73,7 +76,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const { file, json = false, inBackground = false, ...rest } = options;
   const settings = file === undefined ? undefined : await readSettings(file, 'nothing was started');
   const written = settings?.file ?? NO_FILE;
-  const data = directoryToStart(rest.data, written);
+  const data = pathToStart(directoryToStart(rest.data, written));
   if (settings !== undefined) refuseMisreadings(settings, resolve(data), 'nothing was started');
   const read = withRecordedHosts(file, written, data);
   const { tls, metricsPort } = read;

@@ -1,9 +1,10 @@
 // The paths of an agent's files. `agent.json` names the control address of the running agent.
 
 import { createHash } from 'node:crypto';
-import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { attempt, messageOf, readJson } from '@reknit/base';
 import type { KillSwitchReader } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -37,8 +38,10 @@ const AGENT_FILE = v.object({
   namespaces: v.exactOptional(v.string()),
 } satisfies Record<keyof AgentFile, unknown>);
 
+const ORIGIN = v.object({ dataDir: v.string() });
+
 /** The kernel's `sun_path`, with its closing zero. */
-const SOCKET_PATH_MAX = 107;
+export const SOCKET_PATH_MAX = 107;
 
 export const agentDirectory = (dataDir: string): string => join(resolve(dataDir), 'agent');
 export const journalDirectory = (dataDir: string): string => join(agentDirectory(dataDir), 'journal');
@@ -65,8 +68,41 @@ export function writeAgentFile(dataDir: string, file: AgentFile): void {
   replaceSmallFile(path, `${JSON.stringify({ ...file, namespaces: ownNamespaces() })}\n`, ' ');
 }
 
-export const readAgentFile = (dataDir: string): AgentFile | undefined =>
+const readAsWritten = (dataDir: string): AgentFile | undefined =>
   readJson(AGENT_FILE, () => readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8'));
+
+/** The paths in the file follow a directory that was moved. A copy has no agent, although its file names that of the original. */
+export function readAgentFile(dataDir: string): AgentFile | undefined {
+  const file = readAsWritten(dataDir);
+  if (file === undefined || file.address === controlAddress(dataDir)) return file;
+  const ofSocket = /^unix:(.*)\/agent\/control\.sock$/s.exec(file.address)?.[1];
+  const origin = ofSocket ?? readJson(ORIGIN, () => readFileSync(join(agentDirectory(dataDir), 'config.json'), 'utf8'))?.dataDir;
+  if (origin === undefined || isSameDirectory(origin, dataDir)) return file;
+  const there = readAsWritten(origin);
+  const mayBeCopy = there !== undefined && (ofSocket === undefined || isDeepStrictEqual(there.process, file.process));
+  const held = directoryHeldBy(file.process.pid);
+  if (held === undefined ? mayBeCopy : !isSameDirectory(held, dataDir)) return undefined;
+  const { address, secretFile } = file;
+  return {
+    ...file,
+    address: ofSocket === undefined ? address : `unix:${join(agentDirectory(dataDir), 'control.sock')}`,
+    secretFile: secretFile.startsWith(`${origin}/`) ? resolve(dataDir, relative(origin, secretFile)) : secretFile,
+  };
+}
+
+/** The kernel shows the present path of the lock that an agent holds open. */
+export function directoryHeldBy(pid: number): string | undefined {
+  const descriptors = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
+  const paths = descriptors.map((each) => attempt(() => readlinkSync(`/proc/${pid}/fd/${each}`)));
+  const lock = paths.find((path) => path?.endsWith('/agent/lock'));
+  return lock && resolve(lock, '../..');
+}
+
+/** Links and bind mounts give one directory several paths. */
+export function isSameDirectory(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((path) => attempt(() => statSync(path, { bigint: true })));
+  return first !== undefined && first.dev === second?.dev && first.ino === second.ino;
+}
 
 const ownNamespaces = (): string | undefined =>
   attempt(() => ['net', 'pid'].map((kind) => readlinkSync(`/proc/self/ns/${kind}`)).join());

@@ -19,7 +19,9 @@ export { AgentError, type AgentErrorCode, detailOf } from './agent-error.js';
 export {
   agentLogPath,
   componentsDirectory,
+  directoryHeldBy,
   isAgentOfOtherContainer,
+  isSameDirectory,
   killSwitchPath,
   readAgentFile,
   readSecret,

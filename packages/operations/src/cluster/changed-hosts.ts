@@ -6,6 +6,7 @@ import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/ro
 import { OperationError } from '../common/operation-error.js';
 import { requestChange } from './agent-request.js';
 import type { Deployment } from './deployment.js';
+import { refuseMovedWhileRunning } from './moved-directory.js';
 import { queryAgent } from './query-agent.js';
 
 export type Share = WantedShare<Declaration>;
@@ -33,7 +34,10 @@ export const hostsFor = (deployment: Deployment, { fleet = false }: { readonly f
   ...deployment,
   own: deployment.config.gossip?.host ?? '',
   isFleet: fleet,
-  ask: (request) => (fleet ? askController(deployment.dataDir, request) : askOwnAgent(deployment, request)),
+  async ask(request) {
+    refuseMovedWhileRunning(deployment.dataDir);
+    return await (fleet ? askController(deployment.dataDir, request) : askOwnAgent(deployment, request));
+  },
 });
 
 function askController(dataDir: string, request: FleetRequest): Promise<Answer> {

@@ -1,25 +1,26 @@
-// Chooses the deployment that a command gets by default: that of the current folder, or else the one that this user has started last.
+// Chooses the deployment that a command gets by default: that of the current project, or else the one that this user has started last.
 // A command names its choice if others run, and changes nothing if it cannot tell which of them is meant.
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { orElse, textOf } from '../common/files.js';
+import { orElse } from '../common/files.js';
 import { invalidError, type OperationError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
 import { hasLivingAgent, type LastUp, readLastUp, readStarts } from './last-up.js';
-import { nearbyFleetFolder } from './nearby-fleet.js';
-
-export const DATA_DEFAULT = '.reknit';
+import { locateDirectory, movedFrom } from './moved-directory.js';
+import { NoDeployment, nearbyFleetFolder } from './nearby-fleet.js';
+import { currentProject, DATA_DEFAULT, type Project, real } from './project-folder.js';
 
 /** A command that saves something, such as a backup, counts as one that changes. */
 type Intent = 'reads' | 'changes' | 'stops-all';
 
-const FILE_NAMES: readonly string[] = ['reknit.yaml', 'reknit.yml'];
+interface Made {
+  readonly choice?: LastUp | undefined;
+  readonly refusal?: OperationError | undefined;
+}
 
-let command:
-  | { readonly intent: Intent; made?: { readonly choice: LastUp | undefined }; refusal?: OperationError | undefined }
-  | undefined;
+let command: { readonly intent: Intent; made?: Made } | undefined;
 
 /** Runs the one command of this process with that check. The library makes none. */
 export async function checkingDefaultChoice<Result>(intent: Intent, run: () => Promise<Result>): Promise<Result> {
@@ -28,7 +29,7 @@ export async function checkingDefaultChoice<Result>(intent: Intent, run: () => P
     return await run();
   } catch (error) {
     // Some operations take the refusal to mean that no cluster is known, and fail later for that.
-    throw command?.refusal ?? error;
+    throw command?.made?.refusal ?? error;
   } finally {
     command = undefined;
   }
@@ -36,54 +37,75 @@ export async function checkingDefaultChoice<Result>(intent: Intent, run: () => P
 
 /** Call it only if neither a flag nor a variable names a deployment. @throws OperationError */
 export function chooseDefault(): LastUp | undefined {
-  const last = readLastUp();
-  if (command === undefined) return last;
-  if (command.made === undefined) {
-    const own = orElse(() => insteadOfLast(last), undefined);
-    command.made = { choice: own ?? last };
-    if (own === undefined && last !== undefined) command.refusal = check(real(last.dataDir), command.intent);
-    if (own !== undefined && last !== undefined && hasLivingAgent(last.dataDir))
-      warnings.publish(
-        `reknit: using ${own.dataDir} of this folder; for the one that was started last, add  --data ${shellWord(last.dataDir)}`,
-      );
-  }
-  if (command.refusal !== undefined) throw command.refusal;
+  if (command === undefined) return readLastUp();
+  command.made ??= choose(command.intent);
+  if (command.made.refusal !== undefined) throw command.made.refusal;
   return command.made.choice;
 }
 
-/** Returns the deployment of the current folder, unless the last one has as good a claim. */
-function insteadOfLast(last: LastUp | undefined): LastUp | undefined {
-  const [own, startedHere] = [ownDirectories().filter(isOfThisUser), directoriesStartedHere().filter(isOfThisUser)];
+function choose(intent: Intent): Made {
+  const remembered = readLastUp();
+  const last = remembered && { ...remembered, dataDir: locateDirectory(remembered.dataDir) };
+  const project = orElse(currentProject, undefined);
+  if (project === undefined) return { choice: last };
+  const own = orElse(() => insteadOfLast(project, last), undefined);
+  if (own === undefined) return { choice: last, refusal: last && check(project, real(last.dataDir), intent) };
+  const other = last !== undefined && hasLivingAgent(last.dataDir) ? `add  --data ${shellWord(last.dataDir)}` : undefined;
+  const endpoints = readAgentConfig(own)?.clientEndpoints;
+  if (endpoints === undefined) {
+    const cause = `nothing was started in ${own}, because  reknit up  has failed in ${project.folder}`;
+    const cure = `run that again${other === undefined ? '' : `, or ${other}  for the deployment that was started last`}`;
+    return { refusal: new NoDeployment(cause, cure, 'unreachable') };
+  }
+  if (other !== undefined) warnings.publish(`reknit: using ${own} of this folder; for the one that was started last, ${other}`);
+  return { choice: { dataDir: locateDirectory(own), endpoints } };
+}
+
+/** Returns the data directory of the project, unless the last deployment has as good a claim. */
+function insteadOfLast(project: Project, last: LastUp | undefined): string | undefined {
+  const [own, startedHere] = [project.ownDirectories.filter(isOfThisUser), directoriesStartedIn(project).filter(isOfThisUser)];
   const latest = last && real(last.dataDir);
+  const unlessLatest = (dataDir: string | undefined): string | undefined => (dataDir === latest ? undefined : dataDir);
+  const failed = own.some(hasLivingAgent) ? undefined : directoryOfFailedStart(project);
+  if (failed !== undefined) return unlessLatest(failed);
   const isRunning = latest !== undefined && hasLivingAgent(latest);
   const isStoppedDemo = latest !== undefined && !isRunning && readAgentConfig(latest)?.dashboard?.isDemo === true;
   const isFromHere = latest !== undefined && !isStoppedDemo && [...own, ...startedHere].includes(latest);
   if (isFromHere && isRunning) return undefined;
   // Without a file, a directory that nothing runs in may be left over from a trial.
-  const stopped = !isRunning || FILE_NAMES.some((name) => existsSync(name)) ? own[0] : undefined;
-  const dataDir = own.find(hasLivingAgent) ?? (isFromHere ? undefined : (startedHere.find(hasLivingAgent) ?? stopped));
-  return dataDir === undefined || dataDir === latest
-    ? undefined
-    : { dataDir, endpoints: readAgentConfig(dataDir)!.clientEndpoints };
+  const stopped = project.files.length > 0 ? (own[0] ?? startedHere[0]) : isRunning ? undefined : own[0];
+  return unlessLatest(own.find(hasLivingAgent) ?? (isFromHere ? undefined : (startedHere.find(hasLivingAgent) ?? stopped)));
 }
 
-/** A copy of a directory still names the agent of its original. */
+/** A failure does not hide a running deployment of the same file. With a wrong name of the file, it hides none of this folder. */
+function directoryOfFailedStart({ failedStart, starts }: Project): string | undefined {
+  if (failedStart === undefined) return undefined;
+  const { dataDir, file } = failedStart;
+  const meant = file && existsSync(file) ? readStarts().filter((each) => each.file && real(each.file) === real(file)) : starts;
+  return meant.some((each) => hasLivingAgent(each.dataDir)) ? undefined : real(locateDirectory(dataDir));
+}
+
+/** A copy of a directory still has the configuration of its original. */
 const isOfThisUser = (directory: string): boolean =>
-  orElse(() => statSync(directory).uid === process.geteuid?.() && real(readAgentConfig(directory)!.dataDir) === directory, false);
+  orElse(
+    () =>
+      statSync(directory).uid === process.geteuid?.() &&
+      (real(readAgentConfig(directory)!.dataDir) === directory ||
+        movedFrom(directory) !== undefined ||
+        hasLivingAgent(directory)),
+    false,
+  );
 
-const ownDirectories = (): readonly string[] => [...FILE_NAMES.flatMap(dataNamedIn), DATA_DEFAULT].map(real);
+const directoriesStartedIn = ({ starts }: Project): readonly string[] => starts.map(({ dataDir }) => real(dataDir));
 
-const directoriesStartedHere = (): readonly string[] =>
-  readStarts().flatMap(({ dataDir, folder }) => (folder === process.cwd() ? real(dataDir) : []));
-
-function check(choice: string, intent: Intent): OperationError | undefined {
-  const nearby = orElse(() => rivalInFolder(choice), undefined);
+function check(project: Project, choice: string, intent: Intent): OperationError | undefined {
+  const nearby = orElse(() => rivalInFolder(project, choice), undefined);
   if (nearby !== undefined && intent !== 'reads')
     return invalidError(
       'nothing was done, because the deployment that runs in this folder is not the one that was started last',
       `add  --data ${shellWord(nearby)}  for this folder's, or  --data ${shellWord(choice)}  for the last`,
     );
-  const origin = nearby === undefined ? orElse(() => foreignOrigin(choice), undefined) : undefined;
+  const origin = nearby === undefined ? orElse(() => foreignOrigin(project, choice), undefined) : undefined;
   if (origin !== undefined && intent === 'stops-all')
     return invalidError(
       `nothing was stopped, because the reknit.yaml of this folder was never started, and what runs belongs to ${origin}`,
@@ -103,33 +125,27 @@ function check(choice: string, intent: Intent): OperationError | undefined {
 }
 
 /** If the current folder has a file that the running choice does not come from, returns the folder that it does come from. */
-function foreignOrigin(choice: string): string | undefined {
-  const files = FILE_NAMES.filter((name) => existsSync(name)).map(real);
-  if (files.length === 0 || ownDirectories().includes(choice) || !hasLivingAgent(choice)) return undefined;
+function foreignOrigin({ folder, files, ownDirectories }: Project, choice: string): string | undefined {
+  if (files.length === 0 || ownDirectories.includes(choice) || !hasLivingAgent(choice)) return undefined;
   const start = readStarts().find(({ dataDir }) => real(dataDir) === choice);
   // An older version may have started this very file, and the hosts of a fleet run copies of the operator's file.
   if (start?.file === undefined || readAgentConfig(choice)?.gossip !== undefined) return undefined;
   const origin = start.file === null ? start.folder : dirname(start.file);
-  const isFromHere = [origin, start.folder].map(real).includes(process.cwd());
+  const isFromHere = [origin, start.folder].map(real).includes(folder);
   return isFromHere || (start.file !== null && files.includes(real(start.file))) ? undefined : origin;
 }
 
 /** The folder's own deployment comes before others that were started from it, such as those of `reknit run`. */
-function rivalInFolder(choice: string): string | undefined {
+function rivalInFolder(project: Project, choice: string): string | undefined {
+  const ofRun = resolve(project.folder, DATA_DEFAULT, 'run');
   const startedHere = [
-    ...directoriesStartedHere(),
-    ...orElse(() => readdirSync(resolve(DATA_DEFAULT, 'run')), []).map((name) => resolve(DATA_DEFAULT, 'run', name)),
+    ...directoriesStartedIn(project),
+    ...orElse(() => readdirSync(ofRun), []).map((name) => resolve(ofRun, name)),
   ];
-  for (const directories of [ownDirectories(), startedHere.map(real)]) {
+  for (const directories of [project.ownDirectories, startedHere.map(real)]) {
     if (directories.includes(choice)) return undefined;
     const running = directories.find(hasLivingAgent);
     if (running !== undefined) return running;
   }
   return undefined;
 }
-
-/** The file is not read as a whole, because that loads its drivers, and nobody has named it. */
-const dataNamedIn = (file: string): readonly string[] =>
-  /^data: +(["']?)(.+?)\1\s*(?: #.*)?$/m.exec(textOf(file))?.slice(2) ?? [];
-
-const real = (path: string): string => orElse(() => realpathSync(path), resolve(path));

@@ -5,11 +5,13 @@ import type { AgentConfig } from '@reknit/host/agent';
 import { environment } from '../common/platform.js';
 import { warnings } from '../common/progress.js';
 import { readAgentConfig } from './agent-config.js';
-import { chooseDefault, DATA_DEFAULT } from './default-choice.js';
-import { hasLivingAgent, readStarts } from './last-up.js';
+import { chooseDefault } from './default-choice.js';
+import { hasLivingAgent, readStarts, rememberTry } from './last-up.js';
 import { type Layout, readLayout } from './layout.js';
 import { refuseOrphanedAgent } from './left-running.js';
+import { locateDirectory, refuseCopyOfRunning, refuseMovedWhileRunning } from './moved-directory.js';
 import { NoDeployment } from './nearby-fleet.js';
+import { DATA_DEFAULT, dataNamedIn, real } from './project-folder.js';
 import { adviceToStart } from './require-linux.js';
 import { readSettingsFile } from './settings.js';
 
@@ -46,12 +48,35 @@ export function directoryToStart(
   return usual;
 }
 
+/** Notes that `up` is tried here, so that the next commands in this folder address no other deployment if it fails. */
+export function rememberTryHere({
+  data,
+  file,
+}: {
+  readonly data?: string | undefined;
+  readonly file?: string | undefined;
+}): void {
+  const directory = namedDirectory(data) ?? (file === undefined ? undefined : dataNamedIn(file)) ?? DATA_DEFAULT;
+  rememberTry(resolve(directory), file === undefined ? null : resolve(file));
+}
+
+/** Returns the path under which `up` starts in a directory, or attaches. @throws OperationError */
+export function pathToStart(directory: string): string {
+  const dataDir = locateDirectory(directory);
+  refuseMovedWhileRunning(dataDir);
+  refuseCopyOfRunning(dataDir);
+  return dataDir;
+}
+
 /** Returns the file's usual directory, or if nothing was started there, the only one of a single machine in which the file runs. */
 export function directoryRunning(file: string, usual: string = DATA_DEFAULT): string {
   if (readLayout(usual) !== undefined) return usual;
   const [only, second] = readStarts().filter(
     (start) =>
-      start.file === resolve(file) && readAgentConfig(start.dataDir)?.gossip === undefined && hasLivingAgent(start.dataDir),
+      typeof start.file === 'string' &&
+      real(start.file) === real(file) &&
+      readAgentConfig(start.dataDir)?.gossip === undefined &&
+      hasLivingAgent(start.dataDir),
   );
   return only !== undefined && second === undefined ? only.dataDir : usual;
 }
@@ -61,7 +86,7 @@ export const nearestDirectory = (given: string | undefined): string =>
 
 /** @throws OperationError if nothing was ever started there */
 export function deploymentIn(directory: string): Deployment {
-  const dataDir = resolve(directory);
+  const dataDir = locateDirectory(directory);
   const [layout, config] = [readLayout(dataDir), readAgentConfig(dataDir)];
   if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
   if (layout === undefined) refuseOrphanedAgent(dataDir, 'unreachable');

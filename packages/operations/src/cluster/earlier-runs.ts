@@ -7,10 +7,11 @@ import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/hos
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { textOf } from '../common/files.js';
 import { readAgentConfig } from './agent-config.js';
+import { movedFrom } from './moved-directory.js';
 
 /** No agent may be running in the directory. */
 export const leftInstances = (dataDir: string, runtime: Runtime): readonly RunningInstance[] =>
-  findRunningInstances(runtime, componentsDirectory(dataDir), journalledInstances(dataDir));
+  findRunningInstances(runtime, componentsDirectory(movedFrom(dataDir) ?? dataDir), journalledInstances(dataDir));
 
 /**
  * Nodes and observed processes are left out. In a copy of the directory, or after a reboot, the journal's pids belong to other
@@ -20,7 +21,8 @@ export function journalledInstances(dataDir: string): ReadonlyMap<string, Proces
   const found = new Map<string, ProcessIdentity>();
   const config = readAgentConfig(dataDir);
   const bootedAt = Date.now() - uptime() * 1000;
-  if (config?.dataDir !== resolve(dataDir) || statSync(agentConfigPath(dataDir)).mtimeMs < bootedAt) return found;
+  if (config?.dataDir !== (movedFrom(dataDir) ?? resolve(dataDir)) || statSync(agentConfigPath(dataDir)).mtimeMs < bootedAt)
+    return found;
   const started = new Set(config.components?.filter(({ observe }) => observe === undefined).flatMap(subjectsOf));
   for (const { subject, process } of readLastKnown(dataDir)?.subjects ?? [])
     if (process !== undefined && started.has(subject)) found.set(subject, process);

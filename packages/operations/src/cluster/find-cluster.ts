@@ -1,14 +1,14 @@
 // Finds the cluster that a command addresses: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else the deployment of the current
 // folder or of this user's last `reknit up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
 // endpoints.
-import { resolve } from 'node:path';
 import { invalidError } from '../common/operation-error.js';
 import { environment } from '../common/platform.js';
-import { configuredSecret, readAgentConfig } from './agent-config.js';
+import { readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
 import { chooseDefault } from './default-choice.js';
 import { readLastUp } from './last-up.js';
-import { clientUrls, readLayout } from './layout.js';
+import { clientUrls, readLayout, secretPath } from './layout.js';
+import { locateDirectory } from './moved-directory.js';
 import { NoDeployment } from './nearby-fleet.js';
 import { adviceToStart } from './require-linux.js';
 
@@ -42,7 +42,7 @@ export function findCluster(given: ClusterChoice): FoundCluster {
 
 /** The layout in the directory gives the endpoints, even if it is not that of the last `up`. */
 export function clusterIn(data: string): FoundCluster {
-  const dataDir = resolve(data);
+  const dataDir = locateDirectory(data);
   const layout = readLayout(dataDir);
   if (layout !== undefined) return withAccess(withPresentHosts({ dataDir, endpoints: clientUrls(layout) }));
   throw invalidError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA');
@@ -66,9 +66,15 @@ export function clusterOf({ data, endpoints }: ClusterFlags): FoundCluster {
   return endpoints === undefined ? found : { ...found, endpoints: findCluster(endpoints).endpoints };
 }
 
+/** The secret has moved with its directory. */
+function secretIn(dataDir: string): string | undefined {
+  const config = readAgentConfig(dataDir);
+  return config && (config.secretFile === secretPath(config.dataDir) ? secretPath(dataDir) : config.secretFile);
+}
+
 /** The agent's secret serves for a cluster whose directory is known, and REKNIT_SECRET_FILE for any other. */
 function withAccess(cluster: FoundCluster): FoundCluster {
-  const own = cluster.dataDir === undefined ? undefined : configuredSecret(cluster.dataDir);
+  const own = cluster.dataDir === undefined ? undefined : secretIn(cluster.dataDir);
   const secretFile = own ?? nonEmpty(environment().REKNIT_SECRET_FILE);
   return withTls(secretFile === undefined ? cluster : { ...cluster, secretFile });
 }

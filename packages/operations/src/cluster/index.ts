@@ -12,7 +12,16 @@ export { logInToDashboard } from './dashboard-login.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './database-warnings.js';
 export { checkingDefaultChoice } from './default-choice.js';
-export { DATA_DEFAULT, deploymentIn, directoryOfFile, directoryToStart, namedDirectory, nearestDirectory } from './deployment.js';
+export {
+  DATA_DEFAULT,
+  deploymentIn,
+  directoryOfFile,
+  directoryToStart,
+  namedDirectory,
+  nearestDirectory,
+  pathToStart,
+  rememberTryHere,
+} from './deployment.js';
 export { planExec } from './exec.js';
 export { warningsOfEtcd } from './existing-etcd.js';
 export { type Explanation, explain } from './explain.js';
@@ -62,6 +71,7 @@ export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteO
 export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
+export { stopEvenIfMoved } from './stop-moved.js';
 export { announceStopping } from './stop-time.js';
 export { awaitStoppingAgent } from './stopping-agent.js';
 export { type ClusterCallbacks, isAnythingRunning, livesOn, type OpenSettings, SupervisedCluster } from './supervised-cluster.js';

@@ -6,7 +6,7 @@ import { readAgentFile } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { orElse } from '../common/files.js';
 
-interface Start {
+export interface Start {
   readonly dataDir: string;
   /** The current directory of the command that started it. */
   readonly folder: string;
@@ -15,6 +15,8 @@ interface Start {
 }
 
 const STARTS_FILE = 'starts.json';
+/** Older versions would take an entry of the other file for a deployment. */
+const FAILED_STARTS_FILE = 'failed-starts.json';
 /** A command without flags reads one file of each. */
 const STARTS_MAX = 50;
 
@@ -38,9 +40,25 @@ export function rememberUp(up: LastUp, file: string | null = null): void {
     const others = readStarts().filter(({ dataDir }) => dataDir !== up.dataDir && existsSync(dataDir));
     const starts: readonly Start[] = [{ dataDir: up.dataDir, folder: process.cwd(), file }, ...others].slice(0, STARTS_MAX);
     writeFileSync(statePath(STARTS_FILE), `${JSON.stringify(starts)}\n`);
+    // Without a file, the failure was a trial or a typing error, and keeps its folder only until something else starts.
+    writeFailedStarts(readFailedStarts().filter((each) => !isRepeatedBy(each, starts[0]!) && existsSync(each.file ?? '')));
   } catch {
     // The home directory is not writable.
   }
+}
+
+const isRepeatedBy = (earlier: Start, { dataDir, folder, file }: Start): boolean =>
+  earlier.folder === folder || earlier.dataDir === dataDir || (file !== null && earlier.file === file);
+
+/** Call it before anything can fail. The start counts as failed until `rememberUp` follows. A failure is ignored, as above. */
+export function rememberTry(dataDir: string, file: string | null): void {
+  const start: Start = { dataDir, folder: process.cwd(), file };
+  orElse(() => writeFailedStarts([start, ...readFailedStarts().filter(({ folder }) => folder !== start.folder)]), undefined);
+}
+
+function writeFailedStarts(starts: readonly Start[]): void {
+  mkdirSync(dirname(statePath()), { recursive: true });
+  writeFileSync(statePath(FAILED_STARTS_FILE), `${JSON.stringify(starts.slice(0, STARTS_MAX))}\n`);
 }
 
 /** Records new endpoints if this directory is the one of the last `up`. A failure is ignored, as above. */
@@ -55,8 +73,11 @@ export function readLastUp(): LastUp | undefined {
 }
 
 /** The newest comes first. */
-export function readStarts(): readonly Start[] {
-  const starts: unknown = orElse(() => JSON.parse(readFileSync(statePath(STARTS_FILE), 'utf8')), []);
+export const readStarts = (): readonly Start[] => startsIn(STARTS_FILE);
+export const readFailedStarts = (): readonly Start[] => startsIn(FAILED_STARTS_FILE);
+
+function startsIn(name: string): readonly Start[] {
+  const starts: unknown = orElse(() => JSON.parse(readFileSync(statePath(name), 'utf8')), []);
   return Array.isArray(starts) ? starts.filter((each) => typeof each?.dataDir === 'string') : [];
 }
 

@@ -15,14 +15,21 @@ const pidsWhose = (file: 'cmdline' | 'environ', matches: (text: string) => boole
 const markedPids = (dataDir: string): readonly number[] =>
   pidsWhose('environ', (text) => text.includes(`@${componentsDirectory(dataDir)}\0`));
 
-/** The journal knows the programs that have overwritten their environment. */
-export const hasRunningPrograms = (dataDir: string): boolean =>
+/**
+ * The journal knows the programs that have overwritten their environment.
+ * @param startedAs the path that the directory had when they were started
+ */
+export const hasRunningPrograms = (dataDir: string, startedAs: string = dataDir): boolean =>
   readLastKnown(dataDir)?.processes.some((each) => createNodeProcesses().state(each) !== 'gone') === true ||
-  markedPids(dataDir).length > 0;
+  markedPids(startedAs).length > 0;
+
+/** Returns the pid of the agent that was started with this path. */
+export const agentStartedIn = (dataDir: string): number | undefined =>
+  pidsWhose('cmdline', (text) => text.endsWith(`\0agent\0--config\0${agentConfigPath(resolve(dataDir))}\0`))[0];
 
 /** Call it for a directory without a layout. @throws OperationError if its agent still runs */
 export function refuseOrphanedAgent(dataDir: string, code: 'invalid' | 'unreachable'): void {
-  const [agent] = pidsWhose('cmdline', (text) => text.endsWith(`\0agent\0--config\0${agentConfigPath(resolve(dataDir))}\0`));
+  const agent = agentStartedIn(dataDir);
   if (agent === undefined) return;
   const identity = createNodeProcesses().identify(agent);
   const children = identity === undefined ? [] : childrenOf(identity).map(({ pid }) => pid);

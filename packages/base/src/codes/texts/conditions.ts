@@ -21,6 +21,8 @@ export const CONDITIONS = {
     '{changes}; on a single machine run  reknit upgrade ; in a fleet restart its service, or end  reknit up  or its keeper with  kill -9 , run  kill {pid} , and start  reknit up  again, which leaves the programs running',
   'agent.kept-fork':
     'member {member} had another history than the majority, so {path} may hold acknowledged writes that the store lacks; save what you need as docs/damaged-data.md shows, and delete that directory',
+  'agent.directory-gone':
+    'its data directory {directory} was moved or removed, so repairs may fail; run  reknit down  and start it again',
   'agent.no-fencing': 'no database with replicas is promoted here, and a singleton may run twice, because {reason}',
   'agent.warning': '{reason}',
 

@@ -19,6 +19,7 @@ export const CONDITIONS = {
     '{changes}；单机上请运行  reknit upgrade ；多机部署中请重启其服务，或用  kill -9  结束  reknit up  或其守护进程，执行  kill {pid} ，再运行  reknit up ，各程序不会中断',
   'agent.kept-fork':
     '成员 {member} 的历史曾与多数派不同，{path} 中可能有存储缺少的已确认写入；请按 docs/damaged-data.md 取出所需数据，再删除该目录',
+  'agent.directory-gone': '它的数据目录 {directory} 已被移动或删除，修复可能失败；请运行  reknit down  后重新启动',
   'agent.no-fencing': '这里不会提升带副本的数据库，单例也可能重复运行，原因：{reason}',
   'agent.warning': '{reason}',
 

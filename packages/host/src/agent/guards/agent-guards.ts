@@ -1,5 +1,6 @@
 // Gathers what keeps the agent itself from doing its job, for its condition.
 
+import { existsSync } from 'node:fs';
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { type ProcessComponent, unloadedClients } from '@reknit/drivers';
@@ -25,6 +26,7 @@ export function createAgentGuards(runtime: Runtime, dataDir: string, checkProces
   const { clock, log } = runtime;
   const fencing = new FencingProof(runtime, agentDirectory(dataDir));
   const warning = lockWarning(lockPath(dataDir));
+  const hasLockFile = existsSync(lockPath(dataDir));
   let problems: readonly Problem[] = [];
   let checkedAt = Number.NEGATIVE_INFINITY;
   const check = (): void => {
@@ -37,7 +39,8 @@ export function createAgentGuards(runtime: Runtime, dataDir: string, checkProces
       ...say('agent.client-not-loaded', { database, reason, pid: process.pid }),
       next: 'reknit logs agent',
     }));
-    problems = [...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess(), ...unloaded];
+    const moved = hasLockFile && !existsSync(lockPath(dataDir)) ? [say('agent.directory-gone', { directory: dataDir })] : [];
+    problems = [...moved, ...(fencing.failure === undefined ? [] : [unfenced]), ...checkProcess(), ...unloaded];
     checkedAt = clock.now();
     for (const { text } of problems) if (!before.includes(text)) log.log('warn', `the agent is degraded: ${text}`);
   };
