@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path';
 import { attempt } from '@reknit/base';
 import type { SpawnOptions } from '@reknit/runtime';
-import { ensureFile, guardedFs as fs, makeDirectory } from '../files/guarded-fs.js';
+import { createDirectory, ensureFile, guardedFs as fs } from '../files/guarded-fs.js';
 import { withPinnedSync } from '../files/pinned-path.js';
 
 const { O_APPEND, O_WRONLY } = fs.constants;
@@ -50,7 +50,7 @@ export const logFiles: LogFiles = {
 /** Returns false if there is no room. */
 function create(path: string, owner: SpawnOptions['ids']): boolean {
   try {
-    makeDirectory(dirname(path));
+    createDirectory(dirname(path), 0o755);
     ensureFile(path, owner);
     return true;
   } catch (error) {

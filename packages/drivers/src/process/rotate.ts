@@ -6,7 +6,7 @@
 import { fstatSync, ftruncateSync, readSync } from 'node:fs';
 import { type FileHandle, stat, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { guardedFs, makeDirectory, openRemoved } from '../files/guarded-fs.js';
+import { createDirectory, guardedFs, openRemoved } from '../files/guarded-fs.js';
 import type { OutputLog } from './component.js';
 import { readLink } from './proc-table.js';
 
@@ -134,7 +134,7 @@ async function findRemoved(path: string, pid: number | undefined): Promise<strin
 async function restore(source: FileHandle, path: string): Promise<number> {
   const { mode } = await source.stat();
   const { size, end } = await takeEnd(source, 0, HELD_BYTES_MAX);
-  makeDirectory(dirname(path));
+  createDirectory(dirname(path), 0o755);
   await append(path, end, mode);
   return size - end.length;
 }
