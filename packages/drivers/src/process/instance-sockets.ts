@@ -1,11 +1,33 @@
-// Tells who listens on the port of an instance.
+// Tells who listens on the ports of an instance and of its probes.
+import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { probedPort } from './heartbeat.js';
+import { addressOf } from '../probes/probe-address.js';
+import { heartbeatProbe, probedPort } from './heartbeat.js';
+import type { ProcessInstance } from './instantiate.js';
 import type { ManagedInstance } from './managed-instance.js';
 import type { ProcessPlatform } from './process-platform.js';
 
-export const listenersOf = (platform: ProcessPlatform, { instance: { port } }: ManagedInstance): readonly string[] =>
-  port === undefined ? [] : (platform.listenersOn?.(port) ?? []);
+type Sockets = Pick<ProcessPlatform, 'listenersOn' | 'holdsSocket' | 'portOwners'>;
+
+/** The ports of a container are held by its engine, which may have outlived an earlier client. */
+const CONTAINER_CLIENT = /\b(?:docker|podman|nerdctl)\b/;
+
+/** Its own port, as a bare number, and each address of this machine that one of its probes asks. */
+function addressesOf(platform: Sockets, { port, detect, verify, command, args }: ProcessInstance): readonly string[] {
+  const isContainer = CONTAINER_CLIENT.test([command, ...args].join(' '));
+  const probes = isContainer ? [] : [...detect.filter((spec) => spec.kind === 'probe'), ...verify.probes];
+  const probed = probes.flatMap(({ probe }) => attempt(() => addressOf(probe)) ?? []);
+  const local = probed.filter((address) => portIn(address) !== port && platform.portOwners?.isLocal(address) === true);
+  return [...new Set([...(port === undefined ? [] : [`${port}`]), ...local])];
+}
+
+const portIn = (address: string): number => Number(address.split(':').at(-1));
+
+const socketsAt = (platform: Sockets, address: string): readonly string[] =>
+  platform.listenersOn?.(portIn(address), address) ?? [];
+
+export const listenersOf = (platform: Sockets, { instance }: ManagedInstance): readonly string[] =>
+  addressesOf(platform, instance).flatMap((address) => socketsAt(platform, address));
 
 /** The result is empty if the started process listens itself, since its own state is then sufficient. */
 export function serversOf(
@@ -20,8 +42,32 @@ export function serversOf(
   return sockets.length === 0 || listens(leader) ? [] : processes().filter(listens);
 }
 
-/** If every socket on its port existed before it started, an answer says nothing about this incarnation. */
-export function isAnsweredByAnother(platform: ProcessPlatform, managed: ManagedInstance): boolean {
-  const { earlierListeners = [] } = managed;
-  return earlierListeners.length > 0 && listenersOf(platform, managed).every((socket) => earlierListeners.includes(socket));
+/**
+ * If every socket at a probed address existed before the instance started, an answer there is not its own. That is no mistake for a port
+ * that it has not declared, if the probe goes through a proxy or asks another component.
+ * @param isOfDeployment whether this agent supervises the process
+ * @returns why its probes prove nothing
+ */
+export function whyAnsweredByAnother(
+  platform: Sockets,
+  { instance, earlierListeners = [] }: ManagedInstance,
+  processes: () => readonly ProcessIdentity[],
+  isOfDeployment: (pid: number) => boolean,
+): string | undefined {
+  if (earlierListeners.length === 0) return undefined;
+  const sign = heartbeatProbe(instance.detect)?.probe;
+  for (const address of addressesOf(platform, instance)) {
+    const [port, sockets] = [portIn(address), socketsAt(platform, address)];
+    if (sockets.length === 0 || !sockets.every((socket) => earlierListeners.includes(socket))) continue;
+    const holder = platform.portOwners?.holderOf(sockets);
+    const answers = `another process answers on its port ${port}${holder === undefined ? '' : `: ${holder.name} (pid ${holder.pid})`}`;
+    if (port === instance.port) return answers;
+    if (holder !== undefined && isOfDeployment(holder.pid)) continue;
+    const pids = processes().map(({ pid }) => pid);
+    const isOldCopy = holder !== undefined && platform.portOwners?.isSameProgram(holder.pid, pids) === true;
+    const isSignOfLife = sign !== undefined && addressOf(sign) === address;
+    if (isOldCopy || (isSignOfLife && platform.portOwners?.isListening(pids) === false))
+      return `${answers}; stop that, or if the probe is meant to ask it, use a  command  probe`;
+  }
+  return undefined;
 }

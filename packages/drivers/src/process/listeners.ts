@@ -6,21 +6,32 @@ import { listDirectory, readLink } from './proc-table.js';
 
 const LISTEN = '0A';
 
+const readTables = () => ['/proc/self/net/tcp', '/proc/self/net/tcp6'].map((table) => attempt(() => listeningRows(table)) ?? []);
+
+export const listeningSockets = (): readonly string[] =>
+  readTables().flatMap((rows) => rows.flatMap((fields) => fields[9] ?? []));
+
 /** @param address as `host:port`; listeners at other IPv4 addresses then do not count */
 export function listenersOn(port: number, address: string = ''): readonly string[] {
   const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+):/.exec(address)?.slice(1).map(Number);
   // The table shows an address as a number in the machine's byte order.
   const own = octets && new Uint32Array(Uint8Array.from(octets).buffer)[0];
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  const [v4 = [], v6 = []] = ['/proc/self/net/tcp', '/proc/self/net/tcp6'].map((table) => attempt(() => listeningRows(table)));
+  const [v4 = [], v6 = []] = readTables();
   const isAtAddress = (fields: readonly string[]): boolean =>
     own === undefined || [0, own].includes(Number.parseInt(fields[1]!, 16));
   return [...v4.filter(isAtAddress), ...v6].flatMap((fields) => (fields[1]?.endsWith(suffix) ? (fields[9] ?? []) : []));
 }
 
+export interface Holder {
+  readonly pid: number;
+  readonly name: string;
+}
+
+export const holderOf = (port: number, address?: string): Holder | undefined => holderOfSockets(listenersOn(port, address));
+
 /** Searches /proc as far as this user may read it. Returns undefined if the holder is not visible. */
-export function holderOf(port: number, address?: string): { readonly pid: number; readonly name: string } | undefined {
-  const inodes = listenersOn(port, address);
+export function holderOfSockets(inodes: readonly string[]): Holder | undefined {
   const pids = inodes.length === 0 ? [] : listDirectory('/proc').map(Number).filter(Number.isInteger);
   const pid = pids.sort((a, b) => a - b).find((each) => holdsSocket(each, inodes));
   return pid === undefined ? undefined : { pid, name: commandOf(pid) };

@@ -49,7 +49,7 @@ import { lastLinesOf, lastWordsOf } from './instance-output.js';
 import { checksOf, endpointOf, inTurn, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
-import { isAnsweredByAnother, serversOf } from './instance-sockets.js';
+import { serversOf, whyAnsweredByAnother } from './instance-sockets.js';
 import { Logs } from './logs.js';
 import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { MemoryLimits } from './memory-limits.js';
@@ -229,7 +229,7 @@ export class ProcessDriver implements Driver {
       // An adopted process does not wait for its driver to load, because that would count as a failure.
       const isEarly = skipped === 'loading' && managed.earlierListeners !== undefined;
       if (outcome !== 'good' || isEarly) managed.notReady = `${heartbeat.probe.name}: ${detail}`;
-      else managed.notReady = isAnsweredByAnother(this.#platform, managed) ? 'another process answers on its port' : undefined;
+      else managed.notReady = this.#whyAnsweredByAnother(managed, incarnation.process);
       managed.isAnsweringBadly = heartbeat.probe.kind === 'http' && (outcome === 'bad' || outcome === 'silent');
       if (managed.notReady !== undefined) return undefined;
     }
@@ -417,6 +417,17 @@ export class ProcessDriver implements Driver {
 
   #serversOf(subject: string, leader: ProcessIdentity): readonly ProcessIdentity[] {
     return serversOf(this.#platform, this.#managed(subject), leader, () => this.#host.trees?.processesOf(subject, leader) ?? []);
+  }
+
+  #whyAnsweredByAnother(managed: ManagedInstance, leader: ProcessIdentity): string | undefined {
+    const { trees } = this.#host;
+    const isOurs = (pid: number): boolean => this.subjects.some((subject) => trees?.trackedPids(subject).includes(pid));
+    return whyAnsweredByAnother(
+      this.#platform,
+      managed,
+      () => trees?.processesOf(managed.instance.subject, leader) ?? [],
+      isOurs,
+    );
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */

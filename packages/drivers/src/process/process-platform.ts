@@ -15,6 +15,7 @@ import { type LogFiles, logFiles } from './log-files.js';
 import { missingScript } from './missing-script.js';
 import { OutputRelays } from './output-relays.js';
 import { OWNER_VARIABLE } from './owner-variables.js';
+import { type PortOwners, portOwners } from './port-owners.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
 import { type Rotation, type RotationOptions, rotate } from './rotate.js';
@@ -30,6 +31,8 @@ export interface ProcessPlatform {
   listenersOn?(port: number, address?: string): readonly string[];
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
+  /** Without it, only the declared port is checked for a stranger. */
+  readonly portOwners?: PortOwners;
   /** Returns why the instance could not be started now. Without it, that shows only at the start. */
   startObstacle?(instance: ProcessInstance): string | undefined;
   /** It counts only just before a process is stopped, because a job of the same deploy may build the script. */
@@ -62,6 +65,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   hasProc: true,
   listenersOn,
   holdsSocket,
+  portOwners,
   startObstacle: (instance) => startObstacle(instance)?.text,
   missingScript,
   modifiedAt: (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0,
