@@ -236,3 +236,10 @@ test('each rule of the floors can be broken', () => {
     'packages/store/src/a.ts imports @reknit/runtime/node: chooses the platform below the host',
   ]);
 });
+
+test('commands do not read the states of a supervisor, because the agent judges their goals', () => {
+  const commands = sources.filter(({ path }) => /^packages\/(?:cli|operations)\/src\//.test(path));
+  expect(commands.length).toBeGreaterThan(100);
+  const states = /state (?:[!=]==) '(?:living|parked|halted|held|launching|fencing|diagnosing)'|'(?:parked|halted)'/;
+  expect(commands.filter(({ text }) => states.test(text)).map(({ path }) => path)).toEqual([]);
+});

@@ -145,7 +145,10 @@ describe.concurrent('an operator', () => {
     site.declare({ web: site.web('v1', { replicas: 2 }) });
     expectFailure(await site.command(...detach), 2, /write {2}instances:/);
     site.declare({ web: site.web('v1'), bad: { driver: 'process', command: './absent' } });
-    expect(await site.command(...detach)).toMatchObject({ code: 1, output: expect.stringMatching(/no program .*absent/) });
+    expect(await site.command(...detach)).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/✗ bad +down: the program .*absent is missing/),
+    });
     expect(await site.versions()).toEqual(['v1', 'v1']);
     await site.command('down');
   });

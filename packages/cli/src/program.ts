@@ -191,6 +191,7 @@ function addUp(program: ReknitCommand): void {
     )
     .option('--host <name>', 'the name of this machine in the fleet (default: its host name)')
     .option('-d, --detach', 'run in the background, and return once everything has started')
+    .option('--verbose', 'with --detach, also print each event and the tables')
     .addOption(new Option('--in-background').hideHelp())
     .option('--json', 'print one JSON object per line')
     .addHelpText(
@@ -291,6 +292,7 @@ function addRestart(program: ReknitCommand): void {
     .argument('<target...>', 'for example n2, web-1 or web; several are restarted in turn')
     .option('--force', 'proceed even if the cluster loses its quorum, no other instance serves, or the start is expected to fail')
     .option('--no-wait', 'return as soon as the restart has started')
+    .option('--verbose', 'print each step')
     .queries('restart')
     .examples('restart n2', 'restart web', 'restart web worker', 'restart n2 --no-wait --json')
     .routes({ byTarget: true })

@@ -2,8 +2,9 @@
 import type { ClusterConfiguration, ConfigurationChange } from '@reknit/client';
 import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
+import { whyUnfulfilled } from '../../host/src/agent/goals/order-goal.js';
 import { isInEffect } from '../../operations/src/cluster/change-outcome.js';
-import { isSuccess, type OrderKind, whyUnfulfilled } from '../../operations/src/cluster/order-outcome.js';
+import { hasBegun, type OrderKind } from '../../operations/src/cluster/orders.js';
 import { whyNotResumed } from '../src/commands/restraints.js';
 
 const [OLD, NEW] = [10, 11];
@@ -22,19 +23,17 @@ test.each<[OrderKind, number, string, string, RegExp | undefined]>([
   ['replace', OLD, 'replace failed', 'living', /replace was not carried out/],
 ])('a %s that is resolved with pid %i after "%s", and is %s, is judged as %s', (kind, pid, run, state, expected) => {
   const [action, outcome] = run.split(' ');
-  const why = whyUnfulfilled({
-    kind,
-    begun: { patient: { process: identity(OLD) } } as Incident,
-    ended: { phase: { kind: 'resolved', boot: { process: identity(pid) } }, runs: [{ action, outcome }] } as unknown as Incident,
-    after: { state: state as 'living' },
-  });
+  const ended = {
+    phase: { kind: 'resolved', boot: { process: identity(pid) } },
+    runs: [{ action, outcome }],
+  } as unknown as Incident;
+  const why = whyUnfulfilled({ kind: 'order', action: kind, before: identity(OLD) }, ended, state === 'finished');
   expect(why).toEqual(expected && expect.stringMatching(expected));
 });
 
 test('an order that is not waited for fails only if it has failed already', () => {
   const inPhase = (kind: string): Incident => ({ phase: { kind } }) as Incident;
-  expect(['recovering', 'escalated'].map((phase) => isSuccess('repair', inPhase(phase), false))).toEqual([true, false]);
-  expect(['resolved', 'recovering'].map((phase) => isSuccess('repair', inPhase(phase), true))).toEqual([true, false]);
+  expect(['recovering', 'escalated'].map((phase) => hasBegun('repair', inPhase(phase)))).toEqual([true, false]);
 });
 
 const CONFIGURATION = {

@@ -37,7 +37,7 @@ export const nameOf = ({ kind, name, backup }: HealthCondition): string =>
 const sentenceOf = (condition: HealthCondition): string =>
   condition.refusesWrites
     ? t('{what} refuses writes', { what: nameOf(condition) })
-    : t(SENTENCES[condition.state], { what: nameOf(condition) });
+    : t(condition.isStopped ? '{what} is stopped' : SENTENCES[condition.state], { what: nameOf(condition) });
 
 export function verdictOf(overview: Overview): { readonly tone: Tone; readonly title: string } {
   if (overview.health === 'healthy') return { tone: 'ok', title: t('All is well') };

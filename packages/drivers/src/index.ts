@@ -15,7 +15,7 @@ export { backupObstacle, kindObstacle } from './kinds/kind-obstacle.js';
 export { ReplicationDrivers } from './kinds/replication-drivers.js';
 export { listeningPorts, socketsHeldBy } from './listening-ports.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
-export { readRefusal, readRemoval } from './node/exit-files.js';
+export { readLastLine, readRefusal, readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { compactHistory } from './node/free-space.js';
 export { proofOf } from './node/handshake.js';

@@ -159,6 +159,7 @@ export { bareFacts, describeExit, endedInOrder, NO_CONTEXT_FACTS } from './model
 export type { FaultName, Verdict } from './model/fault-names.js';
 export { FAULT_NAMES } from './model/fault-names.js';
 export type { FencingWatchdog } from './model/fencing-watchdog.js';
+export { formatSeconds } from './model/format.js';
 export { FRESH_MS } from './model/freshness.js';
 export type { DeployedRelease } from './model/incident.js';
 export * from './model/incident.js';
@@ -216,6 +217,7 @@ export {
   type Transaction,
   type Write,
 } from './model/store-client.js';
+export { componentOf } from './model/subject.js';
 export { BACK_OFF_DEFAULTS, type BackOffOptions, restartDelay } from './recover/back-off.js';
 export {
   BRAKE_DEFAULTS,
@@ -287,6 +289,7 @@ export type { Backend, FileReport, UpstreamsReport } from './report/health/upstr
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './report/incidents/timeline.js';
 export type { Notice, PageChannel } from './report/pages/pager.js';
 export { RefusalError, retryAfterOf } from './report/pages/refusal.js';
+export { isFailedJob, isGivenUp, isRunning, type Standing, standingIn, standingOf } from './report/standing.js';
 export type { EngineStatus, SubjectStatus } from './report/status.js';
 export type { ControllerRecord, KnownController } from './state/controller-record.js';
 export type {

@@ -12,9 +12,9 @@ import { printingOrder, printOutcome } from './order.js';
 export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOptions, 'plan' | 'wait'>): Promise<number> {
   const terminal = terminalFor(flags);
   const result = await approvePlan(id, {
-    ...printingOrder(flags),
+    ...printingOrder(flags, terminal),
     onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
-  });
+  }).finally(terminal.endProgress);
   const { incident, ok } = result;
   if (flags.json === true) jsonDocument<'restart'>({ format: 1, incident });
   else printOutcome(terminal, result, 'repair', isFailover(incident) ? 'has a primary again' : 'is repaired');

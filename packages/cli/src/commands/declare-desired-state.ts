@@ -91,6 +91,7 @@ function addReload(program: ReknitCommand): void {
     )
     .argument('<target>', 'for example web-1, or web for one instance after the other')
     .option('--no-wait', 'return as soon as the operation has started')
+    .option('--verbose', 'print each step')
     .queries('restart')
     .examples('reload nginx-1', 'reload nginx-1 --json')
     .routes({ byTarget: true })

@@ -59,6 +59,7 @@ export function addInstances(program: ReknitCommand): void {
     .summary('Start a stopped component or instance')
     .description(`Starts and verifies instances that are stopped, failed or finished. Running ones are left alone. ${EXIT_CODES}`)
     .argument('<name...>', SEVERAL_NAMES)
+    .option('--verbose', 'print each step')
     .locates()
     .json('instances')
     .examples('start web', 'start web-2 --json')

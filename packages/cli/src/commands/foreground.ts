@@ -2,10 +2,9 @@
 // stops all of it in order.
 
 import { isDeepStrictEqual } from 'node:util';
-import { attempt, shellWord } from '@reknit/base';
-import { means } from '@reknit/base/codes';
+import { attempt } from '@reknit/base';
 import { restoreLimits } from '@reknit/drivers';
-import { componentsDirectory, exposedSecretWarning, ownRemoval } from '@reknit/host/agent';
+import { componentsDirectory, exposedSecretWarning, type Goal, ownRemoval } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import {
@@ -16,29 +15,24 @@ import {
   hasCluster,
   type Layout,
   livesOn,
+  NothingStarts,
   notesOnPages,
   type OpenSettings,
   readAgentConfig,
-  readLastUp,
   SupervisedCluster,
   secretPath,
   warningsOfAgent,
   warningsOfEtcd,
-  withoutWrites,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
-import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { findWrappers } from '../invocation.js';
-import { causeLines } from '../output/causes.js';
-import { instanceRows, instanceTable } from '../output/components.js';
-import { note, printEvent } from '../output/events.js';
+import { note } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
 import { printMove } from '../output/moves.js';
-import type { Terminal } from '../output/terminal.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
-import { nodeRows, nodeTable } from './member-table.js';
+import { type Foreground, printersFor, showFailures, showReady } from './show-start.js';
 
 type DeclaredKeyspaces = NonNullable<ClusterSettings['keyspaces']>;
 
@@ -48,18 +42,6 @@ export interface ForegroundOptions {
   readonly settings: OpenSettings;
   /** The missing ones are created once the cluster serves. */
   readonly declaredKeyspaces?: DeclaredKeyspaces | undefined;
-}
-
-export interface Foreground {
-  /** The command as it was typed, for messages. */
-  readonly command: string;
-  readonly about: string;
-  readonly terminal: Terminal;
-  readonly json: boolean;
-  /** A hint to print before anything starts. */
-  readonly hint?: string | undefined;
-  /** It has no terminal, and exits once everything is ready. The agent's keeper then takes its place. */
-  readonly isDetached?: boolean;
 }
 
 /** A service manager signals this command first and all other processes right after it. They must not be signalled twice. */
@@ -89,22 +71,13 @@ function concludeRemoval(dataDir: string, { terminal, json, isDetached }: Foregr
 
 async function run(options: ForegroundOptions, show: Foreground): Promise<number> {
   const { dataDir, layout, settings, declaredKeyspaces = [] } = options;
-  const { terminal, json, command, about } = show;
+  const { terminal, command, about } = show;
   const stop = untilStopped(() => livesOn(dataDir), show.isDetached === true ? [] : findWrappers());
   const systemd = takeSystemd(process.env);
   systemd?.feedWatchdog();
-  // A private store is mentioned only when it has an incident.
-  const isRoutine = (event: EngineEvent): boolean =>
-    layout.privateStore !== undefined &&
-    event.about.kind === 'decision' &&
-    (layout.nodes.some(({ name }) => name === event.subject) || means(event, 'incident.controller-elected'));
-  const say = (event: EngineEvent): void => {
-    if (json) jsonLine<'up'>({ kind: 'event', event });
-    else if (!isRoutine(event)) printEvent(terminal, event);
-  };
+  const { say, tell, tellFailure } = printersFor(show, layout);
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
-  const tell = (text: string): void => (json ? jsonLine<'up'>({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
   const lostLimits = systemd === undefined ? [] : restoreLimits(createNodeDisk(), componentsDirectory(dataDir));
   [...firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir)), ...lostLimits].forEach(tell);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
@@ -113,6 +86,7 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
   const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, opening, {
     onEvent: say,
     onNote: tell,
+    onObstacle: tellFailure,
     ...stop.callbacks,
   });
   for (const text of await notesOnPages(dataDir, settings.pages, agent)) tell(text);
@@ -121,10 +95,11 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
   try {
     if (agent === 'started') await cluster.startGivenUp(command);
     const reportsOutcome = show.isDetached === true && agent === 'started';
-    const isReady = cluster.settled(tell, { reportsOutcome }).catch((error: unknown) => {
-      if (!wasRunning) throw error;
+    const isReady = cluster.settled(tell, { reportsOutcome, tellFailure }).catch((error: unknown) => {
       // A cluster that ran before this command can be watched and stopped from here in any state.
-      tell(reasonOf(error));
+      if (!wasRunning || !(error instanceof NothingStarts)) throw error;
+      tellFailure(reasonOf(error));
+      return error.goal;
     });
     if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
     const hasKeyspaces = isReady.then(() => createKeyspaces(dataDir, declaredKeyspaces, tell));
@@ -132,13 +107,14 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
     // A host that has learnt of its removal is about to stop, and is never ready.
     const first = await Promise.race([isStarted.then(() => removalIn(dataDir) && stop.ended), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
-    if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
+    if (first === undefined)
+      await showReady(cluster, agent, await isReady, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
-      const code = await concludeStart(cluster, hasKeyspaces, terminal);
       cluster.close();
-      return code;
+      return exitCodeOf(await isReady, await hasKeyspaces);
     }
   } catch (error) {
+    showFailures(error, cluster, show);
     if (!wasRunning) await cluster.stop(`${command} after a failed start: ${reasonOf(error)}`);
     throw error;
   }
@@ -154,6 +130,9 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
   await announced;
   return code;
 }
+
+const exitCodeOf = ({ state }: Goal, hasKeyspaces: boolean): number =>
+  state === 'reached' && hasKeyspaces ? EXIT.ok : EXIT.failed;
 
 function removalIn(dataDir: string): ReturnType<typeof ownRemoval> {
   const config = readAgentConfig(dataDir);
@@ -180,24 +159,6 @@ async function warnAfterStart(dataDir: string, { isDetached }: Foreground, tell:
   if (isDetached === true) for (const text of await warningsOfEtcd(dataDir)) tell(text);
 }
 
-/** Returns the exit code. Each failure is printed last, because its events may have scrolled away. */
-async function concludeStart(cluster: SupervisedCluster, hasKeyspaces: Promise<boolean>, terminal: Terminal): Promise<number> {
-  if (!(await hasKeyspaces)) return EXIT.failed;
-  const status = await cluster.agentStatus().catch(() => undefined);
-  const hasFailed = ({ state, incident, escalated }: SubjectStatus): boolean =>
-    state === 'halted' || state === 'waiting' || escalated !== undefined || (state !== 'living' && incident !== undefined);
-  const failed = status?.subjects.filter(hasFailed) ?? [];
-  for (const { subject, rootCause, state, reason = state } of failed) {
-    const about = `${subject} has failed`;
-    for (const line of ['', ...(rootCause ? causeLines(terminal.paint, about, rootCause) : [`  ${about}: ${reason}`])])
-      terminal.line(line);
-  }
-  const { components = [], gossip } = readAgentConfig(cluster.dataDir) ?? {};
-  const readOnly = status === undefined || gossip !== undefined || failed.length > 0 ? [] : withoutWrites(components, status);
-  for (const { name } of readOnly) terminal.line(`  ${name} takes no writes yet; see  reknit why ${name}`);
-  return status === undefined || failed.length + readOnly.length > 0 ? EXIT.failed : EXIT.ok;
-}
-
 /** Returns whether they are as declared. A failure is only told, because the members and components that run must not be stopped for it. */
 async function createKeyspaces(dataDir: string, declared: DeclaredKeyspaces, tell: (text: string) => void): Promise<boolean> {
   if (declared.length === 0 || (readAgentConfig(dataDir)?.nodes.length ?? 0) === 0) return true;
@@ -213,70 +174,14 @@ async function createKeyspaces(dataDir: string, declared: DeclaredKeyspaces, tel
 
 async function announceReady(
   systemd: Systemd,
-  settled: Promise<void>,
+  settled: Promise<unknown>,
   ended: Promise<CommandEnd>,
   tell: (text: string) => void,
 ): Promise<void> {
-  const outcome = await Promise.race([settled, sleep(READY_AFTER_MS_MAX), ended]).catch(() => 'failed');
+  const outcome = await Promise.race([settled.then(() => undefined), sleep(READY_AFTER_MS_MAX), ended]).catch(() => 'failed');
   if (outcome !== undefined) return;
   const cause = await systemd.notify('--ready', '--status=The agent runs; see  reknit status');
   if (cause !== undefined) tell(`cannot send READY=1 to systemd: ${cause}; put systemd-notify in PATH, or use Type=exec`);
-}
-
-function activityOf(agent: 'attached' | 'started', subjects: number): string {
-  if (agent === 'attached') return 'was running already';
-  return subjects === 0 ? 'is running' : 'is supervising them';
-}
-
-async function showReady(
-  cluster: SupervisedCluster,
-  agent: 'attached' | 'started',
-  { terminal, json, command, isDetached }: Foreground,
-): Promise<void> {
-  const [members, status] = await Promise.all([cluster.members(), cluster.agentStatus()]);
-  const nodes = nodeRows(cluster.layout, members, status);
-  const instances = instanceRows(status, (subject) => nodes.some(({ name }) => name === subject));
-  if (json) {
-    const found = { pid: status.process.pid, found: agent };
-    return jsonLine<'up'>({
-      kind: 'ready',
-      dataDir: cluster.dataDir,
-      agent: found,
-      dashboardUrl: status.dashboardUrl,
-      nodes,
-      ...(instances.length === 0 ? {} : { instances }),
-    });
-  }
-  if (agent === 'started') terminal.line();
-  const tables = [
-    !hasCluster(cluster.layout) ? [] : nodeTable(terminal.paint, nodes),
-    instances.length === 0 ? [] : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components),
-  ];
-  for (const table of tables.filter((lines) => lines.length > 0)) {
-    for (const line of table) terminal.line(line);
-    terminal.line();
-  }
-  const runs = members.find(({ replica }) => replica !== undefined)?.replica?.protocol;
-  if (runs !== undefined && runs !== cluster.layout.protocol)
-    terminal.line(`  The cluster was created with ${cluster.layout.protocol} and has been switched to ${runs}.`);
-  // This output often goes to a file or a journal, so it has no token.
-  const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
-  if (status.dashboardUrl !== undefined)
-    terminal.line(`  Dashboard:  ${terminal.paint.cyan(status.dashboardUrl)}    log in with  reknit dashboard${data}`);
-  const how = activityOf(agent, nodes.length + instances.length);
-  if (isDetached === true) {
-    terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
-    return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);
-  }
-  terminal.line(`  The agent (pid ${status.process.pid}) ${how}. Incidents are printed here.`);
-  if (command === 'reknit run') terminal.line(`  Its output is in ${componentsDirectory(cluster.dataDir)}`);
-  const end = cluster.onlyWatches
-    ? 'stops monitoring and leaves the process running'
-    : `stops ${hasCluster(cluster.layout) ? 'the cluster' : 'everything on this host'}`;
-  // If another cluster is the default one, the printed commands must name this directory.
-  const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${shellWord(cluster.dataDir)} `;
-  terminal.line(`  From another terminal:  ${terminal.paint.cyan(`${where}npx reknit status`)}    Ctrl-C ${end}.`);
-  terminal.line();
 }
 
 async function finish(cluster: SupervisedCluster, end: CommandEnd, show: Foreground): Promise<number> {

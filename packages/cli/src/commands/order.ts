@@ -1,19 +1,22 @@
-// `reknit restart`, `reload`, `repair` and `recreate`: they print the incident of an order, and what came of it.
+// `reknit restart`, `reload`, `repair` and `recreate`: they print what came of an order.
 
+import { means } from '@reknit/base/codes';
 import { databaseWarnings, failedJobWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';
-import { type Incident, isClosed } from '@reknit/recovery';
+import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
+import { failureLines } from '../output/start-summary.js';
 import { type Terminal, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 import { restart } from './apply.js';
 
-export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string };
+export type OrderFlags = QueryOptions &
+  Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string; readonly verbose?: boolean };
 
 const DONE = {
   restart: 'is restarted',
@@ -22,13 +25,19 @@ const DONE = {
   reload: 'is reloaded',
 };
 
-/** Returns the options of an order that prints its events. */
-export const printingOrder = (flags: OrderFlags): OrderOptions => ({
-  ...flags,
-  endpoints: flags.remote ?? flags.endpoints,
-  by: userName(flags),
-  onEvent: (event) => printEvent(terminalFor(flags), event),
-});
+/** A shorter order needs no sign of life. */
+const PROGRESS_AFTER_MS = 3000;
+
+/** Returns the options of an order that shows its progress, and with `--verbose` each of its events. */
+export function printingOrder(flags: OrderFlags, terminal: Terminal = terminalFor(flags)): OrderOptions {
+  const beganAt = performance.now();
+  const onEvent = (event: EngineEvent): void => {
+    if (flags.verbose === true || means(event, 'incident.killed-after-grace')) printEvent(terminal, event);
+    else if (event.about.kind === 'phase' && performance.now() - beganAt > PROGRESS_AFTER_MS)
+      terminal.progress(`  … ${event.text}`);
+  };
+  return { ...flags, endpoints: flags.remote ?? flags.endpoints, by: userName(flags), onEvent };
+}
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
   if (flags.forAllFrom !== undefined) return await restart(target, flags);
@@ -44,7 +53,8 @@ export async function order(kind: OrderKind, target: string, flags: OrderFlags):
 }
 
 async function orderEach(kind: OrderKind, target: string, isComponent: boolean, flags: OrderFlags): Promise<number> {
-  const [terminal, options] = [terminalFor(flags), printingOrder(flags)];
+  const terminal = terminalFor(flags);
+  const options = printingOrder(flags, terminal);
   const restarted = kind === 'restart' ? [target] : [];
   for (const text of await databaseWarnings(siteOf(options.endpoints), restarted, flags.force ? 'warn' : 'refuse', restarted))
     note(terminal, text);
@@ -52,7 +62,7 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   const incidents: Incident[] = [];
   try {
     for (const subject of await subjectsOfOrder(target, options.endpoints)) {
-      const result = await giveOrder(kind, subject, options);
+      const result = await giveOrder(kind, subject, options).finally(terminal.endProgress);
       const { incident, ok, unfulfilled } = result;
       incidents.push(incident);
       if (unfulfilled !== undefined)
@@ -74,12 +84,16 @@ export function printOutcome({ line, paint }: Terminal, result: OrderResult, kin
   const { incident, ok, unfulfilled } = result;
   const { subject, id, phase, moments, request } = incident;
   const [work, age] = [`the ${kind === 'replace' ? 'replacement' : kind} of ${subject}`, formatElapsed(phase.at - moments.onset)];
+  if (unfulfilled !== undefined) return line(`  ${paint.red('✗')} ${subject}: ${unfulfilled}; see  reknit incident ${id}`);
   if (!isClosed(incident)) return line(`  ${work} is under way; follow it with  reknit incident ${id}`);
-  if (unfulfilled !== undefined) return line(`  ${paint.red('✗')} ${subject}: ${unfulfilled}`);
   if (ok && phase.kind === 'expired') return line(`  ${paint.green('✔')} ${subject} ${done}, and has joined its database again`);
   const reason = 'reason' in phase ? `: ${phase.reason}` : '';
-  if (phase.kind !== 'resolved')
-    return line(`  ${paint.red('✗')} ${work} ended as ${phase.kind}${reason}; see  reknit incident ${id}`);
+  if (phase.kind !== 'resolved') {
+    const { rootCause } = incident;
+    line(`  ${paint.red('✗')} ${work} ended as ${phase.kind}${reason}${rootCause ? '' : `; see  reknit incident ${id}`}`);
+    for (const text of rootCause ? failureLines(paint, { rootCause, next: `reknit incident ${id}` }) : []) line(`    ${text}`);
+    return;
+  }
   // An order for a subject that has failed continues the incident of that failure.
   const took = request === undefined ? `${age} after it failed` : `in ${age}`;
   const verified = kind === 'restart' ? ` (pid ${phase.boot.process.pid}) and verified, ${took}` : `, verified, after ${age}`;

@@ -174,7 +174,7 @@ function show(terminal: Terminal, report: Report): void {
   const components = declaredAt(siteOf(cluster))?.components;
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
-    instances.length === 0 ? [] : instanceTable(paint, instances, components),
+    instances.length === 0 ? [] : instanceTable(paint, instances, components, agent?.subjects),
     roleTable(paint, conditions),
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {

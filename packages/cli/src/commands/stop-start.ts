@@ -15,9 +15,10 @@ export async function stop(target: string, flags: RoutedFlags): Promise<number> 
 }
 
 export async function start(target: string, flags: RoutedFlags): Promise<number> {
-  const outcomes = await startInstances(target, printingOrder(flags));
+  const terminal = terminalFor(flags);
+  const outcomes = await startInstances(target, printingOrder(flags, terminal)).finally(terminal.endProgress);
   const started = outcomes.filter(({ outcome }) => outcome === 'started' || outcome === 'failed').map(({ name }) => name);
-  for (const text of await failedJobWarnings(siteOf(flags.remote), started)) note(terminalFor(flags), text);
+  for (const text of await failedJobWarnings(siteOf(flags.remote), started)) note(terminal, text);
   return show(outcomes, flags);
 }
 

@@ -43,6 +43,7 @@ export interface UpOptions extends PlanOptions {
   readonly file?: string;
   readonly json?: boolean;
   readonly detach?: boolean;
+  readonly verbose?: boolean;
   /** This process was started by `--detach`. */
   readonly inBackground?: boolean;
 }
@@ -53,8 +54,8 @@ const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
 export async function up({ detach, ...given }: UpOptions): Promise<number> {
   requireLinux();
-  const file = Object.keys(given).length === 0 ? await askForFile() : undefined;
-  const options = file === undefined ? given : { file };
+  const file = Object.keys(given).every((name) => name === 'verbose') ? await askForFile() : undefined;
+  const options = file === undefined ? given : { ...given, file };
   if (detach === true) return await runDetached(options);
   rememberTryHere(options);
   const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
@@ -73,7 +74,7 @@ async function askForFile(): Promise<string | undefined> {
 }
 
 async function declaredStart(options: UpOptions): Promise<Start> {
-  const { file, json = false, inBackground = false, ...rest } = options;
+  const { file, json = false, inBackground = false, verbose = false, ...rest } = options;
   const settings = file === undefined ? undefined : await readSettings(file, 'nothing was started');
   const written = settings?.file ?? NO_FILE;
   const data = pathToStart(directoryToStart(rest.data, written));
@@ -117,6 +118,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
       json,
       hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)) ?? keptBackHint(file, declaration?.keptBack),
       isDetached: inBackground,
+      isBrief: inBackground && !verbose && !json,
     },
   ];
 }

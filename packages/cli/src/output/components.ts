@@ -3,7 +3,15 @@ import { fillIn } from '@reknit/config';
 import { type ProcessComponent, subjectsOf, type Usage, usageByPid } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
-import { describeRole, type HealthCondition, type InstanceRole } from '@reknit/recovery';
+import {
+  describeRole,
+  type HealthCondition,
+  type InstanceRole,
+  type Standing,
+  type SubjectStatus,
+  standingIn,
+  standingOf,
+} from '@reknit/recovery';
 import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
@@ -19,7 +27,7 @@ export function describeComponents(components: readonly ProcessComponent[]): rea
 export interface InstanceRow extends Partial<Usage> {
   readonly name: string;
   readonly pid: number | null;
-  readonly state: string;
+  readonly state: SubjectStatus['state'];
   readonly address: string | null;
   readonly slow?: string;
   readonly restarts?: number;
@@ -52,6 +60,7 @@ export function instanceTable(
   paint: Paint,
   rows: readonly InstanceRow[],
   components: readonly ProcessComponent[] = [],
+  subjects: readonly SubjectStatus[] = [],
 ): readonly string[] {
   const isMeasured = rows.some(({ restarts }) => restarts !== undefined);
   return titledTable(
@@ -60,21 +69,21 @@ export function instanceTable(
     rows.map((row) => [
       paint.bold(row.name),
       String(row.pid ?? '–'),
-      paintState(paint, row),
-      addressOf(row, components),
+      paintState(paint, standingOf(subjects.find(({ subject }) => subject === row.name) ?? row), row.slow),
+      addressOf(row, components) ?? '–',
       ...(isMeasured ? usageCells(row) : []),
     ]),
   );
 }
 
-function paintState(paint: Paint, { state, slow }: InstanceRow): string {
-  if (state === 'living') return paint.green('running') + (slow === undefined ? '' : paint.yellow(', slow'));
-  return state === 'elsewhere' || state === 'finished' ? paint.dim(state) : paint.red(state);
+function paintState(paint: Paint, standing: Standing, slow?: string): string {
+  if (standing === 'running') return paint.green(standing) + (slow === undefined ? '' : paint.yellow(', slow'));
+  return standing === 'down' || standing === 'unhealthy' ? paint.red(standing) : paint.dim(standing);
 }
 
 /** The agent gives every port as a URL, but only a probe of that port shows that the program speaks HTTP there. */
-function addressOf({ name, state, address }: InstanceRow, components: readonly ProcessComponent[]): string {
-  if (state === 'elsewhere' || address === null) return '–';
+export function addressOf({ name, state, address }: InstanceRow, components: readonly ProcessComponent[]): string | undefined {
+  if (standingIn(state) === 'elsewhere' || address === null) return undefined;
   if (!address.startsWith('http')) return address;
   const { host, port } = new URL(address.replace(/^https?:/, 'tcp:'));
   const component = components.find((each) => subjectsOf(each).includes(name));
@@ -101,13 +110,13 @@ function formatUptime(ms: number | undefined): string {
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
 export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {
-  const { subject, state, process, reason, heldBy, escalated, summary = reason, next } = status;
-  if (state === 'finished' && escalated === undefined) return [];
+  const { subject, state, reason, heldBy, escalated, summary = reason, next } = status;
+  const standing = standingOf(status);
+  if (standing === 'finished' && escalated === undefined) return [];
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
-  const isOnItsWay = state === 'elsewhere' || (state === 'starting' && escalated === undefined);
-  const calm = state === 'retired' ? 'removed' : isOnItsWay && heldBy === undefined ? state : undefined;
-  const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unhealthy') : paint.dim(calm);
-  const text = summary.startsWith(`${state}: `) ? summary.slice(state.length + 2) : summary;
+  const word = paintState(paint, standing);
+  // An older agent begins with the state's own name.
+  const text = summary.replace(new RegExp(`^(?:${standing}|${state})(?:: |, )`), '');
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
 }
 

@@ -41,7 +41,7 @@ function linesOf(paint: Paint, condition: HealthCondition, problems: readonly He
   const { state, reason, next, nextOn, expected, rootCause, loss } = condition;
   const colour = expected ? paint.dim : state === 'degraded' ? paint.yellow : paint.red;
   const lines = [
-    `  ${colour(state.padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${rootCause ? describeRootCause(rootCause) : reason}`,
+    `  ${colour((condition.isStopped ? 'stopped' : state).padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${rootCause ? describeRootCause(rootCause) : reason}`,
     ...(rootCause
       ? labelledLines(paint, [...evidenceRows(rootCause), ['state', reason]], INDENT)
       : lossLines(paint, loss, INDENT)),

@@ -14,7 +14,7 @@ import {
   type MemberView,
 } from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
-import { isClosed, isFailover, isPlannedChange } from '@reknit/recovery';
+import { isClosed, isFailover, isPlannedChange, standingOf } from '@reknit/recovery';
 
 export interface Asked {
   readonly cluster: FoundCluster;
@@ -48,8 +48,6 @@ function inPlainWords(reason: Said): string {
   if (reason.text.includes('Protocol error')) return 'something listens there, but it is not a member: is this a client URL?';
   return /ENOTFOUND|EAI_AGAIN/.test(reason.text) ? 'the host name was not found' : reason.text;
 }
-
-const BEGINS: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['new', 'looking', 'launching', 'starting']);
 
 export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealthy, underWay = [] }: Asked, now: number): string {
   if (underWay.length > 0) return `Under way: ${underWay.join('; ')}.`;
@@ -88,7 +86,9 @@ function ofAgent(
   const [first] = givenUp;
   if (first !== undefined)
     return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  reknit incident ${first.id}`;
-  const begins = [...new Set([...subjects.filter(({ state }) => BEGINS.has(state)).map(({ subject }) => subject), ...unled])];
+  const begins = [
+    ...new Set([...subjects.filter((each) => standingOf(each) === 'starting').map(({ subject }) => subject), ...unled]),
+  ];
   if (begins.length > 0) return `Still starting: ${begins.join(', ')}. Ask again in a moment.`;
   const { length } = open.filter((each) => !isPlannedChange(each));
   const incidents = length === 0 ? 'no open incident' : plural(length, 'open incident');

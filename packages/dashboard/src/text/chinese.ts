@@ -110,6 +110,7 @@ export const CHINESE = {
   '{what} is OK': '{what}：正常',
   '{what} is degraded': '{what}：已降级',
   '{what} is down': '{what}：不可用',
+  '{what} is stopped': '{what}：已停止',
   '{what} is in an unknown state': '{what}：状态未知',
   '{what} refuses writes': '{what}拒绝写入',
   'Since when': '开始时间',

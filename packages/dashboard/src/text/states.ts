@@ -20,6 +20,9 @@ export const CONDITIONS: Readonly<Record<HealthCondition['state'], Look>> = {
   unknown: ['plain', 'Unknown'],
 };
 
+export const conditionLook = ({ state, isStopped }: HealthCondition): Look =>
+  isStopped ? ACTIVITIES.stopped : CONDITIONS[state];
+
 const ACTIVITIES: Readonly<Record<Activity, Look>> = {
   serving: ['ok', 'Serving'],
   impaired: ['warn', 'Impaired'],

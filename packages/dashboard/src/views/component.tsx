@@ -15,7 +15,7 @@ import { SubjectList } from '../parts/subject-list.js';
 import { componentLink, withQuery } from '../route.js';
 import { reasonOf } from '../text/coded.js';
 import { clock, duration } from '../text/format.js';
-import { CONDITIONS, lookOf, ROLLOUTS } from '../text/states.js';
+import { CONDITIONS, conditionLook, lookOf, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Database } from './database.js';
 import { Rollout } from './rollout.js';
@@ -50,7 +50,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
     <>
       <Heading
         title={name}
-        badge={condition ? CONDITIONS[condition.state] : own}
+        badge={condition ? conditionLook(condition) : own}
         about={
           kind === 'instance' && parent ? (
             <a href={componentLink(parent)}>{t('Instance of {name}', { name: parent })}</a>
@@ -64,7 +64,7 @@ function Detail(detail: ComponentDetail): JSX.Element {
       <CauseCard rootCause={condition?.rootCause ?? first?.status?.rootCause} />
       {ofComponent && <Notices conditions={[ofComponent]} />}
       {condition?.next && (
-        <Notice tone={CONDITIONS[condition.state][0]}>
+        <Notice tone={conditionLook(condition)[0]}>
           <strong>{t('What you should do')}</strong>
           <Command text={condition.next} host={condition.nextOn} />
         </Notice>

@@ -8,7 +8,7 @@ import { Badge, Card, Notice } from '../parts/basics.js';
 import { componentLink } from '../route.js';
 import { reasonOf, translated } from '../text/coded.js';
 import { ago, duration, size } from '../text/format.js';
-import { CONDITIONS, type Look } from '../text/states.js';
+import { conditionLook, type Look } from '../text/states.js';
 import { t } from '../text/translate.js';
 
 type Role = NonNullable<HealthCondition['roles']>[number];
@@ -72,7 +72,7 @@ function Backup({ name }: { name: string }): JSX.Element | null {
             })}
         </span>
       </div>
-      <Badge look={CONDITIONS[condition.state]} />
+      <Badge look={conditionLook(condition)} />
     </li>
   );
 }

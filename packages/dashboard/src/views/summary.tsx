@@ -9,7 +9,7 @@ import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
 import { clausesOf, reasonOf, summaryOf, translated } from '../text/coded.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
-import { CONDITIONS } from '../text/states.js';
+import { conditionLook } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { incidentOf, lostHostOf, nameOf, problemsOf, verdictOf, workOn } from '../verdict.js';
 
@@ -48,7 +48,7 @@ export function Summary(): JSX.Element {
                 <span class="muted">· {other.rootCause ? summaryOf(other.rootCause) : withoutCommand(reasonOf(other))}</span>
               </p>
               {other.next !== null && other.next !== first?.next && <Command text={other.next} host={other.nextOn} />}
-              <Badge look={CONDITIONS[other.state]} />
+              <Badge look={conditionLook(other)} />
             </li>
           ))}
         </ul>

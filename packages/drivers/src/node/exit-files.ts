@@ -104,7 +104,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
 
 const parseRefusal = (line: string) => (line.startsWith('{') ? parseAs(REFUSAL, line) : undefined);
 
-function readLastLine(disk: Disk, logFile: string): string | undefined {
+export function readLastLine(disk: Disk, logFile: string): string | undefined {
   const last = readEnd(disk, logFile, LOG_TAIL_BYTES)?.trimEnd().split('\n').at(-1);
   return last === '' ? undefined : last;
 }

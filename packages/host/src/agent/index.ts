@@ -59,6 +59,10 @@ export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdr
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
+export { advanceGoal } from './goals/advance.js';
+export { type Goal, newGoal, type OrderAction, type Part } from './goals/goal.js';
+export { orderGoal } from './goals/order-goal.js';
+export { describeWait } from './goals/run-goal.js';
 export { whyFencingFails } from './guards/fencing-proof.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';

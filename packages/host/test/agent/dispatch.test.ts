@@ -178,6 +178,7 @@ test('pages change something only through an action, viewers nothing, and peers 
       'status',
       'declaration',
       'task',
+      'goal',
       'incidents',
       'incident',
       'planned-stop',

@@ -3,7 +3,7 @@
 
 import { storageFlagsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/drivers';
-import type { AgentStatus } from '@reknit/host/agent';
+import { newGoal } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { poll } from '../common/sleep.js';
@@ -15,6 +15,7 @@ import { sharedPorts } from './check-start.js';
 import { connectTo } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { clusterIn } from './find-cluster.js';
+import { followGoal } from './follow-goal.js';
 import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf, refuseUnfitKeyspacePorts } from './keyspace-ports.js';
 import { updateLastUp } from './last-up.js';
 import { clientUrl, clientUrls, hasCluster, hideDataFromGit, type Layout, nodeLog, updateLayout } from './layout.js';
@@ -22,7 +23,6 @@ import { isLed, readMembers } from './members.js';
 import { accessOf, withNeededStore } from './own-store.js';
 import { placementFlagsOf } from './placement-flags.js';
 import { requireFreeForKeyspaces, requireFreePorts } from './ports.js';
-import { queryAgent } from './query-agent.js';
 import { failureOf } from './start-failures.js';
 
 const SUCCESSOR_WITHIN_MS = 120_000;
@@ -97,9 +97,6 @@ export async function prepareStoreAddition(
 
 const OTHER_PORTS = 'stop that process, or choose another  cluster.clientPort';
 
-const statusIn = async (dataDir: string): Promise<AgentStatus | undefined> =>
-  (await queryAgent(dataDir, (agent) => agent.status()).catch(() => undefined))?.answer;
-
 function agentProcessIn(dataDir: string): AgentProcess {
   const agent = readAgentProcess(dataDir);
   if (agent !== undefined) return agent;
@@ -137,21 +134,20 @@ async function replaceAgent(dataDir: string, layout: Layout, by: string): Promis
   for (const { name } of moved) await requestChange(dataDir, (agent) => agent.restart(name, { by })).catch(() => undefined);
 }
 
-async function awaitMembers(dataDir: string, layout: Layout): Promise<void> {
+async function awaitMembers(dataDir: string, { nodes }: Layout): Promise<void> {
+  const again = 'the programs keep running; correct that, and apply the file again';
+  const begun = newGoal({ kind: 'up', subjects: nodes.map(({ name }) => name), patienceMs: SERVES_WITHIN_MS });
+  const { state, reason, parts } = await followGoal(dataDir, 'the start of the store', begun);
+  const failed = parts.find((part) => part.state === 'failed');
+  if (failed !== undefined) throw new OperationError(failureOf(failed).message, again);
   const access = clusterIn(dataDir);
   await using client = connectTo(access);
-  const again = 'the programs keep running; correct that, and apply the file again';
-  const serves = async (): Promise<boolean> => {
-    const subjects = (await statusIn(dataDir))?.subjects ?? [];
-    const members = subjects.filter(({ subject }) => layout.nodes.some(({ name }) => name === subject));
-    const [failure] = members.flatMap((each) => failureOf(dataDir, each) ?? []);
-    if (failure !== undefined) throw new OperationError(failure.message, again);
-    if (members.length < layout.nodes.length || members.some(({ state }) => state !== 'living')) return false;
-    return (await readMembers(client, access)).every((member) => isLed(member) && member.votes);
-  };
-  if ((await poll(SERVES_WITHIN_MS, serves, LOOK_EVERY_MS)) === undefined)
+  // The members that join a private store get their votes one after the other.
+  const allVote = async (): Promise<boolean> =>
+    (await readMembers(client, access)).every((member) => isLed(member) && member.votes);
+  if (state === 'failed' || (await poll(SERVES_WITHIN_MS, allVote, LOOK_EVERY_MS)) === undefined)
     throw new OperationError(
-      `the store does not serve after ${SERVES_WITHIN_MS / 1000} s`,
-      `see  reknit why  and ${nodeLog(dataDir, layout.nodes[0]!.name)}; ${again}`,
+      reason ?? `the store does not serve after ${SERVES_WITHIN_MS / 1000} s`,
+      `see  reknit why  and ${nodeLog(dataDir, nodes[0]!.name)}; ${again}`,
     );
 }

@@ -1,9 +1,10 @@
 // `apply`, `scale` and `restart`, for one host or for all. Each computes what its hosts are to run, and change.ts carries that out.
+
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
-import type { ProcessComponent } from '@reknit/drivers';
-import { isFront } from '@reknit/drivers';
+import { isFront, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { Declaration } from '@reknit/host/agent';
+import { newGoal } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import * as v from 'valibot';
 import { plural } from '../common/format.js';
@@ -19,9 +20,9 @@ import { type Deployment, deploymentIn, directoryRunning, namedDirectory, neares
 import { prepareStoreChange } from './existing-etcd.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
 import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
-import { requireWrites } from './first-writes.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from './fleet-host.js';
+import { followGoal } from './follow-goal.js';
 import { withRecordedNames } from './instance-names.js';
 import { hasCluster, withStore } from './layout.js';
 import { requireStayingPrimaries } from './leaving-instances.js';
@@ -125,6 +126,19 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
   if (fleet === undefined && !dryRun && (result.rollout?.phase ?? 'applied') === 'applied')
     await requireWrites(hosts.dataDir, read.components.filter(isNew));
   return result;
+}
+
+/** @throws OperationError unless each database among them takes writes in time */
+async function requireWrites(dataDir: string, components: readonly ProcessComponent[]): Promise<void> {
+  const subjects = components.filter(({ replication }) => replication !== undefined).flatMap(subjectsOf);
+  if (subjects.length === 0) return;
+  const { parts } = await followGoal(dataDir, 'the first write', newGoal({ kind: 'up', subjects }));
+  const failed = parts.find(({ state }) => state === 'failed');
+  if (failed !== undefined)
+    throw new OperationError(
+      `the change is applied, but ${failed.subject} takes no writes: ${failed.reason}`,
+      `see  ${failed.next}`,
+    );
 }
 
 export async function checkBackupAndPages(

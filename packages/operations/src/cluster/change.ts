@@ -1,6 +1,7 @@
 // The path of every change: preview it on its hosts, refuse or warn, begin the rollout, and follow that to its end.
 import { subjectsOf } from '@reknit/drivers';
 import type { ApplyAnswer, Rollout } from '@reknit/host/agent';
+import { isGivenUp } from '@reknit/recovery';
 import type { FleetRequest } from '@reknit/recovery/rollout';
 import { OperationError } from '../common/operation-error.js';
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
@@ -114,7 +115,7 @@ async function refuseFailedRelease(dataDir: string): Promise<void> {
 /** The same file again must not look like a success while a program is given up. @throws OperationError */
 export function refuseHalted(components: Running['components'], subjects: Running['subjects']): void {
   const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
-  const down = subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
+  const down = subjects.find((each) => isGivenUp(each) && declared.includes(each.subject));
   if (down === undefined) return;
   const rerun = down.spentJob === 'superseded' ? '' : `to run it again as it is, use  reknit restart ${down.subject} ; `;
   throw new OperationError(

@@ -2,7 +2,7 @@
 // operator's order, and once the job has succeeded in any version.
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { AgentConnection } from '@reknit/host/agent';
-import type { SubjectStatus } from '@reknit/recovery';
+import { isFailedJob, isRunning } from '@reknit/recovery';
 import { askAgent } from './agent-request.js';
 import type { Running } from './database-warnings.js';
 import { queryAgent } from './query-agent.js';
@@ -11,20 +11,13 @@ import { declaredAt, type Site } from './site.js';
 const isNamed = (component: ProcessComponent, names: readonly string[]): boolean =>
   [component.name, ...subjectsOf(component)].some((name) => names.includes(name));
 
-/** A job that is being retried has an open incident too, but so has one that runs on an order. */
-const hasFailed = ({ state, escalated, incident }: SubjectStatus): boolean =>
-  state === 'halted' ||
-  state === 'waiting' ||
-  (state !== 'finished' && escalated !== undefined) ||
-  (state === 'held' && incident !== undefined);
-
 /** @param started the components or instances that the command starts; a job among them runs again, and needs no warning */
 export function warningsOfFailedJobs({ components, subjects }: Running, started: readonly string[]): readonly string[] {
   const failed = components.filter(
     (job) =>
       job.policy.oneShot === true &&
       !isNamed(job, started) &&
-      subjects.some((each) => subjectsOf(job).includes(each.subject) && hasFailed(each)),
+      subjects.some((each) => subjectsOf(job).includes(each.subject) && isFailedJob(each)),
   );
   return failed.flatMap((job) => {
     const dependants = components.filter((each) => isNamed(each, started) && isNamed(job, each.policy.dependsOn));
@@ -44,6 +37,6 @@ export async function failedJobWarnings(
   const read = (agent: AgentConnection) => agent.status().catch(() => undefined);
   const status = typeof site === 'string' ? (await queryAgent(site, read)).answer : await askAgent(site, undefined, read);
   const subjects = status?.subjects ?? [];
-  const running = subjects.filter(({ state }) => state === 'living').map(({ subject }) => subject);
+  const running = subjects.filter(isRunning).map(({ subject }) => subject);
   return warningsOfFailedJobs({ components, subjects }, started === 'all that run' ? running : started);
 }

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { say } from '@reknit/base/codes';
 import type { AgentStatus } from '@reknit/host/agent';
 import type { HealthEvidence, HostEvidence, MemberEvidence, SubjectReport, SubjectStatus } from '@reknit/recovery';
+import { isRunning, type Standing, standingIn } from '@reknit/recovery';
 import { readAgentConfig } from './agent-config.js';
 import { lastRefusal } from './last-refusal.js';
 import { isLed, type MemberView } from './members.js';
@@ -72,20 +73,20 @@ function ofOlderAgent({ subjects, otherAgents = [], backup }: AgentStatus, { dat
   ];
 }
 
-const ACTIVITIES: Readonly<Partial<Record<SubjectStatus['state'], SubjectReport['activity']>>> = {
-  living: 'serving',
+const ACTIVITIES: Readonly<Partial<Record<Standing, SubjectReport['activity']>>> = {
+  running: 'serving',
   finished: 'finished',
   elsewhere: 'elsewhere',
-  parked: 'stopped',
+  stopped: 'stopped',
 };
 
 function subjectOf(status: SubjectStatus, isMember: boolean): SubjectReport {
   const { subject, state, incident, escalated, heldBy, next, summary = state } = status;
-  const isImpaired = state === 'living' && (incident ?? escalated) !== undefined;
+  const isImpaired = isRunning(status) && (incident ?? escalated) !== undefined;
   return {
     subject,
     component: isMember ? undefined : subject.replace(/-\d+$/, ''),
-    activity: isImpaired ? 'impaired' : (ACTIVITIES[state] ?? 'failing'),
+    activity: isImpaired ? 'impaired' : (ACTIVITIES[standingIn(state)] ?? 'failing'),
     problem: {
       text: summary,
       next: state === 'elsewhere' && heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`),

@@ -22,12 +22,12 @@ export {
   pathToStart,
   rememberTryHere,
 } from './deployment.js';
+export { withoutWrites } from './deprecated-writes.js';
 export { planExec } from './exec.js';
 export { warningsOfEtcd } from './existing-etcd.js';
 export { type Explanation, explain } from './explain.js';
 export { failedJobWarnings } from './failed-jobs.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
-export { withoutWrites } from './first-writes.js';
 export { hostAddressesOf } from './fleet-host.js';
 export { findIncident, readIncidents, type Source, sourceNote } from './incident-source.js';
 export { MAIN } from './installation.js';
@@ -56,7 +56,7 @@ export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
 export { refuseMisreadings } from './misreadings.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
 export { databasesMeant } from './only-database.js';
-export type { OrderKind } from './order-outcome.js';
+export type { OrderKind } from './orders.js';
 export { isDatabase } from './own-store.js';
 export { placementFlagsOf } from './placement-flags.js';
 export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';
@@ -69,6 +69,7 @@ export type { MemberScrub } from './scrub.js';
 export { completeSettings, lineOf, readSettings, readSettingsFile } from './settings.js';
 export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './site.js';
 export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
+export { NO_LEADER, NothingStarts } from './start-failures.js';
 export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
 export { stopEvenIfMoved } from './stop-moved.js';

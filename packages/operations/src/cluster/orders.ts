@@ -1,19 +1,21 @@
-// Gives the agent an order or an approval, and follows the incident that carries it out.
+// Gives the agent an order or an approval, and follows its goal.
 
+import { means } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/drivers';
-import { type AgentConnection, checkCertificates } from '@reknit/host/agent';
-import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
+import { type AgentConnection, checkCertificates, type OrderAction, orderGoal } from '@reknit/host/agent';
+import { type EngineEvent, type Incident, isClosed, isRunning, standingOf } from '@reknit/recovery';
 import * as v from 'valibot';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
+import { ONLY_NEW_EVENTS } from './agent-launcher.js';
 import { askAgent, instancesNamed } from './agent-request.js';
 import { type ClusterChoice, findCluster } from './find-cluster.js';
-import { followIncident, subscribe } from './follow-incident.js';
-import { followRejoin, isStoppedForRole } from './follow-rejoin.js';
-import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
+import { followGoal, type GoalWatch } from './follow-goal.js';
 import { declaredAt, remoteOf, siteOf } from './site.js';
 import { task } from './task.js';
 import { refuseUndoneJob } from './undone-job.js';
+
+export type OrderKind = Exclude<OrderAction, 'approve'>;
 
 export interface OrderOptions {
   readonly endpoints?: ClusterChoice;
@@ -37,7 +39,7 @@ export interface OrderResult {
   readonly incident: Incident;
   /** It was carried out or, without waiting, has begun. */
   readonly ok: boolean;
-  /** Why the order did not have its effect, although its incident may look as if it had. */
+  /** Why the order did not have its effect, although its incident does not say so. */
   readonly unfulfilled?: string | undefined;
 }
 
@@ -46,7 +48,7 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
   const names = instancesNamed(siteOf(endpoints), target);
   if (names.length === 1) return names;
   const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
-  const here = names.filter((name) => !subjects.some(({ subject, state }) => subject === name && state === 'elsewhere'));
+  const here = names.filter((name) => !subjects.some((each) => each.subject === name && standingOf(each) === 'elsewhere'));
   return here.length === 0 ? names : here;
 }
 
@@ -71,23 +73,52 @@ type Order = OrderOptions & { readonly kind: OrderKind | 'approve'; readonly tar
 function carryOut(order: Order, send: (agent: AgentConnection) => Promise<Incident>): Promise<OrderResult> {
   const { kind, wait = true } = order;
   return askAgent(order.endpoints, order.target, async (agent) => {
-    const followEvents = await subscribe(agent, order.onEvent);
+    const events = new OrderEvents(order.onEvent);
+    await agent.subscribe((event) => events.add(event), ONLY_NEW_EVENTS);
     const begun = await send(agent);
     order.onBegun?.(begun);
-    if (!wait || (kind === 'approve' && isClosed(begun))) return { incident: begun, ok: isSuccess(kind, begun, wait) };
-    return await followOrder(order, begun, followEvents);
+    if (!wait || (kind === 'approve' && isClosed(begun))) return { incident: begun, ok: hasBegun(kind, begun) };
+    events.follow(begun);
+    return await followOrder(order, begun, { first: agent, heard: events.heard });
   });
 }
 
-export async function followOrder({ kind, endpoints }: Order, begun: Incident, follow = followIncident): Promise<OrderResult> {
-  const ended = await follow(siteOf(endpoints)!, begun);
-  if (isStoppedForRole(ended) && kind !== 'reload') {
-    const unfulfilled = await followRejoin(siteOf(endpoints)!, ended.subject);
-    return { incident: ended, ok: unfulfilled === undefined, unfulfilled };
+/** An order that is not waited for has succeeded unless it has failed already. A restart may continue an escalated incident. */
+export const hasBegun = (kind: OrderAction, incident: Incident): boolean =>
+  kind === 'restart' || !isClosed(incident) || incident.phase.kind === 'resolved';
+
+export async function followOrder({ kind, endpoints }: Order, begun: Incident, watch?: GoalWatch): Promise<OrderResult> {
+  const goal = await followGoal(siteOf(endpoints)!, `incident ${begun.id}`, orderGoal(kind, begun), watch);
+  const { state, reason, incident = begun } = goal;
+  const isToldByIncident = 'reason' in incident.phase && incident.phase.reason === reason;
+  return { incident, ok: state === 'reached', unfulfilled: state === 'failed' && !isToldByIncident ? reason : undefined };
+}
+
+/** Passes on the events of an order's incident, and of those that follow it. The first ones arrive before its id is known. */
+class OrderEvents {
+  readonly heard: EngineEvent[] = [];
+  readonly #onEvent: OrderOptions['onEvent'];
+  #begun: Incident | undefined;
+  #hasSeenIt = false;
+
+  constructor(onEvent: OrderOptions['onEvent']) {
+    this.#onEvent = onEvent;
   }
-  const after = kind === 'reload' ? await stateOf(endpoints, begun.subject).catch(() => undefined) : undefined;
-  const unfulfilled = kind === 'approve' ? undefined : whyUnfulfilled({ kind, begun, ended, after });
-  return { incident: ended, ok: isSuccess(kind, ended, true) && unfulfilled === undefined, unfulfilled };
+
+  add(event: EngineEvent): void {
+    const { about, subject } = event;
+    if (this.#begun === undefined) return void this.heard.push(event);
+    const incident = about.kind === 'decision' ? undefined : about.incident;
+    if ((incident?.subject ?? subject) !== this.#begun.subject) return;
+    this.heard.push(event);
+    this.#hasSeenIt ||= incident?.id === this.#begun.id;
+    if ((incident !== undefined && this.#hasSeenIt) || means(event, 'incident.killed-after-grace')) this.#onEvent(event);
+  }
+
+  follow(begun: Incident): void {
+    this.#begun = begun;
+    for (const event of this.heard.splice(0)) this.add(event);
+  }
 }
 
 /** Refuses an order for a job or a member that the files of its host speak against. */
@@ -100,16 +131,15 @@ export const CHECK_ORDER = task(
   },
 );
 
-const stateOf = async (endpoints: ClusterChoice, target: string) =>
-  (await askAgent(endpoints, target, (agent) => agent.status())).subjects.find(({ subject }) => subject === target);
-
 /** A running member has kept its working certificate, and its next process would have only the files. @throws OperationError */
 async function keepWorkingCertificate(kind: string, target: string, endpoints: ClusterChoice): Promise<void> {
   const { dataDir } = findCluster(endpoints);
   const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
   if (config?.nodes.some(({ name }) => name === target) !== true) return;
   const problem = checkCertificates(config, Date.now())?.problems.find(({ kind }) => kind !== 'expiring');
-  if (problem === undefined || (await stateOf(endpoints, target))?.state !== 'living') return;
+  if (problem === undefined) return;
+  const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
+  if (!subjects.some((each) => each.subject === target && isRunning(each))) return;
   throw new OperationError(
     `${target} is left running, because ${problem.text}`,
     `correct that first, or use  reknit ${kind} ${target} --force`,

@@ -18,11 +18,13 @@ export interface Preparation {
   readonly components: readonly ProcessComponent[] | undefined;
   readonly hasNodes: boolean;
   readonly tell: (text: string) => void;
+  /** Gets what will keep a component from starting. */
+  readonly tellObstacle?: ((text: string) => void) | undefined;
 }
 
 /** @throws OperationError */
 export async function prepareComponents(preparation: Preparation): Promise<void> {
-  const { dataDir, runtime, components, hasNodes, tell } = preparation;
+  const { dataDir, runtime, components, hasNodes, tell, tellObstacle = tell } = preparation;
   const running = leftInstances(dataDir, runtime);
   if (components === undefined) {
     for (const { subject, pids } of running)
@@ -43,7 +45,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   }
   if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
   await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, hasNodes, ours });
-  for (const { message } of obstacles) tell(`${message}. Everything else is started.`);
+  for (const { message } of obstacles) tellObstacle(`${message}. Everything else is started.`);
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
   await stopSurplus(

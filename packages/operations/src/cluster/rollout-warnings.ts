@@ -1,7 +1,9 @@
 // Tells where a rollout will protect a service less than its operator may expect.
+
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { Change } from '@reknit/host/agent';
 import type { SubjectStatus } from '@reknit/recovery';
+import { standingOf } from '@reknit/recovery';
 
 export function warningsOfRestarts(
   components: readonly ProcessComponent[],
@@ -14,7 +16,7 @@ export function warningsOfRestarts(
   const ofRestarts = restarted.flatMap((component) => {
     const { name, ports, detect, verify } = component;
     const own = subjects.filter(({ subject }) => subjectsOf(component).includes(subject));
-    const stopped = own.filter(({ state }) => state === 'parked').map(({ subject }) => subject);
+    const stopped = own.filter((each) => standingOf(each) === 'stopped').map(({ subject }) => subject);
     const isUnprobed = ports.length > 0 && verify.probes.length === 0 && !detect.some(({ kind }) => kind === 'probe');
     const probe = `detect: [{ tcp: "127.0.0.1:\${port}" }]`;
     return [

@@ -1,9 +1,9 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
-import { subjectsOf } from '@reknit/drivers';
-import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
+import { type AgentStatus, isUnderWay, newGoal } from '@reknit/host/agent';
+import { describeRootCause, standingOf } from '@reknit/recovery';
 import { invalidError, OperationError } from '../common/operation-error.js';
-import { poll } from '../common/sleep.js';
 import { askAgent, instancesNamed } from './agent-request.js';
+import { followGoal } from './follow-goal.js';
 import { giveOrder, type OrderOptions } from './orders.js';
 import { declaredAt, type Site, siteOf } from './site.js';
 
@@ -17,17 +17,11 @@ type Subject = AgentStatus['subjects'][number];
 
 /** A planned stop has an end, so one without is given a century. */
 const UNTIL_STARTED_MS = 100 * 365 * 24 * 3_600_000;
-const READY_WITHIN_MS = 120_000;
-const LOOK_EVERY_MS = 250;
 
-const isDown = ({ state }: Subject): boolean => ['parked', 'halted', 'held', 'waiting', 'finished'].includes(state);
-
-const isStarting = (own: Subject): boolean => !isDown(own) && !['living', 'stopping', 'elsewhere'].includes(own.state);
-
-/** Its start has been given up, although a process may still try. */
-const isStuck = (own: Subject): boolean => isStarting(own) && own.escalated !== undefined;
-
-const elsewhere = ({ subject, reason }: Subject): InstanceOutcome => ({
+const elsewhere = ({
+  subject,
+  reason,
+}: Pick<Subject, 'subject'> & { readonly reason?: string | undefined }): InstanceOutcome => ({
   name: subject,
   outcome: 'elsewhere',
   detail: `it ${reason}; run this command there`,
@@ -50,14 +44,16 @@ export function stopInstances(
     if (isUnderWay(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
       throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
     const stop = async (each: Subject): Promise<InstanceOutcome> => {
-      const { subject: name, state } = each;
+      const [name, state] = [each.subject, standingOf(each)];
       if (state === 'elsewhere') return elsewhere(each);
       if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
       const stopped = await agent.plannedStop(name, UNTIL_STARTED_MS, by);
       if (stopped === 'still-there') return { name, outcome: 'failed', detail: 'its process was killed, but has not exited' };
       if (stopped === 'killed')
         return { name, outcome: 'stopped', detail: 'killed, because it had not exited at the end of stop.grace' };
-      return state === 'parked' ? { name, outcome: 'unchanged', detail: 'it was stopped already' } : { name, outcome: 'stopped' };
+      return state === 'stopped'
+        ? { name, outcome: 'unchanged', detail: 'it was stopped already' }
+        : { name, outcome: 'stopped' };
     };
     const outcomes = await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));
     const { unsharedRestraints } = await agent.status();
@@ -77,33 +73,24 @@ function refuseUnstoppable(site: Site | undefined, target: string, names: readon
 export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
   const site = siteOf(options.endpoints);
   const names = instancesNamed(site, target);
-  // A job that is running is neither awaited nor started again.
-  const isJob = declaredAt(site)?.components?.some(
-    (each) => each.policy.oneShot === true && subjectsOf(each).includes(names[0]!),
-  );
   const outcomes: InstanceOutcome[] = [];
-  for (const name of names) {
-    const now = await onceSettled(name, options.endpoints, isJob ? 0 : READY_WITHIN_MS);
-    if (now?.state === 'elsewhere') outcomes.push(elsewhere(now));
-    else if (now === undefined || isDown(now) || (isStuck(now) && !isJob)) outcomes.push(await start(name, options));
-    else if (now.state === 'stopping') outcomes.push({ name, outcome: 'failed', detail: 'it is still stopping; try again' });
-    else if (now.state === 'living') outcomes.push({ name, outcome: 'unchanged', detail: 'it is already running' });
-    else if (isJob) outcomes.push({ name, outcome: 'unchanged', detail: 'it is being started' });
-    else outcomes.push({ name, outcome: 'failed', detail: `it is being started, but is not ready; see  reknit why ${name}` });
-  }
+  for (const name of names) outcomes.push((await onceStarted(name, site, options)) ?? (await start(name, options)));
   return outcomes;
 }
 
-/** Waits for a start that is under way, because only its end shows whether the instance runs. */
-async function onceSettled(name: string, endpoints: OrderOptions['endpoints'], withinMs: number): Promise<Subject | undefined> {
-  let now: Subject | undefined;
-  const isSettled = async (): Promise<boolean> => {
-    const { subjects } = await askAgent(endpoints, name, (agent) => agent.status());
-    now = subjects.find(({ subject }) => subject === name);
-    return now === undefined || !isStarting(now) || isStuck(now);
-  };
-  await poll(withinMs, isSettled, LOOK_EVERY_MS);
-  return now;
+/** Waits for a start that is under way, because only its end shows whether the instance runs. @returns undefined if it needs one */
+async function onceStarted(
+  name: string,
+  site: Site | undefined,
+  { endpoints }: OrderOptions,
+): Promise<InstanceOutcome | undefined> {
+  const begun = newGoal({ kind: 'start', subjects: [name] });
+  const [part] = (await askAgent(endpoints, name, (first) => followGoal(site!, `the start of ${name}`, begun, { first }))).parts;
+  if (part?.standing === 'elsewhere') return elsewhere(part);
+  if (part?.state === 'failed')
+    return part.standing === 'starting' ? { name, outcome: 'failed', detail: `${part.reason}; see  ${part.next}` } : undefined;
+  if (part === undefined || part.standing === 'finished' || part.standing === 'removed') return undefined;
+  return { name, outcome: 'unchanged', detail: part.ready === undefined ? 'it is being started' : 'it is already running' };
 }
 
 async function start(name: string, options: OrderOptions): Promise<InstanceOutcome> {
@@ -111,7 +98,8 @@ async function start(name: string, options: OrderOptions): Promise<InstanceOutco
     const { ok, incident, unfulfilled } = await giveOrder('restart', name, options);
     if (ok) return { name, outcome: 'started' };
     const reason = unfulfilled ?? ('reason' in incident.phase ? incident.phase.reason : incident.phase.kind);
-    return { name, outcome: 'failed', detail: `${reason}; see  reknit incident ${incident.id}` };
+    const cause = incident.rootCause === undefined ? '' : `${describeRootCause(incident.rootCause)}; `;
+    return { name, outcome: 'failed', detail: `${cause}${reason}; see  reknit incident ${incident.id}` };
   } catch (error) {
     if (!(error instanceof OperationError) || error.code !== 'failed') throw error;
     return { name, outcome: 'failed', detail: error.message };

@@ -3,17 +3,20 @@
 import { resolve } from 'node:path';
 import { nextBackOffMs, shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/drivers';
 import {
   type AgentConnection,
   AgentError,
   type AgentStatus,
+  type Goal,
   markStopping,
+  newGoal,
   originIn,
+  type Part,
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
-import type { EngineEvent, Incident, MoveStep } from '@reknit/recovery';
+import { type EngineEvent, type Incident, isGivenUp, type MoveStep } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
@@ -27,8 +30,8 @@ import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { refuseSplit, requireEtcdFiles } from './existing-etcd.js';
 import { passwordFileWarnings } from './file-warnings.js';
-import { awaitsWrites } from './first-writes.js';
 import { everyClientUrl, type FleetHost } from './fleet-host.js';
+import { askGoal } from './follow-goal.js';
 import { rememberUp } from './last-up.js';
 import {
   hasCluster,
@@ -42,17 +45,19 @@ import {
   writeLayout,
 } from './layout.js';
 import { layoutToStart } from './layout-to-start.js';
-import { isLed, type MemberView, readMembers } from './members.js';
+import { type MemberView, readMembers } from './members.js';
 import { livingNodes, requireFreeForNodes, startsOn, unremovedNodes } from './own-nodes.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 import { requireLinux } from './require-linux.js';
 import { notesOfKeptReleases } from './restored-releases.js';
-import { describeLoss, failureOf, waitingFor } from './start-failures.js';
+import { describeLoss, describeRest, failureOf, NothingStarts } from './start-failures.js';
 
 export interface ClusterCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
   /** Receives messages that are not events of the agent. */
   readonly onNote: (text: string) => void;
+  /** Receives what will keep a component from starting. The default is `onNote`. */
+  readonly onObstacle?: (text: string) => void;
   readonly onStoppedElsewhere: () => void;
   readonly onFailed: (error: OperationError) => void;
 }
@@ -70,16 +75,9 @@ export interface OpenSettings extends AgentSettings {
 }
 
 const READY_WITHIN_MS = 60_000;
-/** A host of a fleet waits this long for the others before it reports the state. */
-const OTHERS_WITHIN_MS = 10_000;
 const READY_POLL_MS = 50;
 /** A slow start is reported after this pause, which doubles each time. */
 const REMINDER_MS = { first: 10_000, max: 600_000 };
-/** The engine looks at what it holds back every 2 s. What is held for longer while nothing else is starting will not start soon. */
-const HELD_WITHIN_MS = 5000;
-const HELD_BACK: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['held', 'parked', 'waiting']);
-/** A program without a probe counts as running once it has a process. One that cannot load usually exits within this time. */
-const UNPROBED_START_MS = 1000;
 /** An agent that is lost during a stop is replaced by one that finishes it. */
 const STOP_TRIES = 3;
 const GONE_POLL_MS = 20;
@@ -109,9 +107,6 @@ export class SupervisedCluster {
   /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
   readonly #everReady: ReadonlySet<string>;
   readonly #ownComponents: number;
-  readonly #hasUnprobed: boolean;
-  /** In a fleet their writes depend on other hosts. */
-  readonly #ownDatabases: readonly ProcessComponent[];
   readonly #host: FleetHost | undefined;
   readonly #tls: OpenSettings['tls'];
   #client: Client | undefined;
@@ -133,8 +128,6 @@ export class SupervisedCluster {
       [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),
     );
     this.#ownComponents = components.length - observed.length;
-    this.#hasUnprobed = components.some(isUnprobed);
-    this.#ownDatabases = host === undefined ? components : [];
     this.#launcher = new AgentLauncher(dataDir, runtime.processes, {
       ...watcher,
       // A requested stop is not reported.
@@ -170,7 +163,14 @@ export class SupervisedCluster {
         ours,
       );
       const hasNodes = hasCluster(layout);
-      await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
+      await prepareComponents({
+        dataDir,
+        runtime,
+        components: settings.components,
+        hasNodes,
+        tell: watcher.onNote,
+        tellObstacle: watcher.onObstacle,
+      });
       if (isNew) writeLayout(dataDir, layout);
       else updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
@@ -247,8 +247,8 @@ export class SupervisedCluster {
     const isRecent = (name: string): boolean =>
       status?.open.some(({ subject, history }) => subject === name && (history[0]?.at ?? 0) >= status.since) === true;
     // A subject that may not be started keeps its state, which gives the reason.
-    for (const { subject, state } of status?.subjects ?? [])
-      if (state === 'halted' && !isRecent(subject)) await this.restart(subject, by).catch(() => undefined);
+    for (const { subject } of status?.subjects.filter(isGivenUp) ?? [])
+      if (!isRecent(subject)) await this.restart(subject, by).catch(() => undefined);
   }
 
   async members(): Promise<readonly MemberView[]> {
@@ -258,102 +258,54 @@ export class SupervisedCluster {
       : await readMembers(this.client, this.#access(endpoints), { areSpread: isSpread(this.layout) });
   }
 
-  /** Resolves when everything runs and the nodes follow one leader. */
+  /** Resolves when everything runs and the store serves. */
   async ready(): Promise<void> {
-    const deadline = performance.now() + READY_WITHIN_MS;
-    const othersBy = performance.now() + OTHERS_WITHIN_MS;
-    for (;;) {
-      const { subjects } = await this.agentStatus();
-      for (const failure of subjects.map((each) => failureOf(this.dataDir, each))) if (failure !== undefined) throw failure;
-      const members = await this.members();
-      const leaders = new Set(members.map((member) => member.leaderId));
-      const led = members.every(isLed);
-      // The other hosts are started separately, and this host has done its part.
-      if (this.#host !== undefined && subjects.every(isBegun) && performance.now() > othersBy) return;
-      if (led && leaders.size === Math.min(1, members.length) && subjects.every((each) => this.#isInPlace(each))) return;
-      if (performance.now() > deadline) throw this.#notReady(subjects);
-      await sleep(READY_POLL_MS);
-    }
+    // The other hosts are started separately, so a host of a fleet does not wait that long.
+    const begun = newGoal({ kind: 'up', patienceMs: this.#host === undefined ? READY_WITHIN_MS : undefined });
+    const goal = await this.#follow(begun, ({ parts }) => {
+      const failed = parts.find(({ state }) => state === 'failed');
+      if (failed !== undefined) throw failureOf(failed);
+    });
+    if (goal.state !== 'reached')
+      throw new OperationError(goal.reason ?? 'it is being stopped', `see the logs in ${this.dataDir}`);
   }
 
   /**
-   * Resolves when everything runs that can, or when a stop has begun. Tells what cannot start and what takes its time. Throws only if
-   * nothing is left that could run: a program that has been ready here before and will be tried again still could.
+   * Resolves with the goal of the start once that has ended, or when a stop has begun. Tells what cannot start and what takes its time.
+   * Throws only if nothing is left that could run: a program that has been ready here before and will be tried again still could.
    * @param reportsOutcome makes it also wait for the early exit of a program without a probe, which the caller would miss
+   * @param tellFailure gets the failures, and what still waits in the end
    */
-  async settled(tell: (text: string) => void, { reportsOutcome = false } = {}): Promise<void> {
-    const told = new Set<string>();
-    const isReady = await this.#awaitStarts(told, tell);
-    if (!isReady || !reportsOutcome || !this.#hasUnprobed) return;
-    await sleep(UNPROBED_START_MS);
-    await this.#awaitStarts(told, tell);
-  }
-
-  /** @returns whether everything runs, except for the failures in `told` */
-  async #awaitStarts(told: Set<string>, tell: (text: string) => void): Promise<boolean> {
+  async settled(tell: (text: string) => void, { reportsOutcome = false, tellFailure = tell } = {}): Promise<Goal> {
     const remind = reminder(tell);
-    const patienceMs = this.#host === undefined ? HELD_WITHIN_MS : OTHERS_WITHIN_MS;
-    let busyAt = performance.now();
-    const writesBy = busyAt + READY_WITHIN_MS;
-    for (; !this.#stopping; await sleep(READY_POLL_MS)) {
-      const status = await this.#status();
-      if (status === undefined) continue;
-      const { subjects } = status;
-      const isPromoting = performance.now() < writesBy && awaitsWrites(this.#ownDatabases, status);
-      this.#tellFailures(subjects, told, tell);
-      const waiting = subjects.filter((each) => !this.#isInPlace(each) && !told.has(each.subject));
-      if (waiting.length === 0 && !isPromoting && (await this.members()).every(isLed)) return true;
-      if (isPromoting || this.#isUnderWay(waiting, told)) busyAt = performance.now();
-      if (performance.now() - busyAt > patienceMs) {
-        tell(`${waitingFor(waiting)}. ${await this.#describeRest()}`);
-        return false;
+    const told = new Set<string>();
+    const goal = await this.#follow(newGoal({ kind: 'up', isNew: reportsOutcome }), (now) => {
+      const { state, reason, parts } = now;
+      const isHopeless = ({ subject, givenUp }: Part): boolean =>
+        givenUp === 'for good' || (givenUp !== undefined && !this.#everReady.has(subject));
+      if (parts.length > 0 && parts.every(isHopeless)) throw new NothingStarts(now);
+      for (const part of parts.filter((each) => each.state === 'failed' && !told.has(each.subject))) {
+        told.add(part.subject);
+        tellFailure(`${failureOf(part).message}.${part.givenUp === 'until a retry' ? ' It will be retried.' : ''}`);
       }
-      remind(isPromoting && waiting.length === 0 ? 'still waiting for every database to take writes' : waitingFor(waiting));
+      if (state === 'pending') remind(`still waiting for ${reason}`);
+    });
+    const rest = describeRest(goal);
+    if (rest !== undefined) tellFailure(rest);
+    return goal;
+  }
+
+  /** This command starts the next agent itself, so it waits for one for as long as that takes. */
+  async #follow(begun: Goal, onProgress: (goal: Goal) => void): Promise<Goal> {
+    let goal = begun;
+    while (goal.state === 'pending' && !this.#stopping) {
+      const { connection } = this.#launcher;
+      const next = await (connection && askGoal(connection, this.dataDir, goal).catch(() => undefined));
+      if (next === undefined) await sleep(READY_POLL_MS);
+      else if (!this.#stopping) onProgress(next);
+      goal = next ?? goal;
     }
-    return false;
-  }
-
-  async #describeRest(): Promise<string> {
-    const members = this.#host === undefined ? [] : await this.members();
-    if (members.length === 0 || members.some(isLed)) return 'Everything else runs.';
-    return 'The store has no leader yet: it needs a majority of its members, and all of them at its first start.';
-  }
-
-  /** Whether this host can finish what is missing by itself: a start, or an election among nodes that all run here. */
-  #isUnderWay(waiting: AgentStatus['subjects'], failed: ReadonlySet<string>): boolean {
-    const needsOtherHosts = (subject: string): boolean =>
-      this.#host !== undefined && this.layout.nodes.some(({ name }) => name === subject);
-    if (waiting.length > 0) return waiting.some(({ subject, state }) => !HELD_BACK.has(state) && !needsOtherHosts(subject));
-    return this.#host === undefined && !this.layout.nodes.some(({ name }) => failed.has(name));
-  }
-
-  /** Returns undefined while the agent is being replaced. */
-  async #status(): Promise<AgentStatus | undefined> {
-    const status = await this.agentStatus().catch(() => undefined);
-    // A program without a probe lives for a moment at each retry. It has started only once that start is verified.
-    const isOnTrial = (name: string): boolean =>
-      this.layout.nodes.every((node) => node.name !== name) &&
-      status?.open.some(({ subject, phase }) => subject === name && phase.kind === 'verifying') === true;
-    return (
-      status && {
-        ...status,
-        subjects: status.subjects.map((each) => (isOnTrial(each.subject) ? { ...each, state: 'starting' } : each)),
-      }
-    );
-  }
-
-  #tellFailures(subjects: AgentStatus['subjects'], told: Set<string>, tell: (text: string) => void): void {
-    const failures = subjects.map((each) => failureOf(this.dataDir, each));
-    const mayComeBack = subjects.some(
-      ({ subject, state, until }) => state === 'halted' && until !== undefined && this.#everReady.has(subject),
-    );
-    if (failures.length > 0 && !failures.includes(undefined) && !mayComeBack) throw failures[0];
-    for (const [at, { subject }] of subjects.entries()) {
-      const failure = failures[at];
-      if (failure === undefined || told.has(subject)) continue;
-      told.add(subject);
-      tell(`${failure.message}. It will be retried.`);
-    }
+    return goal;
   }
 
   /** From now on the agent is not kept alive, and one that starts meanwhile starts nothing. `stop` must follow. */
@@ -414,21 +366,6 @@ export class SupervisedCluster {
     if (pid === undefined) return;
     throw new OperationError(`process ${pid} has not exited after ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
   }
-
-  /**
-   * A subject on another host is that host's concern, and a removed one stays down. An observed subject need not answer, since
-   * that may be the reason for observing it.
-   */
-  #isInPlace({ subject, state }: AgentStatus['subjects'][number]): boolean {
-    if (state === 'starting') return this.#observed.has(subject);
-    return state === 'living' || state === 'finished' || state === 'elsewhere' || state === 'retired';
-  }
-
-  #notReady(subjects: AgentStatus['subjects']): OperationError {
-    const waiting = subjects.filter((each) => !this.#isInPlace(each)).map(({ subject, state }) => `${subject} is ${state}`);
-    const what = waiting.length === 0 ? 'the nodes have not found a leader' : waiting.join(', ');
-    return new OperationError(`${what} after ${READY_WITHIN_MS / 1000} s`, `see the logs in ${this.dataDir}`);
-  }
 }
 
 /** Passes a text on only when the next reminder is due. */
@@ -442,13 +379,6 @@ function reminder(tell: (text: string) => void): (text: string) => void {
     tell(text);
   };
 }
-
-/** The driver of a database has its own probe. */
-const isUnprobed = ({ detect, observe, replication }: ProcessComponent): boolean =>
-  observe === undefined && replication === undefined && detect.every(({ kind }) => kind !== 'probe');
-
-const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
-  state !== 'new' && state !== 'looking' && state !== 'launching';
 
 /** Whether a process of an earlier agent still runs. */
 const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>

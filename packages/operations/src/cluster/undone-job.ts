@@ -1,7 +1,9 @@
 // A failed rollout restores the previous declaration of a job, but not what its new version has done. Running the older one after
 // that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
+
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { agentConfigPath, componentsOfRevision, readHistory } from '@reknit/host/agent';
+import { standingOf } from '@reknit/recovery';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { type Answer, componentsIn } from './changed-hosts.js';
@@ -33,7 +35,7 @@ export function warningsOfEarlierJobs(dataDir: string, { shares, changes, subjec
     const { name, policy, cwd, release = cwd } = job;
     const restarted = changes.flatMap((each) => (each.kind === 'restarted' && each.component === name ? each.subjects : []));
     const runs = subjects.some(
-      ({ subject, state }) => restarted.includes(subject) && state !== 'finished' && state !== 'elsewhere',
+      (each) => restarted.includes(each.subject) && !['finished', 'elsewhere'].includes(standingOf(each)),
     );
     const earlier = [...new Set(past.filter((each) => each.name === name).map(versionOf))].slice(0, -1);
     if (!policy.oncePerFleet || !runs || !earlier.includes(versionOf(job))) return [];

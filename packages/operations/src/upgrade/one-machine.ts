@@ -1,8 +1,10 @@
 // Upgrades a deployment that has one machine: replaces its agent, and restarts the members of its store in turn. No program restarts.
 // Each run looks at what runs, so it can be interrupted and repeated.
+
 import { hostname } from 'node:os';
 import { subjectsOf } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
+import { isRunning } from '@reknit/recovery';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../cluster/agent-process.js';
 import { askAgent } from '../cluster/agent-request.js';
@@ -117,7 +119,7 @@ async function restartMember(
 /** @throws OperationError unless each program that ran before still has its process */
 function reportPrograms(dataDir: string, before: AgentStatus, after: AgentStatus, { onStep }: UpgradeOptions): void {
   const programs = readAgentConfig(dataDir)?.components?.flatMap(subjectsOf) ?? [];
-  const ran = before.subjects.filter(({ subject, state }) => state === 'living' && programs.includes(subject));
+  const ran = before.subjects.filter((each) => isRunning(each) && programs.includes(each.subject));
   const pidOf = (name: string): number | undefined => after.subjects.find(({ subject }) => subject === name)?.process?.pid;
   const lost = ran.filter(({ subject, process }) => pidOf(subject) !== process?.pid).map(({ subject }) => subject);
   if (lost.length > 0)

@@ -31,7 +31,7 @@ import { pause, resume, setMode } from './operator-restraints.js';
 import type { EngineOptions } from './options.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
 import { RemoteJobs } from './remote-jobs.js';
-import { Reporter } from './reporter.js';
+import { type RelayedIncident, Reporter } from './reporter.js';
 import type { MendRequest, ModeRequest, PauseRequest } from './requests.js';
 import type { Copies, CopyOrder } from './roles/copy-order.js';
 import type { ReadableReplica } from './roles/readable-replica.js';
@@ -230,6 +230,16 @@ export class Engine {
   incident(id: string): Incident | undefined {
     const incident = this.#host.journal.memory.incidents.get(id);
     return incident && onWallClock(incident);
+  }
+
+  /** Returns an incident that this engine has handed to another host. */
+  relayed(id: string): RelayedIncident | undefined {
+    return [...this.#reporter.relayed.values()].find(({ incident }) => incident.id === id);
+  }
+
+  /** Reads through each running member of this host, and tells whether all have answered. Never rejects. */
+  async doMembersServe(): Promise<boolean> {
+    return (await this.#health?.doMembersServe()) ?? true;
   }
 
   /** Journals a notice for `why`, emits it as an event, and pages it. */

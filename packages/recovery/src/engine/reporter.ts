@@ -32,9 +32,17 @@ export interface PageScreen {
   isStillUnwell(page: Page): boolean;
 }
 
+export interface RelayedIncident {
+  readonly incident: Incident;
+  /** No host has reported on it for too long. */
+  readonly isAbandoned: boolean;
+}
+
 export class Reporter {
   readonly pager: Pager;
   screen: PageScreen | undefined;
+  /** The latest incident of each subject that has gone to another host, as that has last reported it. */
+  readonly relayed: Map<string, RelayedIncident> = new Map();
   readonly #host: HostContext;
   readonly #hostName: string;
   readonly #publisher: Publisher;
@@ -153,6 +161,7 @@ export class Reporter {
 
   /** Tells what another agent does with an incident that began here. */
   relay(incident: Incident, relay: 'follows' | 'gives-up', text: string): void {
+    this.relayed.set(incident.subject, { incident, isAbandoned: relay === 'gives-up' });
     if (incident.phase.kind === 'resolved') this.pager.resolve(this.#host.wall(), ({ subject }) => subject === incident.subject);
     this.#emit(incident.subject, text, { kind: 'progress', incident, relay });
   }

@@ -4,9 +4,11 @@ import { codeAndValues, joined, say, textOf, type Wording } from '@reknit/base/c
 import type { Incident } from '../model/incident.js';
 import { describeSlowness } from '../model/signal.js';
 import { describeReasons, type Reason } from '../recover/why-not.js';
+import { standingIn, standingOf } from '../report/standing.js';
 import type { SubjectStatus } from '../report/status.js';
 import type { HostContext } from './host-context.js';
-import { processOf, type SubjectView } from './supervisor/contract.js';
+import { processOf, type State, type SubjectView } from './supervisor/contract.js';
+import { startLimitMs } from './supervisor/starts.js';
 import type { Supervisor } from './supervisor.js';
 
 export function subjectStatus(host: HostContext, supervisor: Supervisor, view: SubjectView): SubjectStatus {
@@ -33,6 +35,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...codesOf(why, reasons),
     ...('until' in state && state.until !== undefined ? { until: state.until + host.skewMs() } : {}),
     ...(next === undefined ? {} : { next }),
+    ...startOf(state, view),
     ...(slow === undefined ? {} : { slow }),
     ...(unlisted && { unlisted }),
     ...examinationOf(host, subject),
@@ -44,10 +47,18 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
   };
 }
 
+const overdueOf = (state: State): Pick<SubjectStatus, 'isOverdue'> =>
+  state.kind === 'starting' && state.overdue !== undefined ? { isOverdue: true } : {};
+
+const startOf = (state: State, view: SubjectView): Pick<SubjectStatus, 'startLimitMs' | 'isOverdue'> =>
+  state.kind === 'starting'
+    ? { startLimitMs: startLimitMs({ memory: view.memory, policy: view.policy, view }), ...overdueOf(state) }
+    : {};
+
 /** It asks no driver. */
 export function statusAfterDefect({ defects }: HostContext, { subject, state, restarts }: Supervisor): SubjectStatus {
   const process = processOf(state);
-  const summary = `${state.kind}, but ${defects.describe(subject)}`;
+  const summary = `${standingIn(state.kind)}, but ${defects.describe(subject)}`;
   return { subject, endpoint: '', state: state.kind, ...(process && { process }), summary, restarts };
 }
 
@@ -79,7 +90,7 @@ function summaryOf({ state, incident, handedOver }: Supervisor, reason: string |
   const untold = reasons.filter(({ text }) => reason?.includes(text) !== true);
   const record = incident ?? handedOver;
   return [
-    state.kind,
+    standingOf({ state: state.kind, ...(handedOver && { escalated: handedOver.id }), ...overdueOf(state) }),
     reason === undefined ? '' : `: ${reason}`,
     untold.length === 0 ? '' : `${state.kind === 'living' ? ', not acted on' : ''}: ${describeReasons(untold)}`,
     record === undefined ? '' : `, incident ${record.id} (${spokenPhase(record, reason)})`,

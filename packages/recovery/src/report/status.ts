@@ -55,6 +55,9 @@ export interface SubjectStatus {
   readonly joining?: { readonly text: string; readonly isFailing: boolean; readonly isKept?: true };
   /** It lives, but a proxy that should send it requests is not known to do so. `isFailing` blames the proxy. */
   readonly unlisted?: { readonly text: string; readonly isFailing: boolean };
+  /** While it is starting, the time that this may take, and whether it has taken longer. */
+  readonly startLimitMs?: number;
+  readonly isOverdue?: true;
   /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */

@@ -124,7 +124,7 @@ describe.each([HOUR_MS, -HOUR_MS])('after the wall clock was set by %i ms', (ste
     await world.clock.advance(1000);
     world.kill('n2');
     await world.clock.advance(3000);
-    expect(next.engine.why('n2').now.join()).toMatch(/halted: the budget of 1 repairs in 600 s is spent/);
+    expect(next.engine.why('n2').now.join()).toMatch(/down: the budget of 1 repairs in 600 s is spent/);
     const condensed = emptyMemory();
     for (const entry of condense(Journal.peek(world, '/agent')!)) remember(condensed, entry);
     expect(Object.values(condensed.clock.shifts)).toEqual([stepMs]);

@@ -62,7 +62,9 @@ describe('a repair that somebody asks for ends first', () => {
     const { world, agent: first, effects, robbed } = await scene();
     const agent = first.restart();
     expect(agent.stateOf('n2')).toBe('looking');
-    await expect(agent.engine.mend('n2', { action: 'repair', by: 'Ada', force: true })).rejects.toThrow(/looking/);
+    await expect(agent.engine.mend('n2', { action: 'repair', by: 'Ada', force: true })).rejects.toThrow(
+      /at this moment: ask again/,
+    );
     await world.clock.until(() => agent.stateOf('n2') === 'living');
     await repaired(world, agent, 'n2');
     expect([effects, robbed]).toEqual([['n2 rebuild'], []]);

@@ -116,6 +116,7 @@ export const CAUSES = {
   'term.dependency': 'its dependency {name}',
   'term.dependency-at': 'its dependency at {address}',
   'term.down': 'down',
+  'term.stopped': 'stopped',
   'term.enter': 'enter',
   'term.excluded-clock': 'a wrong clock',
   'term.excluded-descriptors': 'the limit on open files',

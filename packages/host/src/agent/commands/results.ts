@@ -92,6 +92,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   outage: mark('the store or a service serves nobody'),
   refusesWrites: mark('the store, a keyspace or a database serves reads, but refuses writes'),
   expected: mark('nobody is paged: a maintenance, a graceful stop, a start, or an older agent'),
+  isStopped: mark('every instance was stopped on request'),
   causedBy: v.optional(text('the id of the condition that explains this one')),
   rootCause: v.optional(ROOT_CAUSE),
   notices: v.optional(NOTICES),

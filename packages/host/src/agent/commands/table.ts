@@ -12,6 +12,7 @@ import { AgentError } from '../agent-error.js';
 import { agentLogPath } from '../agent-files.js';
 import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
+import { GOAL_COMMAND } from '../goals/goal-command.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
 import { PROCESS_IDENTITY } from '../process-identity.js';
 import { stopHost } from '../stop-host.js';
@@ -87,6 +88,7 @@ export const COMMANDS = {
     callers: ['peer'],
     handle: async (request, { runTask }) => ({ code: await runTask!(request) }),
   }),
+  goal: GOAL_COMMAND,
   /** The oldest comes first. */
   incidents: query({
     input: v.object({}),

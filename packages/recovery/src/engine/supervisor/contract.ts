@@ -22,7 +22,7 @@ import type { VerificationOutcome } from '../../verify/verification.js';
 import type { Role } from '../role.js';
 import type { EngineSettings } from '../settings.js';
 
-/** Where one subject stands. The kinds are the words that `status` shows. All times are in the agent's stamp. */
+/** Where one subject stands. The kinds are the words that `status --json` shows. All times are in the agent's stamp. */
 export type State =
   | { readonly kind: 'new' }
   /** A new agent looks for what its predecessor left. */

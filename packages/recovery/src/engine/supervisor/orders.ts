@@ -8,6 +8,7 @@ import type { HookOutcome } from '../../model/driver.js';
 import { sameProcess } from '../../model/incident.js';
 import { planFor } from '../../recover/plan.js';
 import { describeReasons, type Intent, reasonOf, reasonsBut, whyNot } from '../../recover/why-not.js';
+import { standingIn } from '../../report/standing.js';
 import { FULL_BUDGET } from '../../state/journal/marks.js';
 import { discardsData, type Pending, patientOf, processOf, type RepairOrder, type Results, type State } from './contract.js';
 import { knownLoss } from './gate.js';
@@ -123,20 +124,20 @@ function whyRefused(step: Step, order: RepairOrder, risk: Results['ask-voters'])
 
 function whyNotRestartedNow({ subject, state, open }: Step): string | undefined {
   if (processOf(state) === undefined || state.kind === 'fencing')
-    return STARTABLE.has(state.kind) ? undefined : `${subject} is being started already (${state.kind})`;
+    return STARTABLE.has(state.kind) ? undefined : `${subject} is being started already`;
   if (open === undefined || ['suspected', 'awaiting-approval', 'planned'].includes(open.phase.kind)) return undefined;
   return `${subject} is under repair already (incident ${open.id}, ${open.phase.kind}): follow it with  reknit incident ${open.id}`;
 }
 
 function whyNotMendedNow(step: Step, order: RepairOrder): string | undefined {
   const { subject, state, open } = step;
-  if (IN_PASSING.has(state.kind)) return `${refusalOf(step, order)} at this moment (${state.kind}): ask again in a few seconds`;
+  if (IN_PASSING.has(state.kind)) return `${refusalOf(step, order)} at this moment: ask again in a few seconds`;
   // A repair that would lose data waits for just such an order.
   const isAtWork = (open?.phase.kind === 'recovering' || open?.phase.kind === 'verifying') && knownLoss(step) === undefined;
   if (isAtWork || state.kind === 'fencing' || state.kind === 'stopping')
     return `${subject} is under repair already (incident ${open?.id}): follow it with  reknit incident ${open?.id}`;
   if (order.kind !== 'reload' || state.kind === 'living') return undefined;
-  return `${refusalOf(step, order)}: it does not run (${state.kind}), and reads its configuration at its next start`;
+  return `${refusalOf(step, order)}: it is ${standingIn(state.kind)}, and reads its configuration at its next start`;
 }
 
 function restart(step: Step, by: string): void {

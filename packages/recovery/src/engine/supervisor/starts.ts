@@ -172,7 +172,7 @@ function noteReady(step: Step, tookMs: Millis): void {
     step.journal({ kind: 'budget', subject: step.subject, budget, slowestStartMs: Math.ceil(tookMs) });
 }
 
-function startLimitMs({ memory, policy, view }: Step): Millis {
+export function startLimitMs({ memory, policy, view }: Pick<Step, 'memory' | 'policy' | 'view'>): Millis {
   const longestMs = Math.max(memory.slowestStartMs, memory.halt?.exceededLimitMs ?? 0);
   return policy.startWithinMs ?? Math.max(view.settings.readyTimeoutMs, 2 * longestMs);
 }

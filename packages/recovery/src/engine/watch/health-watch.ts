@@ -74,6 +74,12 @@ export class HealthWatch {
     await Promise.race([this.#probe.readNow(), sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
   }
 
+  async doMembersServe(): Promise<boolean> {
+    const askedAt = this.#options.host.runtime.clock.now();
+    await this.refresh();
+    return this.#probe.haveMembersServedSince(askedAt);
+  }
+
   lastingMs(conditionId: string): Millis | undefined {
     return this.#alarms.lastingMs(conditionId);
   }

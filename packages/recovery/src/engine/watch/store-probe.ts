@@ -65,6 +65,13 @@ export class StoreProbe {
     return outcome?.bootId === bootId ? outcome : undefined;
   }
 
+  haveMembersServedSince(time: Millis): boolean {
+    return this.#targets().every(([name, bootId]) => {
+      const outcome = bootId === undefined ? undefined : this.ofMember(name, bootId);
+      return name === ANY_MEMBER || (outcome !== undefined && outcome.failure === undefined && outcome.sentAt >= time);
+    });
+  }
+
   /** Returns undefined if the agent uses no store. */
   report(): StoreReport | undefined {
     const { store, runtime, settings } = this.#host;

@@ -10,6 +10,7 @@ import { type Incident, isFence } from '../../model/incident.js';
 import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal, saySignal } from '../../model/signal.js';
 import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
 import type { Problem, SubjectReport } from '../../report/health/evidence.js';
+import { standingIn } from '../../report/standing.js';
 import type { SubjectStatus } from '../../report/status.js';
 import { EVERYTHING } from '../../state/journal/entries.js';
 import { DEFECT_NEXT } from '../defects.js';
@@ -278,7 +279,8 @@ function afterFailure(sources: SubjectSources, reason: Said | undefined, next: s
   const unconfirmed = host.places.objectionTo(subject);
   const cause = state.kind === 'starting' && reason !== undefined ? say('instance.not-ready', { reason }) : reason;
   const text =
-    cause ?? (record === undefined ? (unconfirmed ?? say('instance.state', { state: state.kind })) : describeIncident(record));
+    cause ??
+    (record === undefined ? (unconfirmed ?? say('instance.state', { state: standingIn(state.kind) })) : describeIncident(record));
   const needs = [...(unconfirmed === undefined ? [] : ['store']), ...view.policy.dependsOn];
   return { activity: 'failing', problem: advised(sources, text, next), needs };
 }

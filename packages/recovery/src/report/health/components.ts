@@ -106,6 +106,7 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
     nextOn: first?.nextOn,
     outage: serving === 0 && !isJob,
     expected: unexpected.length === 0,
+    isStopped: unexpected.length === 0 && instances.every(({ activity }) => activity === 'stopped'),
     // An instance that fails by itself is a cause of its own.
     causedBy: causes.includes(undefined) ? undefined : causes[0],
   };

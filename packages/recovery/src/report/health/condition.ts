@@ -37,6 +37,8 @@ export interface HealthCondition extends Coded {
   readonly refusesWrites?: true;
   /** Nobody is paged for it: a maintenance, an orderly stop, a start within its limit, or an agent of an older version. */
   readonly expected?: true;
+  /** Every instance was stopped on request, so people read `stopped` in the place of `down`. */
+  readonly isStopped?: true;
   /** The id of the condition that explains this one. */
   readonly causedBy?: string;
   /** Why the instances of a component fail, if that is known. */
@@ -146,6 +148,7 @@ export interface Judgement {
   readonly outage?: boolean | undefined;
   readonly refusesWrites?: boolean | undefined;
   readonly expected?: boolean | undefined;
+  readonly isStopped?: boolean | undefined;
   readonly causedBy?: string | undefined;
   readonly roles?: readonly InstanceRole[] | undefined;
   readonly whyNoFailover?: Said | undefined;
@@ -170,6 +173,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(outage === true ? { outage } : {}),
     ...(refusesWrites === true ? { refusesWrites } : {}),
     ...(expected === true && state !== 'ok' ? { expected } : {}),
+    ...(judgement.isStopped === true && state === 'down' && { isStopped: true }),
     ...(causedBy === undefined ? {} : { causedBy }),
     ...(roles === undefined ? {} : { roles }),
     ...(whyNoFailover === undefined
@@ -227,6 +231,7 @@ export const nounOf = (condition: Pick<HealthCondition, 'kind' | 'name'>): strin
 /** For example `host b is down`. */
 export function sayState(condition: HealthCondition): Said {
   const [noun, { state }] = [sayNoun(condition), condition];
+  if (condition.isStopped === true) return say('term.state', { noun, state: say('term.stopped') });
   return state === 'unknown' ? say('term.state-unknown', { noun }) : say('term.state', { noun, state: say(`term.${state}`) });
 }
 

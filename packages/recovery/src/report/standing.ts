@@ -1,0 +1,54 @@
+// The words for the state of a subject that people read. A supervisor has more states, which only JSON shows.
+import type { StateName } from '../model/subject.js';
+import type { SubjectStatus } from './status.js';
+
+/** `stopped` was asked for, and `down` was not. The reason stands beside the word. */
+export type Standing =
+  | 'starting'
+  | 'running'
+  | 'unhealthy'
+  | 'stopping'
+  | 'stopped'
+  | 'down'
+  | 'finished'
+  | 'elsewhere'
+  | 'removed';
+
+const STANDINGS: Readonly<Record<StateName, Standing>> = {
+  new: 'starting',
+  looking: 'starting',
+  launching: 'starting',
+  starting: 'starting',
+  living: 'running',
+  fencing: 'stopping',
+  stopping: 'stopping',
+  parked: 'stopped',
+  diagnosing: 'down',
+  waiting: 'down',
+  acting: 'down',
+  halted: 'down',
+  held: 'down',
+  released: 'down',
+  finished: 'finished',
+  elsewhere: 'elsewhere',
+  retired: 'removed',
+};
+
+export const standingIn = (state: StateName): Standing => STANDINGS[state];
+
+export function standingOf({ state, escalated, isOverdue }: Pick<SubjectStatus, 'state' | 'escalated' | 'isOverdue'>): Standing {
+  return isOverdue === true || (state === 'living' && escalated !== undefined) ? 'unhealthy' : standingIn(state);
+}
+
+/** It has a process that has been ready. */
+export const isRunning = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'living';
+
+/** The engine has paged, and at most retries its start now and then. */
+export const isGivenUp = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'halted';
+
+/** A job that is being retried has an open incident too, but so has one that runs on an order. */
+export const isFailedJob = ({ state, escalated, incident }: SubjectStatus): boolean =>
+  state === 'halted' ||
+  state === 'waiting' ||
+  (state !== 'finished' && escalated !== undefined) ||
+  (state === 'held' && incident !== undefined);

@@ -1,0 +1,113 @@
+// Ordinary first mistakes in one of three components. `up -d` ends by itself, fails, and says in a few lines what is wrong.
+import { describe, expect } from 'vitest';
+import { type ApplySite, test } from '../support/apply-site.js';
+
+const LINES_MAX = 15;
+const NODE = process.execPath;
+const probeOf = (port: number | string, path = '') => [{ http: `http://127.0.0.1:${port}/${path}` }];
+const server = (port: number, afterMs = 0) =>
+  `setTimeout(() => require('http').createServer((_, answer) => answer.end()).listen(${port}, '127.0.0.1'), ${afterMs}); console.log('go')`;
+
+async function holdPort(site: ApplySite, port: number, ...words: readonly string[]): Promise<void> {
+  site.write('old.cjs', server(port));
+  site.startProgram(NODE, ...(words.length > 0 ? words : ['old.cjs']));
+  await expect.poll(() => fetch(`http://127.0.0.1:${port}/`).then(({ status }) => status)).toBe(200);
+}
+
+/** Each returns the declaration of `api`, which `web` depends on. */
+const MISTAKES: Record<string, readonly [declare: (site: ApplySite, port: number) => object | Promise<object>, says: RegExp]> = {
+  'a program that is not installed': [() => ({ command: 'nod server.js' }), /nod.*\n.*to fix|no program "nod"/s],
+  'a script that is missing': [() => ({ command: [NODE, 'absent.js'] }), /absent\.js/],
+  'a module that is missing': [() => ({ command: [NODE, '-e', 'require("express-absent")'] }), /express-absent/],
+  'a variable that is not set': [
+    () => ({ command: ['sh', '-c', 'echo "Error: DATABASE_URL is not set" >&2; exit 1'] }),
+    /DATABASE_URL/,
+  ],
+  'an env file that is missing': [() => ({ command: 'sleep 600', envFile: 'absent.env' }), /absent\.env/],
+  'a program that goes to the background': [() => ({ command: ['sh', '-c', 'sleep 600 &'] }), /foreground/],
+  'a port that is taken': [
+    (site, port) =>
+      holdPort(site, port).then(() => ({ command: [NODE, '-e', server(port)], ports: port, detect: probeOf(port) })),
+    /port \d+ is in use by/,
+  ],
+  'a probe of the wrong port': [
+    (_, port) => ({ command: [NODE, '-e', server(port)], detect: probeOf(port + 1), start: { within: '3s' } }),
+    /listens on|connection refused/,
+  ],
+  'a probe of the wrong path': [
+    (site, port) => site.web('v1', { instances: 1, ports: port, detect: probeOf(port, 'missing'), start: { within: '3s' } }),
+    /503/,
+  ],
+  'a stranger that answers the probe': [
+    (site, port) => holdPort(site, port).then(() => ({ command: 'sleep 600', detect: probeOf(port), start: { within: '3s' } })),
+    /another process answers on its port \d+: node \(pid \d+\)/,
+  ],
+  'a wrong probe in passive mode': [
+    (_, port) => ({ command: 'sleep 600', detect: probeOf(port), start: { within: '3s' }, recover: { mode: 'passive' } }),
+    /connection refused|listens on no/,
+  ],
+};
+
+describe.concurrent('up -d', () => {
+  test.for(Object.keys(MISTAKES))('fails briefly for %s', async (name, { site, expect }) => {
+    const [declare, says] = MISTAKES[name]!;
+    const api = { detect: probeOf(site.port + 4), ...(await declare(site, site.port + 4)) };
+    site.declare({ api, web: site.web('v1', { recover: { dependsOn: 'api' } }), worker: { command: 'sleep 600' } });
+    const { code, output, errors } = await site.command('up', '-d', '-f', 'reknit.yaml');
+    expect([code, output], errors).toEqual([1, expect.stringMatching(says)]);
+    expect(output).toMatch(
+      /✗ api +(down|unhealthy): .*next: {2}reknit why api-1\n.*– web +down × 2: it depends on api.*✔ worker +running\n/s,
+    );
+    expect(`${output}${errors}`.trimEnd().split('\n').length, output).toBeLessThanOrEqual(LINES_MAX);
+    expect(output).not.toMatch(/halted|held|parked|Everything else/);
+  });
+
+  test('accepts a probe that goes through a proxy, or asks another component', async ({ site, expect }) => {
+    const [front, own] = [site.port + 4, site.port + 5];
+    await holdPort(site, front);
+    site.write('app.cjs', server(own));
+    const behind = { command: [NODE, 'app.cjs'], detect: probeOf(front) };
+    const worker = { command: 'sleep 600', detect: probeOf(site.port), recover: { dependsOn: 'web' } };
+    site.declare({ behind, web: site.web('v1'), worker });
+    const { code, output } = await site.command('up', '-d', '-f', 'reknit.yaml');
+    expect([code, output]).toEqual([0, expect.stringMatching(/✔ behind +running\n.*✔ web +running × 2 on http:.*✔ worker/s)]);
+    expect(output).not.toContain('serves as pid');
+    await site.command('down');
+    expect((await site.command('up', '-d', '--verbose', '-f', 'reknit.yaml')).output).toMatch(/serves as pid.*instance +pid/s);
+  });
+
+  test('takes an old copy for a stranger although the program listens elsewhere, and so does apply', async ({ site, expect }) => {
+    const [port, debug] = [site.port + 4, site.port + 5];
+    site.write('app.cjs', `if (process.env.RELEASE) ${server(debug)}; if (!process.env.RELEASE) ${server(port)}`);
+    await holdPort(site, port, 'app.cjs');
+    const declare = (RELEASE: string) =>
+      site.declare({ app: { command: [NODE, 'app.cjs'], env: { RELEASE }, detect: probeOf(port), start: { within: '3s' } } });
+    declare('1');
+    const refused = { code: 1, output: expect.stringContaining('another process answers') };
+    expect(await site.command('up', '-d', '-f', 'reknit.yaml')).toMatchObject(refused);
+    declare('2');
+    expect(await site.command('apply')).toMatchObject(refused);
+  });
+
+  test('does not say that anything else runs when nothing does', async ({ site, expect }) => {
+    site.declare({
+      api: { command: 'false' },
+      web: { command: 'sleep 600', recover: { dependsOn: 'api' }, detect: [{ command: 'true' }] },
+    });
+    const running = site.start('up', '-f', 'reknit.yaml');
+    await running.said(/still waiting for web-1.*Ctrl-C/s);
+    expect(running.output).not.toContain('Everything else');
+  });
+});
+
+test('a stopped instance has one word in status, why and the table', async ({ site }) => {
+  site.declare({ worker: { command: 'sleep 600' } });
+  await site.command('up', '-d', '-f', 'reknit.yaml');
+  await site.command('stop', 'worker');
+  for (const words of [['status'], ['why', 'worker'], ['up', '-d', '-f', 'reknit.yaml']]) {
+    const { output } = await site.command(...words);
+    expect(output).toContain('stopped');
+    expect(output.replace('reknit down', '')).not.toMatch(/\b(down|parked|halted|held)\b/);
+  }
+  expect(site.status().instances).toMatchObject([{ state: 'parked' }]);
+});
