@@ -16,7 +16,7 @@ import { isAddress, parseBytes, parseShare } from '../../packages/config/src/sch
 import { Flags, flagsFromWords } from '../../packages/host/src/member/flags/given-flags.js';
 import { readSettings } from '../../packages/host/src/member/flags/read-settings.js';
 import { secretValues } from '../../packages/operations/src/bundle/redact.js';
-import { parseEndpoints } from '../../packages/operations/src/cluster/find-cluster.js';
+import { parseEndpoints } from '../../packages/operations/src/cluster/deployment/find-cluster.js';
 
 const SHORT = 300;
 const TIMES_LONGER = 320;

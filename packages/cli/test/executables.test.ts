@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import { beforeEach, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { requireExecutables } from '../../operations/src/cluster/executables.js';
+import { requireExecutables } from '../../operations/src/cluster/checks/executables.js';
 import { componentOf } from '../src/commands/run-component.js';
 
 let directory: string;

@@ -1,6 +1,6 @@
 import { parseReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
-import { expressionWarnings } from '../../operations/src/cluster/expression-warnings.js';
+import { expressionWarnings } from '../../operations/src/cluster/checks/expression-warnings.js';
 
 test('expressions that cannot promise linear time are told, those that can are not', () => {
   const read = parseReknitFile(

@@ -1,8 +1,8 @@
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
-import { agentConfigOf } from '../../operations/src/cluster/agent-config.js';
-import { refuseOtherCluster, requireSameFleet } from '../../operations/src/cluster/fixed-settings.js';
-import { planUp } from '../../operations/src/cluster/plan-up.js';
+import { agentConfigOf } from '../../operations/src/cluster/agent/agent-config.js';
+import { refuseOtherCluster, requireSameFleet } from '../../operations/src/cluster/deploy/fixed-settings.js';
+import { planUp } from '../../operations/src/cluster/start/plan-up.js';
 
 const DATA = '/nowhere/reknit';
 const hosts = { a: '127.0.0.1:7401', b: '127.0.0.2:7402', c: '127.0.0.3:7403', d: '127.0.0.4:7404' };

@@ -3,8 +3,8 @@ import type { ClusterConfiguration, ConfigurationChange } from '@reknit/client';
 import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { whyUnfulfilled } from '../../host/src/agent/goals/order-goal.js';
-import { isInEffect } from '../../operations/src/cluster/change-outcome.js';
-import { hasBegun, type OrderKind } from '../../operations/src/cluster/orders.js';
+import { hasBegun, type OrderKind } from '../../operations/src/cluster/orders/orders.js';
+import { isInEffect } from '../../operations/src/cluster/store/change-outcome.js';
 import { whyNotResumed } from '../src/commands/restraints.js';
 
 const [OLD, NEW] = [10, 11];

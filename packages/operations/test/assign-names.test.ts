@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { assignNames } from '../src/cluster/assign-names.js';
+import { assignNames } from '../src/cluster/databases/assign-names.js';
 
 const listed = (hosts: string | string[], ports: number[] = []) =>
   [...hosts].map((host, at) => ({ component: 'db', host, number: at + 1, port: ports[at] ?? 5432 }));

@@ -10,8 +10,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
 import type { ReplicatedKind } from '../../drivers/src/kinds/replicated-kind.js';
 import { findPlace } from '../src/backup/operations.js';
-import { componentsOn, hostIn } from '../src/cluster/fleet-host.js';
-import { requireFreeForComponents } from '../src/cluster/ports.js';
+import { requireFreeForComponents } from '../src/cluster/checks/ports.js';
+import { componentsOn, hostIn } from '../src/cluster/fleet/fleet-host.js';
 import { portUsesIn } from '../src/machines/port-uses.js';
 import { restoreFromBackup } from '../src/restore/from-backup.js';
 

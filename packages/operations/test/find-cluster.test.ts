@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { findCluster } from '../src/cluster/find-cluster.js';
-import { rememberUp } from '../src/cluster/last-up.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
+import { findCluster } from '../src/cluster/deployment/find-cluster.js';
+import { rememberUp } from '../src/cluster/deployment/last-up.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/deployment/layout.js';
 
 let home: string;
 beforeEach(() => {

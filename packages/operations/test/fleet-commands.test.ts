@@ -1,6 +1,6 @@
 import type { HealthEvidence } from '@reknit/recovery';
 import { expect, test } from 'vitest';
-import { hostsIn } from '../src/cluster/fleet-commands.js';
+import { hostsIn } from '../src/cluster/fleet/fleet-commands.js';
 
 type Subjects = NonNullable<HealthEvidence['hosts'][number]['report']>['subjects'];
 

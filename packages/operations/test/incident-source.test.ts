@@ -3,7 +3,7 @@ import type { Client } from '@reknit/client';
 import { createRangeResponse } from '@reknit/etcd-api';
 import { encodeIncident, incidentKey } from '@reknit/recovery';
 import { expect, test } from 'vitest';
-import { listIncidents } from '../src/cluster/incident-source.js';
+import { listIncidents } from '../src/cluster/status/incident-source.js';
 import { healedIncident } from './support.js';
 
 /** As many records as are asked for, and no answer that holds more than a store would send. */

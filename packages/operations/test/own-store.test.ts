@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, onTestFinished, test } from 'vitest';
-import { agentConfigOf } from '../src/cluster/agent-config.js';
-import { type Layout, writeLayout } from '../src/cluster/layout.js';
-import { withFreePrivatePorts } from '../src/cluster/own-store.js';
-import { NO_FILE, planUp } from '../src/cluster/plan-up.js';
+import { agentConfigOf } from '../src/cluster/agent/agent-config.js';
+import { type Layout, writeLayout } from '../src/cluster/deployment/layout.js';
+import { NO_FILE, planUp } from '../src/cluster/start/plan-up.js';
+import { withFreePrivatePorts } from '../src/cluster/store/own-store.js';
 
 const WEB = 'components: { web: { command: serve } }';
 const CACHE = 'components: { cache: { driver: redis, data: var/cache } }';

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { holderOf } from '@reknit/drivers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout.js';
-import { freeBlock, isFree, requireFreePorts } from '../src/cluster/ports.js';
+import { freeBlock, isFree, requireFreePorts } from '../src/cluster/checks/ports.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/deployment/layout.js';
 
 let server: Server;
 let port: number;

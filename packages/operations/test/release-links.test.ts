@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { refuseSplitRelease } from '../src/cluster/release-links.js';
+import { refuseSplitRelease } from '../src/cluster/deploy/release-links.js';
 
 const on = (...names: readonly (string | undefined)[]) =>
   names.map((name, at) => ({

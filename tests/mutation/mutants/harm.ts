@@ -52,7 +52,11 @@ export const HARM_MUTANTS: readonly Mutant[] = [
     part: 'failover',
     search: { kind: 'edits' },
     edits: [
-      { file: 'packages/operations/src/cluster/instance-names.ts', find: 'assignNames(listed, known)', replace: 'listed' },
+      {
+        file: 'packages/operations/src/cluster/databases/instance-names.ts',
+        find: 'assignNames(listed, known)',
+        replace: 'listed',
+      },
       { file: 'packages/recovery/src/deploy/rollout/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
     ],
   },

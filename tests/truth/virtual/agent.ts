@@ -12,8 +12,8 @@ import type { PageChannel } from '@reknit/recovery';
 import type { Logger, Runtime } from '@reknit/runtime';
 // The operations import this when they first read a file, which would take virtual time.
 import '@reknit/host/components';
-import { writeAgentConfig } from '../../../packages/operations/src/cluster/agent-config.js';
-import { secretPath, writeLayout } from '../../../packages/operations/src/cluster/layout.js';
+import { writeAgentConfig } from '../../../packages/operations/src/cluster/agent/agent-config.js';
+import { secretPath, writeLayout } from '../../../packages/operations/src/cluster/deployment/layout.js';
 import type { Backups } from './backups.js';
 import type { Databases } from './databases.js';
 import type { HostMachine } from './machine.js';

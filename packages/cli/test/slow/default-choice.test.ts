@@ -5,7 +5,7 @@ import { directoryToStart } from '@reknit/operations/cluster';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { capture } from '../../../../tests/support/output.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { rememberUp } from '../../../operations/src/cluster/last-up.js';
+import { rememberUp } from '../../../operations/src/cluster/deployment/last-up.js';
 import { runProgram } from '../../src/program.js';
 import { scriptedAgent, writeDeployment } from '../scripted-agent.js';
 

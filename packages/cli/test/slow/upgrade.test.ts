@@ -9,8 +9,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, tes
 import { nextFormats } from '../../../../tests/support/next-formats.js';
 import { capture } from '../../../../tests/support/output.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/layout.js';
-import type { SupervisedCluster } from '../../../operations/src/cluster/supervised-cluster.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
+import type { SupervisedCluster } from '../../../operations/src/cluster/start/supervised-cluster.js';
 import { saveByRange } from '../../../operations/src/upgrade/save-data.js';
 import { CliError } from '../../src/cli-error.js';
 import { startCluster } from '../../src/embed/start-cluster.js';

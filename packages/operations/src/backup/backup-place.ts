@@ -13,10 +13,10 @@ import {
 } from '@reknit/backup';
 import { utf8Encode } from '@reknit/base';
 import type { AgentConfig, BackupSettings } from '@reknit/host/agent';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { connectTo } from '../cluster/connections.js';
-import type { FoundCluster } from '../cluster/find-cluster.js';
-import { readReknit } from '../cluster/settings.js';
+import { readAgentConfig } from '../cluster/agent/agent-config.js';
+import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
+import { readReknit } from '../cluster/start/settings.js';
+import { connectTo } from '../cluster/store/connections.js';
 import { invalidError, OperationError, type OperationErrorCode } from '../common/operation-error.js';
 
 export interface AccessFlags {

@@ -18,9 +18,9 @@ import {
 import { type Client, Code, EtcdError } from '@reknit/client';
 import { isInS3 } from '@reknit/config';
 import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { connectTo } from '../cluster/connections.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { readAgentConfig } from '../cluster/agent/agent-config.js';
+import { type FoundCluster, findCluster } from '../cluster/deployment/find-cluster.js';
+import { connectTo } from '../cluster/store/connections.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { warnOfLeftOut } from '../keyspaces/left-out.js';

@@ -11,7 +11,7 @@ import {
 import { toBinaryString } from '@reknit/base';
 import type { KeyspaceSummary, ShardContent } from '@reknit/client';
 import type { SnapshotContent, Version } from '@reknit/etcd-snapshot';
-import { findCluster } from '../cluster/find-cluster.js';
+import { findCluster } from '../cluster/deployment/find-cluster.js';
 import { invalidError } from '../common/operation-error.js';
 import { declaresPlace, openRepository, type TargetFlags, withBackupErrors, withPlaceMemory } from './backup-place.js';
 import { type BackupOptions, findPlace, scratchOf } from './operations.js';

@@ -1,8 +1,8 @@
 // Tries a new place of the backup before `reknit apply` gives up the working one.
 import { BackupError, tryPlace } from '@reknit/backup';
 import { type BackupSettings, isInS3 } from '@reknit/host/agent';
-import { connectTo } from '../cluster/connections.js';
-import { clusterIn } from '../cluster/find-cluster.js';
+import { clusterIn } from '../cluster/deployment/find-cluster.js';
+import { connectTo } from '../cluster/store/connections.js';
 import { invalidError } from '../common/operation-error.js';
 import { openRepository, withPlaceMemory } from './backup-place.js';
 

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { readPassword } from '@reknit/drivers';
 import { type BackupSettings, backupCredentials, pageSecrets, readAgentFile } from '@reknit/host/agent';
-import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
-import { readLayout, secretPath } from '../cluster/layout.js';
+import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent/agent-config.js';
+import { readLayout, secretPath } from '../cluster/deployment/layout.js';
 import { orElse } from '../common/files.js';
 import { envFileValues, secretValues, spellingsOf, withoutOpenAddresses } from './redact.js';
 

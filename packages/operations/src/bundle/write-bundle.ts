@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { createTar } from 'nanotar';
-import { type ClusterFlags, clusterOf } from '../cluster/find-cluster.js';
+import { type ClusterFlags, clusterOf } from '../cluster/deployment/find-cluster.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { collectBundle } from './collect.js';
 import type { Missing, Piece } from './collection.js';

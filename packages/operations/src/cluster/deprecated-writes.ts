@@ -2,7 +2,7 @@
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
 import { standingOf } from '@reknit/recovery';
-import { isDatabase } from './own-store.js';
+import { isDatabase } from './store/own-store.js';
 
 /** @deprecated The goal of `SupervisedCluster.settled` tells whether a database takes writes. */
 export const withoutWrites = (components: readonly ProcessComponent[], { subjects }: AgentStatus): readonly ProcessComponent[] =>

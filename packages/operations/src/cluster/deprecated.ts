@@ -1,7 +1,7 @@
 // The released entry point `fleet-rollout`.
-import { applyFile, type ChangeOptions, type ChangeResult, restartComponent, rollBack, scaleComponent } from './apply.js';
-import { NoCommonRollout } from './changed-hosts.js';
-import { nearestDirectory } from './deployment.js';
+import { applyFile, type ChangeOptions, type ChangeResult, restartComponent, rollBack, scaleComponent } from './deploy/apply.js';
+import { NoCommonRollout } from './deploy/changed-hosts.js';
+import { nearestDirectory } from './deployment/deployment.js';
 
 /** @deprecated Use `ChangeResult`. */
 export type FleetResult = ChangeResult;

@@ -1,17 +1,26 @@
 export { storageFlagsOf } from '@reknit/config';
-export { configuredSecret, readAgentConfig } from './agent-config.js';
-export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent-launcher.js';
-export { askAgent, changeRestraints, instancesNamed, subjectsNamed, UnknownComponent } from './agent-request.js';
-export { warningsOfAgent } from './agent-warnings.js';
-export { awaitOwnName } from './await-own-name.js';
-export { notesOnPages } from './check-pages.js';
-export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
-export { type ClusterAccess, connectionOptions } from './connections.js';
-export { chooseCopy, listCopies, planChoice } from './copies.js';
-export { logInToDashboard } from './dashboard-login.js';
-export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './database-backup.js';
-export { databaseWarnings, describeUnreplicated } from './database-warnings.js';
-export { checkingDefaultChoice } from './default-choice.js';
+export { configuredSecret, readAgentConfig } from './agent/agent-config.js';
+export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent/agent-launcher.js';
+export { askAgent, changeRestraints, instancesNamed, subjectsNamed, UnknownComponent } from './agent/agent-request.js';
+export { warningsOfAgent } from './agent/agent-warnings.js';
+export { logInToDashboard } from './agent/dashboard-login.js';
+export { queryAgent, silentAgentSentence } from './agent/query-agent.js';
+export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './agent/site.js';
+export { type TaskLine, task } from './agent/task.js';
+export { type PagesOutcome, sendTestPages } from './agent/test-pages.js';
+export { notesOnPages } from './checks/check-pages.js';
+export { refuseMisreadings } from './checks/misreadings.js';
+export { freeBlock, isFree } from './checks/ports.js';
+export { requireLinux } from './checks/require-linux.js';
+export { chooseCopy, listCopies, planChoice } from './databases/copies.js';
+export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './databases/database-backup.js';
+export { databaseWarnings, describeUnreplicated } from './databases/database-warnings.js';
+export { databasesMeant } from './databases/only-database.js';
+export { switchOver, unreplicatedBy } from './databases/switchover.js';
+export { failedJobWarnings } from './deploy/failed-jobs.js';
+export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './deploy/rollout-client.js';
+export { findClusterWithSecret, type SecretOptions } from './deployment/cluster-secret.js';
+export { checkingDefaultChoice } from './deployment/default-choice.js';
 export {
   DATA_DEFAULT,
   deploymentIn,
@@ -21,20 +30,11 @@ export {
   nearestDirectory,
   pathToStart,
   rememberTryHere,
-} from './deployment.js';
-export { withoutWrites } from './deprecated-writes.js';
-export { planExec } from './exec.js';
-export { warningsOfEtcd } from './existing-etcd.js';
-export { type Explanation, explain } from './explain.js';
-export { failedJobWarnings } from './failed-jobs.js';
-export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
-export { hostAddressesOf } from './fleet-host.js';
-export { findIncident, readIncidents, type Source, sourceNote } from './incident-source.js';
-export { MAIN } from './installation.js';
-export { withJoining } from './join-or-found.js';
-export { keyspacePortsOf } from './keyspace-ports.js';
-export { lastRefusal } from './last-refusal.js';
-export { readLastUp } from './last-up.js';
+} from './deployment/deployment.js';
+export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './deployment/find-cluster.js';
+export { MAIN } from './deployment/installation.js';
+export { lastRefusal } from './deployment/last-refusal.js';
+export { readLastUp } from './deployment/last-up.js';
 export {
   cannotWrite,
   clientUrl,
@@ -50,32 +50,38 @@ export {
   privateMemberIn,
   readLayout,
   secretPath,
-} from './layout.js';
-export { hasRunningPrograms } from './left-running.js';
-export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
-export { refuseMisreadings } from './misreadings.js';
-export { NoDeployment, nearbyFile, nearbyFleetFolder } from './nearby-fleet.js';
-export { databasesMeant } from './only-database.js';
-export type { OrderKind } from './orders.js';
-export { isDatabase } from './own-store.js';
-export { placementFlagsOf } from './placement-flags.js';
-export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';
-export { freeBlock, isFree } from './ports.js';
-export { queryAgent, silentAgentSentence } from './query-agent.js';
-export { requireLinux } from './require-linux.js';
-export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './rollout-client.js';
-export { acquireRunLock } from './run-lock.js';
-export type { MemberScrub } from './scrub.js';
-export { completeSettings, lineOf, readSettings, readSettingsFile } from './settings.js';
-export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './site.js';
-export { namedStartDeclaration, startDeclaration } from './start-declaration.js';
-export { NO_LEADER, NothingStarts } from './start-failures.js';
-export { withRecordedHosts, withRunningHomes } from './start-hosts.js';
-export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status.js';
-export { stopEvenIfMoved } from './stop-moved.js';
-export { announceStopping } from './stop-time.js';
-export { awaitStoppingAgent } from './stopping-agent.js';
-export { type ClusterCallbacks, isAnythingRunning, livesOn, type OpenSettings, SupervisedCluster } from './supervised-cluster.js';
-export { switchOver, unreplicatedBy } from './switchover.js';
-export { type TaskLine, task } from './task.js';
-export { type PagesOutcome, sendTestPages } from './test-pages.js';
+} from './deployment/layout.js';
+export { hasRunningPrograms } from './deployment/left-running.js';
+export { NoDeployment, nearbyFile, nearbyFleetFolder } from './deployment/nearby-fleet.js';
+export { stopEvenIfMoved } from './deployment/stop-moved.js';
+export { withoutWrites } from './deprecated-writes.js';
+export { hostAddressesOf } from './fleet/fleet-host.js';
+export { planExec } from './orders/exec.js';
+export type { OrderKind } from './orders/orders.js';
+export { announceStopping } from './orders/stop-time.js';
+export { awaitStoppingAgent } from './orders/stopping-agent.js';
+export { awaitOwnName } from './start/await-own-name.js';
+export { withJoining } from './start/join-or-found.js';
+export { NO_FILE, type PlanOptions, planUp } from './start/plan-up.js';
+export { acquireRunLock } from './start/run-lock.js';
+export { completeSettings, lineOf, readSettings, readSettingsFile } from './start/settings.js';
+export { namedStartDeclaration, startDeclaration } from './start/start-declaration.js';
+export { NO_LEADER, NothingStarts } from './start/start-failures.js';
+export { withRecordedHosts, withRunningHomes } from './start/start-hosts.js';
+export {
+  type ClusterCallbacks,
+  isAnythingRunning,
+  livesOn,
+  type OpenSettings,
+  SupervisedCluster,
+} from './start/supervised-cluster.js';
+export { type Explanation, explain } from './status/explain.js';
+export { findIncident, readIncidents, type Source, sourceNote } from './status/incident-source.js';
+export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status/status.js';
+export { type ClusterAccess, connectionOptions } from './store/connections.js';
+export { warningsOfEtcd } from './store/existing-etcd.js';
+export { keyspacePortsOf } from './store/keyspace-ports.js';
+export { isLed, type MemberRole, type MemberView, roleOf } from './store/members.js';
+export { isDatabase } from './store/own-store.js';
+export { placementFlagsOf } from './store/placement-flags.js';
+export type { MemberScrub } from './store/scrub.js';

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import type { DashboardSources, LogQuery, ReadLogs } from '@reknit/host/agent';
 import { FRESH_MS, type Incident } from '@reknit/recovery';
-import { unlessSilent } from '../cluster/agent-launcher.js';
-import { hostsIn, routeOf } from '../cluster/fleet-commands.js';
+import { unlessSilent } from '../cluster/agent/agent-launcher.js';
+import { hostsIn, routeOf } from '../cluster/fleet/fleet-commands.js';
 import { orElse } from '../common/files.js';
 import { reasonOf } from '../common/operation-error.js';
 import { logSources } from '../logs/read-logs.js';

@@ -9,9 +9,9 @@ import {
   type Work,
 } from '@reknit/host/agent';
 import * as v from 'valibot';
-import type { FoundCluster } from '../cluster/find-cluster.js';
-import { addressOn, hostsIn, type Route, routeOf } from '../cluster/fleet-commands.js';
-import { followOperation } from '../cluster/follow.js';
+import { followOperation } from '../cluster/agent/follow.js';
+import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
+import { addressOn, hostsIn, type Route, routeOf } from '../cluster/fleet/fleet-commands.js';
 import { ACTIONS, type Action, type ActionEntry, type Actor, type Begun, restartOnAllHosts, resumeHere } from './actions.js';
 import { checked, Refused, refusalOf } from './refusal.js';
 

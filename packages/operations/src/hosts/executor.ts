@@ -2,14 +2,14 @@
 
 import { frontsOf } from '@reknit/config';
 import { AgentError, peerAt, type RosterHost } from '@reknit/host/agent';
-import { askAgent } from '../cluster/agent-request.js';
-import { deploymentIn } from '../cluster/deployment.js';
-import { clusterIn } from '../cluster/find-cluster.js';
-import { hostIn } from '../cluster/fleet-host.js';
-import { peerUrl } from '../cluster/layout.js';
-import { drainHost } from '../cluster/moves.js';
-import { hostsOf } from '../cluster/present-hosts.js';
-import { reconfigure } from '../cluster/reconfigure.js';
+import { askAgent } from '../cluster/agent/agent-request.js';
+import { hostsOf } from '../cluster/deploy/present-hosts.js';
+import { deploymentIn } from '../cluster/deployment/deployment.js';
+import { clusterIn } from '../cluster/deployment/find-cluster.js';
+import { peerUrl } from '../cluster/deployment/layout.js';
+import { hostIn } from '../cluster/fleet/fleet-host.js';
+import { drainHost } from '../cluster/fleet/moves.js';
+import { reconfigure } from '../cluster/store/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep, uptimeMs } from '../common/sleep.js';

@@ -6,7 +6,7 @@
 import type { ProcessComponent } from '@reknit/drivers';
 import type { RosterHost } from '@reknit/host/agent';
 import { hasKeptCopy, lacksMajority, type RoleReport } from '@reknit/recovery';
-import { hostsOf } from '../cluster/present-hosts.js';
+import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import type { HostChange } from './request.js';

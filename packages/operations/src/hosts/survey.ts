@@ -3,9 +3,9 @@ import type { ConfiguredMember } from '@reknit/client';
 import { readShardLayout } from '@reknit/drivers';
 import { addressIn, type Roster, type RosterHost } from '@reknit/host/agent';
 import { type HostEvidence, type HostReport, isReporting, type PlacedShard, type RoleReport, shardsIn } from '@reknit/recovery';
-import { askAgent } from '../cluster/agent-request.js';
-import { connectTo } from '../cluster/connections.js';
-import { clusterIn } from '../cluster/find-cluster.js';
+import { askAgent } from '../cluster/agent/agent-request.js';
+import { clusterIn } from '../cluster/deployment/find-cluster.js';
+import { connectTo } from '../cluster/store/connections.js';
 import { OperationError, reasonOf } from '../common/operation-error.js';
 
 export interface Survey {

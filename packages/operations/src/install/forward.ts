@@ -2,8 +2,8 @@
 
 import { parseJson } from '@reknit/base';
 import { withSectionsOf } from '@reknit/config/read';
-import { EXIT_OF, readFromEach, requireHost } from '../cluster/fleet-commands.js';
-import type { PlannedRelease } from '../cluster/planned-releases.js';
+import type { PlannedRelease } from '../cluster/deploy/planned-releases.js';
+import { EXIT_OF, readFromEach, requireHost } from '../cluster/fleet/fleet-commands.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import {

@@ -3,9 +3,9 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '@reknit/config';
 import { type Problem, parseReknitFile, type ReknitFile } from '@reknit/host/components';
-import { findShift } from '../cluster/assign-names.js';
-import { hostCommand } from '../cluster/fixed-settings.js';
-import { listedNames } from '../cluster/instance-names.js';
+import { findShift } from '../cluster/databases/assign-names.js';
+import { listedNames } from '../cluster/databases/instance-names.js';
+import { hostCommand } from '../cluster/deploy/fixed-settings.js';
 import { formatElapsed } from '../common/format.js';
 import { hostsInText } from '../hosts/request.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';

@@ -11,7 +11,7 @@ import {
   decodeAlarmResponse,
   encodeAlarmRequest,
 } from '@reknit/etcd-api';
-import { withClient } from '../cluster/reconfigure.js';
+import { withClient } from '../cluster/store/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { KeyspaceAccess } from './keyspaces.js';
 

@@ -1,7 +1,7 @@
 // Creates the keyspaces that reknit.yaml declares. It never changes or deletes one, so removing a declaration loses no data.
 import { type Client, Code, EtcdError, type KeyspaceSummary } from '@reknit/client';
 import type { ClusterSettings } from '@reknit/host/components';
-import type { FoundCluster } from '../cluster/find-cluster.js';
+import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { invalidError } from '../common/operation-error.js';
 import { withKeyspacesOf } from './keyspaces.js';
 

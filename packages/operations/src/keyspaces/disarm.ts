@@ -2,8 +2,8 @@
 import { messageOf } from '@reknit/base';
 import { alarmsOf } from '@reknit/base/codes';
 import { compactHistory } from '@reknit/drivers';
-import { connectTo } from '../cluster/connections.js';
-import { findCluster } from '../cluster/find-cluster.js';
+import { findCluster } from '../cluster/deployment/find-cluster.js';
+import { connectTo } from '../cluster/store/connections.js';
 import { OperationError } from '../common/operation-error.js';
 import { describeKeyspace, type KeyspaceAccess } from './keyspaces.js';
 

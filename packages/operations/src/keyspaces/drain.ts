@@ -1,6 +1,6 @@
 // Moves all replicas of shards away from a member. The cluster does the moves, so this may be interrupted and called again.
 import type { Client, ReplicaMove, ShardDescription } from '@reknit/client';
-import { memberNamed } from '../cluster/reconfigure.js';
+import { memberNamed } from '../cluster/store/reconfigure.js';
 import { formatBytes, plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';

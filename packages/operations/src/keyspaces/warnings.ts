@@ -1,6 +1,6 @@
 // What a command should add about the keyspaces, because its own outcome would mislead without it.
 import type { KeyspaceDescription } from '@reknit/client';
-import { askShards } from '../cluster/shards.js';
+import { askShards } from '../cluster/store/shards.js';
 import { plural } from '../common/format.js';
 import { type KeyspaceAccess, withKeyspaces } from './keyspaces.js';
 

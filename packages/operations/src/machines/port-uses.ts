@@ -1,10 +1,10 @@
 // Lists the TCP ports on which the machines of a reknit.yaml listen.
 import { frontsOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
-import { hostAddressesOf } from '../cluster/fleet-host.js';
-import { keyspaceListeners, keyspacePortsOf } from '../cluster/keyspace-ports.js';
-import { planLayout, withNodePerHost } from '../cluster/layout.js';
-import { completeSettings } from '../cluster/settings.js';
+import { planLayout, withNodePerHost } from '../cluster/deployment/layout.js';
+import { hostAddressesOf } from '../cluster/fleet/fleet-host.js';
+import { completeSettings } from '../cluster/start/settings.js';
+import { keyspaceListeners, keyspacePortsOf } from '../cluster/store/keyspace-ports.js';
 
 export interface PortUse {
   readonly port: number;

@@ -1,8 +1,8 @@
 // Makes the unit of `reknit init` into one for a user's own systemd, for one reknit.yaml on this machine.
 import { resolve } from 'node:path';
-import { MAIN } from '../cluster/installation.js';
-import { type PlanOptions, planUp } from '../cluster/plan-up.js';
-import { readSettingsFile } from '../cluster/settings.js';
+import { MAIN } from '../cluster/deployment/installation.js';
+import { type PlanOptions, planUp } from '../cluster/start/plan-up.js';
+import { readSettingsFile } from '../cluster/start/settings.js';
 import { invalidError } from '../common/operation-error.js';
 import { agentUnit } from './machine-files.js';
 import { declaredDirectories, withMountOrder } from './mount-order.js';

@@ -22,8 +22,8 @@ import {
   targetOf,
   withBackupErrors,
 } from '../backup/backup-place.js';
-import { directoryToStart } from '../cluster/deployment.js';
-import { readSettingsFile } from '../cluster/settings.js';
+import { directoryToStart } from '../cluster/deployment/deployment.js';
+import { readSettingsFile } from '../cluster/start/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
 import { type KeyspaceFlags, materializeKeyspaces } from './keyspaces-from-backup.js';

@@ -6,8 +6,7 @@ import { shellWord } from '@reknit/base';
 import { agentConfigPath, historyPath, instanceNamesPath } from '@reknit/host/agent';
 import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { leftInstances } from '../cluster/earlier-runs.js';
-import type { FleetHost } from '../cluster/fleet-host.js';
+import { leftInstances } from '../cluster/deployment/earlier-runs.js';
 import {
   type Layout,
   nodeDirectory,
@@ -16,8 +15,9 @@ import {
   sync,
   updateLayout,
   writeLayout,
-} from '../cluster/layout.js';
-import { awaitStoppingAgent } from '../cluster/stopping-agent.js';
+} from '../cluster/deployment/layout.js';
+import type { FleetHost } from '../cluster/fleet/fleet-host.js';
+import { awaitStoppingAgent } from '../cluster/orders/stopping-agent.js';
 import { invalidError } from '../common/operation-error.js';
 
 interface Target {

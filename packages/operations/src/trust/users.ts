@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { EMPTY_BYTES, equalBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import { type Client, prefixEnd } from '@reknit/client';
 import * as api from '@reknit/etcd-api';
-import { withClient } from '../cluster/reconfigure.js';
+import { withClient } from '../cluster/store/reconfigure.js';
 import { invalidError } from '../common/operation-error.js';
 import type { KeyspaceAccess } from '../keyspaces/keyspaces.js';
 

@@ -3,10 +3,10 @@
 import { randomUUID } from 'node:crypto';
 import { means } from '@reknit/base/codes';
 import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
-import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { currentEndpoints } from '../cluster/members.js';
-import { withClient } from '../cluster/reconfigure.js';
+import { type FoundCluster, findCluster } from '../cluster/deployment/find-cluster.js';
+import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/fleet/external-agents.js';
+import { currentEndpoints } from '../cluster/store/members.js';
+import { withClient } from '../cluster/store/reconfigure.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';
 

@@ -17,11 +17,11 @@ import {
 } from '@reknit/host/agent';
 import type { ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { findAgent, isAgentRunning } from '../cluster/agent-launcher.js';
-import type { AgentProcess } from '../cluster/agent-process.js';
-import { MAIN } from '../cluster/installation.js';
-import { hasLivingAgent } from '../cluster/last-up.js';
+import { readAgentConfig } from '../cluster/agent/agent-config.js';
+import { findAgent, isAgentRunning } from '../cluster/agent/agent-launcher.js';
+import type { AgentProcess } from '../cluster/agent/agent-process.js';
+import { MAIN } from '../cluster/deployment/installation.js';
+import { hasLivingAgent } from '../cluster/deployment/last-up.js';
 import { lastLineOf, orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';

@@ -6,10 +6,10 @@ import { isLoopback } from '@reknit/config';
 import { createEtcdStoreClient } from '@reknit/drivers';
 import { agentKey, compareReplicas, FLEET_KEY } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
-import { connectionOptions, getFrom } from '../cluster/connections.js';
-import type { FoundCluster } from '../cluster/find-cluster.js';
-import { readLayout } from '../cluster/layout.js';
-import { compareAllShards } from '../cluster/shards.js';
+import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
+import { readLayout } from '../cluster/deployment/layout.js';
+import { connectionOptions, getFrom } from '../cluster/store/connections.js';
+import { compareAllShards } from '../cluster/store/shards.js';
 import { reasonOf } from '../common/operation-error.js';
 import type { Host, HostMember, ProgramVersion } from './order.js';
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { queryAgent } from '../../src/cluster/query-agent.js';
+import { queryAgent } from '../../src/cluster/agent/query-agent.js';
 
 vi.mock('node:os', { spy: true });
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { makeChange } from '../../src/cluster/apply.js';
+import { makeChange } from '../../src/cluster/deploy/apply.js';
 import { restartOnAllHosts } from '../../src/dashboard/actions.js';
 
-vi.mock('../../src/cluster/apply.js');
+vi.mock('../../src/cluster/deploy/apply.js');
 
 function restartThatEnds(outcome, behind = []) {
   const steps = [

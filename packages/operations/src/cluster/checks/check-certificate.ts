@@ -1,0 +1,33 @@
+// Checks the files of `tls:` before anything is started. With a certificate that its own members refuse, `up` would wait for ever.
+
+import { type AgentConfig, judgeCertificateFiles } from '@reknit/host/agent';
+import { invalidError, type OperationError } from '../../common/operation-error.js';
+import { readAgentConfig } from '../agent/agent-config.js';
+import { isSecure, type Layout } from '../deployment/layout.js';
+import type { FleetHost } from '../fleet/fleet-host.js';
+
+/** @throws OperationError */
+export function checkCertificate(tls: AgentConfig['tls'], host: FleetHost | undefined): void {
+  if (tls === undefined) return;
+  const [first] = judgeCertificateFiles(tls, [host?.seat.address ?? '127.0.0.1'], Date.now()).problems;
+  if (first === undefined) return;
+  const mistyped =
+    first.kind === 'host' && host !== undefined
+      ? '; if  reknit init  was given a wrong address, run it again with the right one'
+      : '';
+  throw invalidError(first.problem, `${first.cure}${mistyped}`);
+}
+
+export const stillPlain = (dataDir: string): OperationError =>
+  invalidError(
+    `the cluster in ${dataDir} still runs without TLS`,
+    'stop this host with  reknit down , and run this command again',
+  );
+
+/** A cluster that has TLS keeps it, so a later `up` needs no file. */
+export function rememberedTls(dataDir: string, layout: Layout): AgentConfig['tls'] {
+  if (!isSecure(layout)) return undefined;
+  const tls = readAgentConfig(dataDir)?.tls;
+  if (tls !== undefined) return tls;
+  throw invalidError(`the cluster in ${dataDir} uses TLS`, 'start it with  reknit up -f FILE  and  tls:  in that file');
+}

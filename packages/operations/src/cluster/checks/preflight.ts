@@ -1,0 +1,209 @@
+// Finds what would keep `reknit up` from running a well-formed file on this machine, with the checks that `up` itself makes.
+// Nothing is written or started, and no free port is bound, because a program may be about to take it.
+import { dirname, resolve } from 'node:path';
+import { holderOf, instantiate, listeningPorts, ownerOfProcess, type ProcessComponent, socketsHeldBy } from '@reknit/drivers';
+import {
+  type AgentConfig,
+  AgentError,
+  agentConfigPath,
+  componentsDirectory,
+  findPageProblems,
+  readSecret,
+} from '@reknit/host/agent';
+import type { Problem, ReknitFile } from '@reknit/host/components';
+import { findOwnershipProblem } from '@reknit/host/own-directory';
+import { orElse } from '../../common/files.js';
+import { OperationError } from '../../common/operation-error.js';
+import { agentConfigOf } from '../agent/agent-config.js';
+import { withRecordedNames } from '../databases/instance-names.js';
+import { directoryToStart } from '../deployment/deployment.js';
+import { journalledInstances } from '../deployment/earlier-runs.js';
+import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from '../deployment/layout.js';
+import { isFleetFolder } from '../deployment/nearby-fleet.js';
+import { componentsOn } from '../fleet/fleet-host.js';
+import { type PlanOptions, planUp, type UpPlan } from '../start/plan-up.js';
+import { isMisreading, lineOf, readReknit } from '../start/settings.js';
+import { requireEtcdFiles } from '../store/existing-etcd.js';
+import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from '../store/keyspace-ports.js';
+import { backupWarnings, checkBackupFiles } from './check-backup.js';
+import { checkCertificate, rememberedTls } from './check-certificate.js';
+import { requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
+import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
+import { expressionWarnings } from './expression-warnings.js';
+import { fileWarnings, passwordFileWarnings } from './file-warnings.js';
+import { newMisreadings } from './misreadings.js';
+import {
+  inUse,
+  isListenedOn,
+  requireFreeForComponents,
+  requireFreeForKeyspaces,
+  requireFreePorts,
+  requireListenable,
+} from './ports.js';
+import { unenforcedLimits } from './unenforced-limits.js';
+
+type Check = () => unknown;
+
+export interface FileCheck {
+  /** This is undefined if the file has problems. */
+  readonly file?: ReknitFile;
+  readonly problems: readonly Problem[];
+  /** They include the obstacles. */
+  readonly warnings: readonly string[];
+  readonly obstacles: readonly string[];
+  /** Further warnings, which do not fail a strict check. */
+  readonly remarks: readonly string[];
+}
+
+export async function checkFile(path: string, options: Pick<PlanOptions, 'data' | 'host'>): Promise<FileCheck> {
+  const read = await readReknit(path);
+  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [], remarks: [] };
+  const { file } = read;
+  // The file in the folder of `reknit init` runs elsewhere, and `install` and `apply` check it there.
+  const runsElsewhere = file.fleet !== undefined && options.host === undefined && isFleetFolder(dirname(path));
+  const { warnings: ofFile = [] } = read;
+  const dataDir = orElse(() => resolve(directoryToStart(options.data, file)), undefined);
+  const refused: readonly Problem[] = dataDir === undefined ? [] : newMisreadings(file, ofFile.filter(isMisreading), dataDir);
+  const obstacles = [
+    ...refused.map((each) => lineOf(path, each)),
+    ...(runsElsewhere ? [] : await preflightProblems(file, options)),
+  ];
+  const doubts = ofFile.filter((each) => !refused.includes(each)).map((each) => lineOf(path, each));
+  const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
+  return {
+    file,
+    problems: [],
+    warnings,
+    obstacles,
+    remarks: [...fileWarnings(file.components), ...passwordFileWarnings(file.fleet?.store?.passwordFile)],
+  };
+}
+
+/** Each obstacle is a sentence with its cause and its cure. */
+async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'data' | 'host'>): Promise<readonly string[]> {
+  const obstacles = new Set<string>();
+  const attempt = async <Result>(check: () => Result): Promise<Result | undefined> => {
+    try {
+      return await check();
+    } catch (error) {
+      if (!(error instanceof OperationError) && !(error instanceof AgentError)) throw error;
+      obstacles.add(error.message);
+      return undefined;
+    }
+  };
+  const plan = await attempt(() => planUp(file, { ...options, data: directoryToStart(options.data, file) }));
+  if (plan === undefined) return [...obstacles];
+  const { dataDir, layout, host } = plan;
+  const named = host && (await attempt(() => withRecordedNames(file, { dataDir, host: host.seat.host, asks: 'never' })));
+  const components = componentsOn(host, named ?? file);
+  const tls = file.tls ?? (await attempt(() => rememberedTls(dataDir, layout)));
+  const config = agentConfigOf(dataDir, layout, { ...file, components, host, tls, keyspacePorts: keyspacePortsOf(file.cluster) });
+  const checks: readonly Check[] = [
+    () => host && requireOwnAddress(host),
+    () => readLayout(dataDir) ?? requireUsableDirectory(dataDir, layout),
+    // A new directory gets a new secret, unless it is that of a fleet.
+    () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
+    () => checkCertificate(tls, host),
+    () => requireEtcdFiles(layout),
+    ...[file, ...components].map(
+      ({ backup }) =>
+        () =>
+          backup && checkBackupFiles(backup),
+    ),
+    ...components.flatMap(programChecks),
+    ...components.map((each) => () => requireListenable(each)),
+    ...components.flatMap((each) => reloadChecks(each, host?.seat.host)),
+    ...(file.pages ?? []).map(
+      (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
+    ),
+    ...portChecks({ ...plan, components }, config),
+  ];
+  const refusals = (await attempt(() => startRefusals(config))) ?? [];
+  for (const check of checks) await attempt(check);
+  return [
+    ...obstacles,
+    ...(await findPageProblems(file.pages ?? [], process.env)),
+    ...refusals,
+    ...untrustedFiles(plan),
+    ...sharedPorts(config, layout),
+    ...(file.backup ? backupWarnings(file.backup, dataDir) : []),
+  ];
+}
+
+/** The agent and each node refuse a directory of theirs that holds a link, or a file of another user. */
+const untrustedFiles = ({ dataDir, layout }: UpPlan): readonly string[] =>
+  [dirname(agentConfigPath(dataDir)), ...layout.nodes.map(({ name }) => nodeDirectory(dataDir, name))]
+    .flatMap((directory) => findOwnershipProblem(directory) ?? [])
+    .map(({ cause, cure }) => `${cause}; ${cure}`);
+
+/** A component that only may come to this host needs its program here, too. */
+function programChecks(component: ProcessComponent): readonly Check[] {
+  const instance = withEnvFiles(instantiate(component, { instance: 1, port: component.ports[0] }));
+  const { detect, verify, hooks = {}, runs = [], reload } = instance;
+  const { drain, undrain } = component.rollout ?? {};
+  const ofRollout = [drain, undrain].flatMap((each) => each ?? []);
+  const commands = [
+    ...Object.values(hooks),
+    ...runs,
+    ...ofRollout,
+    ...(reload !== undefined && 'command' in reload ? [reload] : []),
+  ];
+  const probes = [...detect.filter((spec) => spec.kind === 'probe'), ...verify.probes].map(({ probe }) => probe);
+  return [
+    () => requireExecutables([{ ...component, policy: { ...component.policy, hosts: [] } }]),
+    ...commands.map(
+      ({ command: [command = ''] }) =>
+        () =>
+          refuseMissing(`a command of ${component.name}`, { ...instance, command }),
+    ),
+    ...probes
+      .filter((probe) => probe.kind === 'command')
+      .map(
+        ({ command, cwd = '.', env = {} }) =>
+          () =>
+            refuseMissing(`a probe of ${component.name}`, { command, cwd, env }),
+      ),
+  ];
+}
+
+const reloadChecks = ({ upstreams = [] }: ProcessComponent, host = ''): readonly Check[] =>
+  upstreams.flatMap(({ file, reload, hosts = [host] }) =>
+    reload === undefined || !hosts.includes(host)
+      ? []
+      : [() => refuseMissing(`the reload for ${file}`, { command: reload.command[0] ?? '', cwd: reload.cwd, env: {} })],
+  );
+
+/** Ports that this very deployment holds are no obstacle, so that a file can be checked while it runs. */
+function portChecks({ dataDir, layout, host, components }: UpPlan, config: AgentConfig): readonly Check[] {
+  const exists = readLayout(dataDir) !== undefined;
+  const listening = listeningPorts();
+  const isForeign = (port: number): boolean => listening.has(port) && !(exists && holderOf(port)?.name === 'reknit');
+  // Programs such as nginx and Redis overwrite their environment, so only the journal knows them.
+  const journalled = exists ? [...journalledInstances(dataDir).values()].map(({ pid }) => pid) : [];
+  const isOurs = (pid: number): boolean =>
+    journalled.includes(pid) || ownerOfProcess(pid)?.endsWith(`@${componentsDirectory(dataDir)}`) === true;
+  // A private store moves to free ports by itself.
+  const here = layout.nodes.filter(({ home }) => layout.privateStore === undefined && home?.host === host?.seat.host);
+  const nodeChecks = here
+    .flatMap((node) =>
+      [node.clientPort, node.peerPort].filter(isForeign).map((port) => ({ ...node, clientPort: port, peerPort: port })),
+    )
+    .map((node) => () => requireFreePorts({ nodes: [node] }, new Set()));
+  const keyspaceChecks = here
+    .flatMap((node) => keyspaceListeners(layout, node, configuredKeyspacePorts(config, layout)))
+    .filter(({ port }) => isForeign(port))
+    .map((listener) => () => requireFreeForKeyspaces([listener], host?.seat.address));
+  const ours = socketsHeldBy((pid) => exists && isOurs(pid));
+  const mayBeTaken = (port: number): boolean => listening.get(port)?.some((socket) => !ours.has(socket)) === true;
+  const componentChecks = components
+    .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter(mayBeTaken) }))
+    .map((each) => () => requireFreeForComponents([each], isOurs));
+  const agentChecks = Object.entries({ 'fleet.hosts': config.gossip?.listen, metrics: config.metricsListen }).map(
+    ([field, address]) =>
+      () => {
+        if (address !== undefined && isListenedOn(portIn(address), address) && isForeign(portIn(address)))
+          throw inUse(portIn(address), `stop that process, or choose another port under  ${field}`);
+      },
+  );
+  return [...nodeChecks, ...keyspaceChecks, ...componentChecks, ...agentChecks];
+}

@@ -1,0 +1,87 @@
+import { type AgentConnection, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import type { HealthCondition } from '@reknit/recovery';
+import type { FleetAnswer } from '@reknit/recovery/rollout';
+import { OperationError } from '../../common/operation-error.js';
+import { readAgentConfig } from '../agent/agent-config.js';
+import { follow } from '../agent/follow.js';
+import type { Site } from '../agent/site.js';
+import { warningsOfCallers } from './failing-callers.js';
+
+export interface RolloutCallbacks {
+  readonly onProgress?: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
+  readonly onAgentLost?: () => void;
+  /** Gets a warning for each caller that has begun to fail during a rollout that succeeds. */
+  readonly onFailingCaller?: (warning: string) => void;
+}
+
+type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined };
+
+export const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
+
+/** Returns the instances that the restart of a fleet has skipped. Unlike a change, it is not made up for. */
+export const notRestarted = ({ isOfFleet, phase, steps = [] }: Rollout): readonly string[] =>
+  steps.flatMap(({ subject, replaces, outcome }) =>
+    isOfFleet && phase === 'applied' && replaces !== undefined && outcome === 'skipped' ? [subject] : [],
+  );
+
+export const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
+  phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
+
+/** Returns undefined if a change has succeeded on all its hosts, or is under way on all. */
+export function failureOfChange({ kind }: { readonly kind: string }, { rollout, behind: [away] }: Outcome): string | undefined {
+  if (rollout && !isUnderWay(rollout) && !(kind === 'cancel' ? isCancelled : isApplied)(rollout)) return describeEnd(rollout);
+  if (away !== undefined) return `host ${away.host} is left out: ${away.reason}; see  reknit status`;
+  const skipped = rollout && notRestarted(rollout)[0];
+  return skipped && `${skipped} was not restarted; see  reknit why ${skipped}`;
+}
+
+function describeEnd({ steps = [], cancelledBy, phase }: Rollout): string {
+  const failed = steps.findLast(({ outcome }) => outcome === 'failed');
+  if (failed !== undefined && (cancelledBy === undefined || failed.isRestoring === true))
+    return `the rollout has failed at ${failed.subject}: ${failed.detail}; see  reknit why ${failed.subject}`;
+  const end = cancelledBy === undefined ? `has ended as ${phase}` : `was cancelled by ${cancelledBy}`;
+  return `the rollout ${end}; see  reknit status`;
+}
+
+/** The outcome of a rollout stands even if the agent cannot tell these. */
+const conditionsAt = (agent: AgentConnection): Promise<readonly HealthCondition[]> =>
+  agent.why().then(
+    ({ conditions = [] }) => conditions,
+    () => [],
+  );
+
+/** @returns the rollout as it has ended */
+export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCallbacks): Promise<Rollout> {
+  const { onProgress, onAgentLost, onFailingCaller } = callbacks;
+  let before: Promise<readonly HealthCondition[]> | undefined;
+  return follow(site, {
+    name: `revision ${begun.revision}`,
+    begun,
+    async *watch(agent) {
+      before ??= onFailingCaller && conditionsAt(agent);
+      for (let report = await agent.rollout(0); ; report = await agent.rollout(report.sequence)) {
+        const rollout = rolloutIn(report, begun);
+        onProgress?.(rollout, report);
+        if (before !== undefined && isApplied(rollout))
+          for (const warning of warningsOfCallers(rollout, { before: await before, after: await conditionsAt(agent) }))
+            onFailingCaller?.(warning);
+        yield rollout;
+        if (!isUnderWay(rollout)) return;
+      }
+    },
+    onAgentLost() {
+      const recorded = typeof site === 'string' ? readAgentConfig(site)?.rollout : undefined;
+      if (recorded?.revision !== begun.revision || isUnderWay(recorded)) return void onAgentLost?.();
+      onProgress?.(recorded, {});
+      return recorded;
+    },
+  });
+}
+
+function rolloutIn(report: RolloutReport, { revision, isOfFleet }: Rollout): Rollout {
+  const rollout = (isOfFleet && report.ofFleet) || report.rollout;
+  if (rollout?.revision === revision) return rollout;
+  throw isOfFleet && (rollout?.revision ?? 0) < revision
+    ? new OperationError(`revision ${revision} has begun without this host`, 'follow it with  reknit status  on another')
+    : new OperationError(`revision ${revision} was replaced by another one`, 'see what runs with  reknit status');
+}

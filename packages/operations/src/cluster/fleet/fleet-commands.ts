@@ -1,0 +1,164 @@
+// Decides on which hosts of a fleet a command runs, and runs it there.
+
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { means, say } from '@reknit/base/codes';
+import { subjectsOf } from '@reknit/drivers';
+import {
+  type AgentConfig,
+  AgentError,
+  addressesIn,
+  declarationOf,
+  hostsIn,
+  OlderHost,
+  type Origin,
+  type Peer,
+  peerAt,
+  type RemoteCommand,
+  type Rollout,
+} from '@reknit/host/agent';
+import { pauseOf } from '@reknit/recovery/rollout';
+import { hasCode, invalidError, OperationError, systemReason } from '../../common/operation-error.js';
+import { givenPlatform } from '../../common/platform.js';
+import { readAgentConfig } from '../agent/agent-config.js';
+import type { UnknownComponent } from '../agent/agent-request.js';
+import { queryAgent } from '../agent/query-agent.js';
+import { declaredAt, type RemoteHost, type Site } from '../agent/site.js';
+import { NoDeployment } from '../deployment/nearby-fleet.js';
+
+export { hostsIn };
+
+export interface Addressee {
+  readonly host?: string | undefined;
+  readonly fleet?: boolean | undefined;
+  /** A component, an instance, a member, or the id of an incident. */
+  readonly target?: string | undefined;
+}
+
+export interface Route {
+  readonly own: string;
+  readonly hosts: readonly string[];
+  /** @returns the exit code @throws OperationError */
+  run(host: string, command: RemoteCommand): Promise<number>;
+  /** @throws OperationError */
+  ask<Answer>(host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer>;
+}
+
+/** Returns undefined if the command runs only here. @throws OperationError */
+export async function routeOf(dataDir: string | undefined, { host, fleet, target }: Addressee): Promise<Route | undefined> {
+  const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
+  const { host: own, names = {}, remoteCommands = false } = config?.gossip ?? {};
+  const isAsked = host !== undefined || fleet === true;
+  if (isAsked && own === undefined)
+    throw new NoDeployment(say('command.no-fleet'), `leave ${host === undefined ? '--fleet' : '--host'} out`, 'invalid');
+  if (config === undefined || own === undefined || host === own || (!isAsked && (target === undefined || !remoteCommands)))
+    return undefined;
+  const all = Object.values(names);
+  requireHost(host, all);
+  if (!remoteCommands)
+    throw invalidError(
+      'the hosts of this fleet take no commands from each other',
+      'type it on each, or set  fleet.remoteCommands: true  and restart Reknit on each',
+    );
+  const hosts = host !== undefined ? [host] : await hostsOf(config, isAsked ? undefined : target, all);
+  if (hosts.every((each) => each === own)) return undefined;
+  const ask: Route['ask'] = (name, request) => askPeer(config, name, request);
+  return { own, hosts, ask, run: (name, command) => ask(name, (peer) => peer.run(command)) };
+}
+
+/** @throws OperationError */
+export function requireHost(host: string | undefined, all: readonly string[]): void {
+  if (host !== undefined && !all.includes(host))
+    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${all.join(', ')}`);
+}
+
+export const addressOn = ({ ask }: Route, name: string): Pick<RemoteHost, 'name' | 'connect'> => ({
+  name,
+  connect: () => ask(name, (peer) => peer.connect()).catch(() => undefined),
+});
+
+/** The command dials the host itself, so it also works while the agent of its own host is down. @throws OperationError */
+export async function reach(route: Route, host: string, origin: Origin): Promise<RemoteHost | OlderHost> {
+  const declared = await route.ask(host, declarationOf);
+  if (declared === undefined) return new OlderHost((command) => route.run(host, command), origin);
+  const runTask: RemoteHost['runTask'] = (name, input, onOutput) =>
+    route.ask(host, (peer) => peer.call('task', { name, input, by: origin.by }, (_, text) => onOutput(text)));
+  return { ...addressOn(route, host), origin, declared, runTask, endpoints: [], dataDir: undefined };
+}
+
+export const EXIT_OF = { invalid: 2, unreachable: 3 };
+
+/** A host that fails does not hide the lines of the others. Endless commands run side by side. @returns the highest exit code */
+export async function readFromEach<Host>(
+  hosts: readonly Host[],
+  run: (host: Host) => Promise<number>,
+  { isEndless, onLine }: { readonly isEndless: boolean; readonly onLine: RemoteCommand['onOutput'] },
+): Promise<number> {
+  const failed = (error: Error): number => {
+    onLine('stderr', `reknit: ${error.message}`);
+    return hasCode(error, 'invalid') ? EXIT_OF.invalid : EXIT_OF.unreachable;
+  };
+  const codes = isEndless ? await Promise.all(hosts.map((host) => run(host).catch(failed))) : [];
+  if (!isEndless) for (const host of hosts) codes.push(await run(host).catch(failed));
+  return Math.max(...codes);
+}
+
+/** Returns a better error if other hosts have the name. */
+export async function withItsHosts(error: UnknownComponent): Promise<OperationError> {
+  const { dataDir, name } = error.asked;
+  const config = readAgentConfig(dataDir);
+  if (config?.gossip === undefined) return error;
+  const { host: own, names = {}, remoteCommands } = config.gossip;
+  const hosts = await hostsOf(config, name, Object.values(names)).catch((): readonly string[] => []);
+  if (hosts.length === 0 || hosts.some((host) => host === own)) return error;
+  return invalidError(
+    `${name} is on host ${hosts.join(', ')}, and not on ${own}`,
+    `type the command there${remoteCommands === true ? '' : ', or set  fleet.remoteCommands: true  and restart Reknit on each host'}`,
+  );
+}
+
+/** The hosts of primaries come last, so that a database changes its primary only once, unless that restarts in place. */
+async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all: readonly string[]): Promise<readonly string[]> {
+  const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
+  const { hosts = [] } = answer?.evidence ?? {};
+  const found = target === undefined ? all : hostsIn(hosts, target);
+  const turnOf = (host: string): number => {
+    const primaries = hosts.find(({ name }) => name === host)?.report?.replicas?.filter(({ term }) => term !== undefined) ?? [];
+    const goesFirst = primaries.some(
+      ({ component, observation }) => component === target && observation?.restartsInPlace === true,
+    );
+    return goesFirst ? -1 : Math.sign(primaries.length);
+  };
+  return all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right));
+}
+
+async function askPeer<Answer>(config: AgentConfig, host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer> {
+  const address = addressesIn(config).get(host)!;
+  try {
+    return await request(peerAt(config, address, givenPlatform()));
+  } catch (error) {
+    // A refusal names its own cure.
+    if (!(error instanceof AgentError) || (error.code === 'refused' && !means(error.detail, 'command.still-starting')))
+      throw error;
+    const code = error.code === 'not-running' || error.code === 'lost' ? 'unreachable' : 'failed';
+    throw new OperationError(`host ${host} (${address}): ${error.message}`, `see  reknit why host/${host}`, code);
+  }
+}
+
+/** @throws OperationError */
+export function digestOfFile(path: string): string {
+  try {
+    return createHash('sha256').update(readFileSync(path)).digest('hex');
+  } catch (error) {
+    throw invalidError(`cannot read ${path}: ${systemReason(error)}`, 'every host needs the file at this path');
+  }
+}
+
+/** An agent pauses between its own instances only. This is the time that must pass before the next host stops one. */
+export function pauseAfter(site: Site, { steps = [] }: Rollout): number {
+  const started = steps.filter(({ action, outcome }) => outcome === 'done' && (action === 'restart' || action === 'start'));
+  const components = (declaredAt(site)?.components ?? []).filter((each) =>
+    started.some(({ subject }) => subjectsOf(each).includes(subject)),
+  );
+  return Math.max(0, ...components.map((each) => pauseOf(each, each.ports[0])));
+}

@@ -1,0 +1,28 @@
+// Decides whether a host's node, should its directory be empty, joins the cluster or founds it. After hosts were added or removed, a
+// node that founds would wait for ever for a cluster of other members.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TlsFiles } from '@reknit/drivers';
+import { clientUrl, isPerHost, type Layout, nodeDirectory } from '../deployment/layout.js';
+import type { FleetHost } from '../fleet/fleet-host.js';
+import { connectTo } from '../store/connections.js';
+import { isLed, readMembers } from '../store/members.js';
+
+interface Planned {
+  readonly dataDir: string;
+  readonly layout: Layout;
+  readonly host: FleetHost | undefined;
+}
+
+/** A cluster has no leader before all its founders have met, so a founder never sees one here. */
+export async function withJoining({ dataDir, layout, host }: Planned, tls: TlsFiles | undefined): Promise<FleetHost | undefined> {
+  if (host === undefined || host.joins || !isPerHost(layout)) return host;
+  const own = host.seat.host;
+  const endpoints = layout.nodes.filter(({ name }) => name !== own).map(clientUrl);
+  if (endpoints.length === 0) return host;
+  if (existsSync(join(nodeDirectory(dataDir, own), 'genesis.json'))) return { ...host, joins: true };
+  const access = { endpoints, tls, secretFile: host.secretFile };
+  const client = connectTo(access);
+  const others = await readMembers(client, access).finally(() => client.close());
+  return { ...host, joins: others.some(isLed) };
+}
