@@ -51,7 +51,7 @@ function attend(state: ZabState, leader: NodeId, id: number): void {
 export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): void {
   const { role } = state;
   // Once a majority of disks has gone back, even a history of an older epoch may have decided more. It cannot follow this one.
-  if (message.commit > state.log.last) return onRefuseEpoch(state, from);
+  if (message.commit > state.log.last) return onAckBeyondLog(state, from, message);
   if (role.kind === 'leader') return beginSynchronization(state, role, from, message);
   if (role.kind !== 'candidate' || !state.voters.includes(from)) return;
   const end = message.ends[0]!;
@@ -60,6 +60,12 @@ export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): vo
   role.promises.set(from, message);
   role.granted.add(from);
   count(state, role);
+}
+
+/** A candidate with the later history wins every pre-vote, and then loses here. So it waits until the others have had their turn. */
+function onAckBeyondLog(state: ZabState, from: NodeId, { history }: AckEpoch): void {
+  onRefuseEpoch(state, from);
+  if (state.role.kind === 'candidate' && history < state.history) state.electionAt = clock(state) + 3 * drawTimeout(state);
 }
 
 /** Handles a refusal of the current epoch. */
