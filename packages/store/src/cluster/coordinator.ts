@@ -162,8 +162,9 @@ export class ClusterCoordinator {
     const answers = (id: NodeId): boolean => member.shards.answers(id);
     const living = records.filter(({ id }) => answers(id)).map(({ name }) => name);
     const incarnations = records.flatMap(({ incarnation }) => incarnation ?? []);
+    const hasReturned = this.#host.options.leavesQuarantine;
     const needed = neededMembers(directory.configuration, answers, (shard) => this.#stranded.has(shard));
-    return { isEmpty: this.#isEmpty(), genesis: directory.genesis, living, incarnations, removed, needed };
+    return { isEmpty: this.#isEmpty(), genesis: directory.genesis, living, incarnations, removed, needed, hasReturned };
   }
 
   /** Returns true if the part was consumed or must be ignored, and false if it is for the peer monitor or a group. */

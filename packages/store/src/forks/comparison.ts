@@ -27,6 +27,7 @@ const UNAWAITED: WriteWaiter = { applied: () => undefined, failed: () => undefin
 interface ComparedGroup extends Pick<GroupOptions, 'name' | 'log' | 'space'> {
   /** The status at the end of the last turn, which fits the log. */
   readonly status: ReconfigurableStatus;
+  readonly fetchesSnapshot: boolean;
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void;
 }
 
@@ -59,6 +60,8 @@ export class Comparison {
   /** A new replica has nothing to compare, and may have missed the reports that were sent before it was opened. */
   #awaitsReports: boolean;
   #lastProposed: Mark | undefined;
+  /** The own time at which a snapshot was last seen to be on its way here. */
+  #fetchedAt = Number.NEGATIVE_INFINITY;
   #isEnabled = false;
   #hasNewMarks = false;
   /** The majority has another history, so the replica hears nobody any more. */
@@ -115,6 +118,7 @@ export class Comparison {
   hears(id: NodeId): boolean {
     if (this.isOutvoted) return false;
     const peer = this.#peer(id);
+    if (this.#isLeftBehind(peer.report)) return false;
     // The suspicion brings fresh reports.
     if (peer.standing.kind === 'agrees' && this.#leadsBehind(peer.report)) this.#settle(id, { kind: 'suspect' }, peer.report!);
     if (peer.standing.kind !== 'unmet')
@@ -133,6 +137,17 @@ export class Comparison {
     if (report === undefined || report.commit <= this.#group.status.commit) return false;
     const { role, epoch, round, last } = this.#replica.status();
     return role === 'leader' && report.epoch === epoch && report.round <= round && report.commit > last;
+  }
+
+  /** Members whose disks have gone back could still decide in an epoch that a snapshot is about to take this replica out of. */
+  #isLeftBehind(report: HistoryReport | undefined): boolean {
+    const { status, fetchesSnapshot } = this.#group;
+    if (fetchesSnapshot) this.#fetchedAt = this.#host.ownTime();
+    if (report?.epoch !== status.epoch || this.#host.ownTime() - this.#fetchedAt > this.#host.options.electionTimeout)
+      return false;
+    return [...this.#peers.values()].some(
+      (peer) => peer.standing.kind === 'agrees' && (peer.report?.epoch ?? 0) > status.epoch + 1,
+    );
   }
 
   /** The answer can change without a report of this group, because it rests on the comparison of another. */
@@ -181,6 +196,7 @@ export class Comparison {
 
   #settle(id: NodeId, standing: Standing, report: HistoryReport): void {
     const peer = this.#peer(id);
+    peer.report = report;
     if (standing.kind === 'forked' && peer.standing.kind !== 'forked') {
       const fields = { keyspace: this.#group.name, peer: id, partsAtEntry: standing.partsAt };
       this.#host.runtime.log.log('error', 'a peer has another history, so its messages are ignored', fields);
@@ -188,7 +204,6 @@ export class Comparison {
       this.askAll();
     }
     peer.standing = standing;
-    peer.report = report;
     peer.agreed = standing.kind === 'agrees' ? Math.min(this.#history.index, report.outline.applied) : 0;
     if (standing.kind === 'agrees') return;
     this.#awaitsReports = true;
@@ -281,8 +296,9 @@ export class Comparison {
   #oweAll(): void {
     const { voters, learners } = this.#group.status.stage;
     for (const id of [...voters, ...learners]) if (id !== this.#host.self) this.#peer(id);
-    for (const id of this.#peers.keys()) {
-      if (voters.includes(id) || learners.includes(id) || this.#host.links.isUp(id)) this.#owed.add(id);
+    for (const [id, { report }] of this.#peers) {
+      // A report can arrive just before its link is up in both directions.
+      if (voters.includes(id) || learners.includes(id) || this.#host.links.isUp(id) || report !== undefined) this.#owed.add(id);
       else for (const known of [this.#peers, this.#owed]) known.delete(id);
     }
   }

@@ -220,7 +220,12 @@ export class ForkGuard {
       const hasClosed = unanswered > (peers.get(id)?.unanswered ?? 0) + 2 * ROUNDS_PER_STEP;
       return this.levelOf(id) !== undefined && (report === undefined || hasClosed);
     };
-    return !this.followsTable && status.stage.voters.some((id) => id !== this.#host.self && lacksIt(id));
+    const others = status.stage.voters.filter((id) => id !== this.#host.self);
+    const isLeaving = (id: NodeId): boolean => comparison.peers.get(id)?.report?.isLeaving === true;
+    // If no voter that stays is linked, the replicas of the majority have no vote, and are the ones to ask.
+    const isForsaken = others.every((id) => isLeaving(id) || this.levelOf(id) === undefined);
+    const asked = isForsaken ? [...comparison.peers].flatMap(([id, { report }]) => (report === undefined ? [] : id)) : others;
+    return !this.followsTable && asked.some(lacksIt);
   }
 
   #leaveIfSpare(): void {

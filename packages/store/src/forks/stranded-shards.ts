@@ -25,8 +25,8 @@ const LOOK_EVERY: Millis = 1000;
 interface AbsentHolders {
   /** They are leaving, or their volume holds a forked history. */
   readonly forked: readonly NodeId[];
-  /** They were removed, or their volume has gone back to a predecessor. */
-  readonly gone: readonly NodeId[];
+  /** Their volume has gone back to a predecessor. */
+  readonly undone: readonly NodeId[];
 }
 
 export class StrandedShards {
@@ -53,7 +53,7 @@ export class StrandedShards {
       const { group } = replica;
       if (!this.#isListed(shard, group)) this.#releaseIfSuperseded(shard, replica);
       const wait = this.#waits.get(group);
-      if (!mayAct || group.hasLeader || this.#forks.isLeaving) this.#waits.delete(group);
+      if (!mayAct || this.#isLed(shard, group) || this.#forks.isLeaving) this.#waits.delete(group);
       else if (wait === undefined) this.#waits.set(group, { dueAt: own + LEADERLESS_FOR, isLong: false });
       else if (own >= wait.dueAt) {
         this.#waits.set(group, { dueAt: own + 2 * LOOK_EVERY, isLong: true });
@@ -66,6 +66,13 @@ export class StrandedShards {
   has(shard: number): boolean {
     const group = this.#member.shards.replicas.of(shard)?.group;
     return group !== undefined && !group.hasLeader && this.#waits.get(group)?.isLong === true;
+  }
+
+  /** A leaving leader is of no use if the table does not fit its epoch, and no replica that stays has a vote to mend that. */
+  #isLed(shard: ShardRecord, { status: { leader, stage } }: Group): boolean {
+    if (leader === undefined || fits(shard, stage)) return leader !== undefined;
+    const { leavingPeers } = this.#forks;
+    return stage.voters.some((id) => this.#member.shards.answers(id) && !leavingPeers.has(id));
   }
 
   #isListed(shard: ShardRecord, group: Group): boolean {
@@ -93,15 +100,15 @@ export class StrandedShards {
         };
     const replicas = allReplicas(asked);
     if (shard.opensAt !== undefined || replicas.some(({ damaged }) => damaged)) return;
-    this.#findAbsent(replicas, ({ forked, gone }) => {
+    this.#findAbsent(replicas, ({ forked, undone }) => {
       const differs = (id: string): boolean => group.comparison.peers.get(id as NodeId)?.standing.kind === 'forked';
       if (forked.length === 0 && fits(shard, group.status.stage) && !replicas.some(({ member: id }) => differs(id))) return;
-      // Without a fork, a member that is gone may have taken the newest writes with it. A person decides then.
-      const excused = forked.length === 0 ? [] : [...forked, ...gone];
+      // Without a fork, a removed member may have taken the newest writes with it. A person decides then.
+      const excused = [...forked, ...undone, ...(forked.length === 0 ? [] : member.directory.configuration!.removed)];
       const staying = replicas.filter(({ member: id }) => !excused.includes(id));
       if (!staying.every(({ member: id }) => member.shards.answers(id))) return;
       askHolders(member, [asked], (answers) => {
-        const serves = group.hasLeader || [...answers.values()].some((holdings) => holdings?.serves);
+        const serves = this.#isLed(shard, group) || staying.some((each) => answers.get(each)?.serves);
         if (member.closed || group.closed || staying.some((each) => answers.get(each) === undefined) || serves) return;
         const usable = staying.filter((each) => each.addedIn === undefined || answers.get(each)!.lastIndex > 0);
         const [best] = ranked(usable.map((each) => ({ ...answers.get(each)!, member: each.member })));
@@ -119,18 +126,18 @@ export class StrandedShards {
     const { runtime, options, self, shards, directory } = this.#member;
     const holders = directory.configuration!.members.filter(({ id }) => replicas.some(({ member }) => member === id));
     const forked = holders.map(({ id }) => id).filter((id) => this.#forks.leavingPeers.has(id));
-    const gone = [...directory.configuration!.removed];
+    const undone: NodeId[] = [];
     const silent = options.selfHeals === true ? holders.filter(({ id }) => !shards.answers(id)) : [];
     let left = silent.length;
-    if (left === 0) done({ forked, gone });
+    if (left === 0) done({ forked, undone });
     for (const { id, incarnation, peerUrls } of silent)
       askToJoin(runtime, options.secret, addressOfUrl(peerUrls[0]!), inquiryOf(self.name), (answer) => {
         const heard = heardIn(answer);
         if (typeof heard !== 'string' && heard.genesis?.branch === directory.genesis?.branch) {
           if (heard.outAs === 'forked') forked.push(id);
-          else if (heard.outAs === 'removed' && heard.incarnation !== incarnation) gone.push(id);
+          else if (heard.outAs === 'removed' && heard.incarnation !== incarnation) undone.push(id);
         }
-        if (--left === 0 && !this.#member.closed) done({ forked, gone });
+        if (--left === 0 && !this.#member.closed) done({ forked, undone });
       });
   }
 

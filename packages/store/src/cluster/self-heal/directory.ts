@@ -9,6 +9,7 @@ import { removeTree } from '../../shards/replica-files.js';
 import { allReplicas, shardsOf } from '../../shards/table.js';
 import { tableOf } from '../../shards/table-changes.js';
 import { StartError } from '../../start-error.js';
+import { replaceJsonFile } from '../../storage/atomic-file.js';
 import { type Genesis, type Identity, incarnationToJoin, readOwn } from '../../storage/data-directory.js';
 import { QUARANTINED, TOMBSTONE } from '../../storage/exclusions.js';
 import type { HeldData, OutAs } from './messages.js';
@@ -72,6 +73,11 @@ export function liftQuarantine(disk: Disk, path: string): void {
   removeIfThere(disk, stagingOf(path).root);
   disk.remove(`${path}/${QUARANTINED}`);
   disk.syncDirectory(path);
+}
+
+/** Makes sure that only a person deletes these data. The note names no keyspace, so a member can still start on them. */
+export function keepAsFork(disk: Disk, path: string, branch: string): void {
+  if (!disk.exists(`${path}/${FORK_NOTE}`)) replaceJsonFile(disk, path, FORK_NOTE, { branch, forks: [] });
 }
 
 /** Empties a directory that holds no data. */

@@ -23,6 +23,8 @@ export interface PeerReport {
   /** The incarnations of the members that it does not hear, and without which a keyspace has no majority. */
   readonly needed: readonly string[];
   readonly outAs?: OutAs | undefined;
+  /** It has returned from a quarantine. */
+  readonly hasReturned?: boolean | undefined;
 }
 
 export const NO_REPORT: PeerReport = {
@@ -68,7 +70,7 @@ export const encodeReport = (report: PeerReport): string => JSON.stringify(repor
 /** Returns undefined for a malformed one. */
 export function decodeReport(json: string): PeerReport | undefined {
   try {
-    const { isEmpty, genesis, living, incarnations, removed, needed = [], outAs } = parse(json);
+    const { isEmpty, genesis, living, incarnations, removed, needed = [], outAs, hasReturned } = parse(json);
     return {
       isEmpty: isEmpty === true,
       genesis: optional(genesis, (given) => genesisOf(fields(given))),
@@ -76,6 +78,7 @@ export function decodeReport(json: string): PeerReport | undefined {
       incarnations: list(incarnations, text),
       removed: list(removed, text),
       needed: list(needed, text),
+      hasReturned: hasReturned === true,
       outAs: OUT_AS.find((known) => known === outAs),
     };
   } catch (error) {

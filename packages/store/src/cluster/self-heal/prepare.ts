@@ -14,7 +14,16 @@ import { decodeAdmission } from '../admission.js';
 import { type Cluster, type ClusterMember, deriveCluster, findSelf, type InitialMember } from '../identity.js';
 import { type Answer, type Application, askToJoin, storeAdmission } from '../join.js';
 import { firstStep, heardFrom, nextStep, withBranch } from './decide.js';
-import { type Contents, forgetUnused, liftQuarantine, readContents, setAside, stageSuccessor, swapUnused } from './directory.js';
+import {
+  type Contents,
+  forgetUnused,
+  keepAsFork,
+  liftQuarantine,
+  readContents,
+  setAside,
+  stageSuccessor,
+  swapUnused,
+} from './directory.js';
 import { type AskedPeer, heardIn, inquiryOf } from './inquiry.js';
 import { encodeClaim, encodeReport, NO_REPORT } from './messages.js';
 
@@ -61,6 +70,8 @@ class Preparation {
   #links: PeerLinks | undefined;
   #timer: Timer | undefined;
   #successor: string | undefined;
+  /** A peer has lost writes too. The majority may then lack some that this directory holds. */
+  #sharesLoss = false;
   #rounds = 0;
   #closed = false;
 
@@ -182,6 +193,7 @@ class Preparation {
     const [{ disk }, path, { checkFounding }] = [this.#runtime, this.#options.dataDirectory, this.#healing];
     const peers = asked.filter(({ name }) => name !== this.#self.name);
     this.#contents = withBranch(this.#contents, peers);
+    this.#sharesLoss ||= heardFrom(peers).some(({ outAs, hasReturned }) => outAs === 'quarantined' || hasReturned === true);
     const step = nextStep({ contents: this.#contents, clusterId: this.#cluster.id, peers, clusterExists: this.#clusterExists });
     switch (step.kind) {
       case 'wait':
@@ -230,6 +242,7 @@ class Preparation {
     const [{ disk, log }, path] = [this.#runtime, this.#options.dataDirectory];
     const { vouchedShards: shards, ...joined } = decodeAdmission(admission);
     storeAdmission(disk, stagingOf(path).entries, joined);
+    if (this.#contents.outAs === 'quarantined' && this.#sharesLoss) keepAsFork(disk, path, joined.genesis.branch);
     if (this.#contents.held === undefined) swapUnused(disk, path);
     else if (shards === undefined) return this.#wait('a member of an older version cannot vouch for these data: upgrade it');
     else setAside(this.#runtime, path, joined.incarnation, { branch: joined.genesis.branch, shards });

@@ -153,6 +153,7 @@ describeOverProtocols('if two disks of three go back under a running leader', ()
     cluster.world.heal();
     untilWhole(cluster);
     expect(others.map((member) => logged(member, 'but returns'))).toEqual([true, false]);
+    expect(vitalsOf(others[1]!).keptForks).toHaveLength(1);
     for (const member of cluster.members) expect(has(cluster, member, 'newest')).toBe(true);
   });
 
