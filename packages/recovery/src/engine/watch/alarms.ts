@@ -85,6 +85,8 @@ export class Alarms {
   readonly #options: AlarmsOptions;
   readonly #foreign: ForeignAlarms = new ForeignAlarms();
   readonly #lateCauses: LateCauses;
+  /** The keys of the pages that an earlier agent has left held. */
+  readonly #inherited: ReadonlySet<string>;
   #episodes: Episodes = new Map();
   /** The conditions at the last review. */
   #conditions: readonly HealthCondition[] = [];
@@ -103,6 +105,7 @@ export class Alarms {
     const { host, reporter } = options;
     this.#options = options;
     this.#lateCauses = new LateCauses(options);
+    this.#inherited = new Set(reporter.pager.held().map(({ key }) => key));
     reporter.screen = {
       scopeOf: (page) => this.#scopeOfUnheld(page),
       asOfNow: (cause) => asOfNow(cause, this.#conditions),
@@ -214,6 +217,8 @@ export class Alarms {
     const own = conditions.find(({ id }) => id === conditionIdOf(host, subject));
     // It waits while the failure is over or excused, for example by a maintenance. The backup's condition may lag behind.
     if (subject !== BACKUP_SUBJECT && (own?.state === 'ok' || own?.expected === true)) return;
+    // The problem that an earlier agent has seen may have ended while this host was away.
+    if (subject === BACKUP_SUBJECT && this.#inherited.has(page.key) && own?.state !== 'down' && own?.state !== 'degraded') return;
     const scope = scopeOf(host, subject, conditions);
     if (!this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review)) return;
     const found = host.examinations?.explanationOf(subject) ?? host.journal.memory.incidents.get(incident)?.rootCause;
