@@ -89,9 +89,9 @@ function whyDown(
 function summaryOf({ state, incident, handedOver }: Supervisor, reason: string | undefined, reasons: readonly Reason[]): string {
   const untold = reasons.filter(({ text }) => reason?.includes(text) !== true);
   const record = incident ?? handedOver;
+  const word = standingOf({ state: state.kind, ...(handedOver && { escalated: handedOver.id }), ...overdueOf(state) });
   return [
-    standingOf({ state: state.kind, ...(handedOver && { escalated: handedOver.id }), ...overdueOf(state) }),
-    reason === undefined ? '' : `: ${reason}`,
+    reason === undefined ? word : reason.startsWith(`${word} `) ? reason : `${word}: ${reason}`,
     untold.length === 0 ? '' : `${state.kind === 'living' ? ', not acted on' : ''}: ${describeReasons(untold)}`,
     record === undefined ? '' : `, incident ${record.id} (${spokenPhase(record, reason)})`,
   ].join('');

@@ -109,7 +109,7 @@ describe('the agent', () => {
     await here.told(/^n2: exit code 0 with planned stop mark by the test for another .*: planned-stop, nothing done/);
     expect(isAlive(before)).toBe(false);
     const { decisions, now } = await here.agent.why('n2');
-    expect(now).toContain('n2: parked: stopped on purpose by the test');
+    expect(now).toContain('n2: stopped on purpose by the test');
     expect(decisions.findLast(({ subject }) => subject === 'n2')?.text).toContain('nothing done');
     await here.told(/^n2: the planned stop is over/);
     await here.allLiving();

@@ -17,7 +17,7 @@ describe('a probe with the defaults', () => {
     const host = await web(http('name: health'));
     host.reply = () => ({ ...GOOD, afterMs });
     await host.clock.advance(60_000);
-    expect(host.engine.why().now).toContain(`web-1: living, slow: health answers in ${afterMs} ms`);
+    expect(host.engine.why().now).toContain(`web-1: running, slow: health answers in ${afterMs} ms`);
     host.reply = () => GOOD;
     await host.clock.advance(20_000);
     expect(host.told.filter((text) => text.includes('slow'))).toEqual([

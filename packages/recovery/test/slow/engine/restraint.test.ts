@@ -74,7 +74,7 @@ describe('a pause', () => {
     expect(world.living('n2')).toBeUndefined();
     expect(only(agent.engine.incidents())).toMatchObject({ phase: { kind: 'planned' }, diagnosis: { verdict: 'crash' } });
     expect(whyNow(agent)).toContain('healing is paused by the test for another 10 s: only observing');
-    expect(whyNow(agent, 'n2')).toContain('n2: held: healing is paused by the test');
+    expect(whyNow(agent, 'n2')).toContain('n2: down: healing is paused by the test');
     await world.clock.advance(12_000);
     await agent.settled();
     expect(only(agent.engine.incidents()).phase).toMatchObject({ kind: 'resolved', by: 'engine' });

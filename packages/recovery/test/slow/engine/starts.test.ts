@@ -22,7 +22,7 @@ describe('a crash loop', () => {
     const incident = only(agent.engine.incidents());
     expect(incident).toMatchObject({ phase: { kind: 'escalated' }, diagnosis: { verdict: 'crash-loop' } });
     expect(whyNow(agent, 'n3')).toMatch(
-      /^n3: halted: crash loop: 5 times exit code 1 without a stable run in between: the next start comes in/,
+      /^n3: down: crash loop: 5 times exit code 1 without a stable run in between: the next start comes in/,
     );
     await agent.settled();
     expect(only(agent.engine.incidents())).toMatchObject({ id: incident.id, phase: { kind: 'resolved', by: 'engine' } });
@@ -198,7 +198,7 @@ describe('what was given up', () => {
     const timers = vi.spyOn(world.clock, 'after');
     await world.clock.advance(1000);
     expect(timers.mock.calls.length).toBeLessThan(200);
-    expect(whyNow(agent, 'n3')).toMatch(/n3: halted: crash loop.*: healing is paused by Ada/);
+    expect(whyNow(agent, 'n3')).toMatch(/n3: down: crash loop.*: healing is paused by Ada/);
   });
 
   it('is started again without a quorum, though its ladder would move it first', async () => {
