@@ -41,6 +41,8 @@ test.each([
   ['a replica that the table has dropped is still compared', 200_202, 'raft', 'another moment than the table'],
   ['a shard continues from a replica that the table has dropped', 200_311, 'paxos', 'no majority on this history'],
   ['a shard whose voters all leave continues from a learner', 200_096, 'raft', 'no majority on this history'],
+  ['a forked member leaves a shard whose other voters the majority lacks', 400_175, 'zab', 'stays while'],
+  ['a leaving member passes on no plan of another history', 300_035, 'zab', 'no longer serves'],
   ['a replica that fetches a later epoch decides nothing in its own', 200_230, 'zab', 'fetching a snapshot'],
 ] as const)('%s, and the cluster heals', (_, seed, protocol, text) => {
   let isReached = false;

@@ -83,7 +83,9 @@ export class ForkGuard {
     const { standing, report } = system?.comparison.peers.get(peer) ?? {};
     if (this.isLeaving || system === undefined) return false;
     if (name === '_system') return groups.named('default')?.comparison.peers.get(peer)?.standing.kind === 'forked';
-    return isIgnored(standing) || (name === 'default' && report !== undefined && report.epoch > system.status.epoch);
+    if (isIgnored(standing)) return true;
+    // A leaving peer doubts nobody, so it may pass on the plan of another history.
+    return name === 'default' && report !== undefined && (report.isLeaving || report.epoch > system.status.epoch);
   }
 
   /** If `_system` and `default` each needed another forked member, neither could ever leave. So both go on with the same majority if there is one. */
@@ -213,7 +215,8 @@ export class ForkGuard {
 
   /** A linked voter knows nothing of this shard, or no longer, so the majority's table does not have it. */
   #isOnlyInFork({ status, comparison }: Group): boolean {
-    const { peers } = this.#host.groups.named('_system')!.comparison;
+    const system = this.#host.groups.named('_system')!;
+    const { peers } = system.comparison;
     const lacksIt = (id: NodeId): boolean => {
       const { report, unanswered = 0 } = comparison.peers.get(id) ?? {};
       // A peer that hangs answers for `_system` neither.
@@ -225,7 +228,10 @@ export class ForkGuard {
     // If no voter that stays is linked, the replicas of the majority have no vote, and are the ones to ask.
     const isForsaken = others.every((id) => isLeaving(id) || this.levelOf(id) === undefined);
     const asked = isForsaken ? [...comparison.peers].flatMap(([id, { report }]) => (report === undefined ? [] : id)) : others;
-    return !this.followsTable && asked.some(lacksIt);
+    // Other members hold the places of all its voters.
+    const linked = [...peers.values()].filter(({ report }) => report !== undefined).length;
+    const isUnknown = others.every((id) => this.levelOf(id) === undefined) && linked + 1 >= system.status.stage.voters.length;
+    return !this.followsTable && (asked.some(lacksIt) || (isUnknown && others.length > 0));
   }
 
   #leaveIfSpare(): void {
