@@ -160,6 +160,7 @@ function decide(step: Step, input: Input): void {
       return record.heedFurther(step, input.incident);
     case 'forget':
       record.expire(step, 'it is no longer declared');
+      stops.noteEndBeforeNotice(step);
       stops.voidMark(step);
       step.journal({ kind: 'sound', at: step.now, subject: step.subject });
       return release(step);

@@ -74,6 +74,13 @@ export function exitedAsPlanned(step: Step, process: ProcessIdentity, { exit }: 
   step.send({ kind: 'investigate', for: 'planned-stop', text, patient: patientOf({ process, boot, exit }) }, ['state']);
 }
 
+/** The exit notice waits for the last output, and may come after the subject is forgotten. Its successor would then find a crash. */
+export function noteEndBeforeNotice(step: Step): void {
+  const process = processOf(step.state);
+  if (process !== undefined && step.view.isGone(process))
+    step.journal({ kind: 'gone', at: step.now, subject: step.subject, process, planned: true });
+}
+
 export function voidMark(step: Step): void {
   step.journal({ kind: 'mark', at: step.now, subject: step.subject, mark: null });
 }
