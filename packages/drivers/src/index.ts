@@ -33,6 +33,7 @@ export { askProbe } from './probes/ask-probe.js';
 export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-request.js';
 export { createInstruments } from './probes/instruments.js';
 export { changedFields, databaseUpdate } from './process/changed-fields.js';
+export { outputWarning } from './process/choose-output.js';
 export {
   type DeclaredCommand,
   type Limits,

@@ -24,6 +24,9 @@ test.each([
   ['/opt/node/bin/node app.js', {}],
   ['env A=1 nice node app.js', {}],
   ['npm start', { 'package.json': scripts('next start') }],
+  ['sh s.sh', { 's.sh': 'exec "$NODE" a.js' }],
+  ['make start', { Makefile: 'start:\n\t@node a.js' }],
+  ['python3 wrap.py', { 'wrap.py': 'subprocess.run(["node", "a.js"])' }],
   ['./server', { server: '#!/usr/bin/env node\n' }],
   ['next start', { 'bin/next': '#!/usr/bin/env node\n' }],
   ['sh start.sh', { 'start.sh': `# ${REOPENS}\nexec node app.js` }],
@@ -43,6 +46,8 @@ test.each([
   ['python3 app.py --node-id 1', { 'package.json': scripts('node build.js') }],
   ['python3 -m http.server -d .', { 'package.json': scripts('node build.js') }],
   ['sh start.sh', { 'start.sh': 'echo this node starts # not node\nexec ./app' }],
+  ['python3 graph.py', { 'graph.py': 'kinds = ["node", "edge"]' }],
+  ['make', { Makefile: 'all:\n\tmake other' }],
   ['sh loop.sh', { 'loop.sh': 'sh loop.sh' }],
 ])('%s gets a pipe', (line, files) => {
   expect(outputOf(line, files)).toBe('pipe');

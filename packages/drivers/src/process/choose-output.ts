@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { attempt } from '@reknit/base';
 import { guardedFs as fs, readText } from '../files/guarded-fs.js';
 import type { OutputLog } from './component.js';
+import type { ProcessInstance } from './instantiate.js';
 import { type Program, traitsOf } from './program-traits.js';
 
 export interface ChosenOutput {
@@ -34,6 +35,13 @@ export function chooseOutput(program: Program, declared: OutputLog['output'], di
   if (module === undefined) return { kind: 'pipe', warning: MAY_LOSE };
   const options = program.env.NODE_OPTIONS ?? process.env.NODE_OPTIONS ?? '';
   return { kind: 'pipe', env: { NODE_OPTIONS: `${options} --require ${JSON.stringify(module)}`.trimStart() } };
+}
+
+/** Returns the warning that `chooseOutput` would give for the program itself. It changes nothing. */
+export function outputWarning({ subject, command, args, cwd, env, log }: ProcessInstance): string | undefined {
+  const { runsNode, reopensOutput, handlesNodeOptions } = traitsOf({ words: [command, ...args], cwd, env });
+  const getsPipe = log.output === undefined ? reopensOutput : log.output === 'pipe';
+  return runsNode && getsPipe && handlesNodeOptions ? `${subject} ${MAY_LOSE}` : undefined;
 }
 
 /** Node.js does not start without it. A program of root may become any user, so it needs a place that all can read and none can change. */

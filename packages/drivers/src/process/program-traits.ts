@@ -1,7 +1,7 @@
 // Reads a program's command and its start scripts, to learn which kind of output it needs. It runs nothing, and reads a bounded amount.
 import { closeSync, readSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
-import { attempt } from '@reknit/base';
+import { attempt, ownValue } from '@reknit/base';
 import { guardedFs } from '../files/guarded-fs.js';
 
 export interface ProgramTraits {
@@ -20,7 +20,18 @@ export interface Program {
   readonly env: Readonly<Record<string, string>>;
 }
 
-const NODE = /^(?:node(?:js)?(?:-?\d+)?|npm|npx|yarn|pnpm|corepack)$/;
+const NODE = /^(?:node(?:js)?(?:-?\d+)?|npm|npx|yarn|pnpm|corepack|NODE(?:_BIN|_EXE|_CMD)?)$/;
+/** These take their commands from a file in the working directory. */
+const RUNNERS: Readonly<Record<string, readonly string[]>> = {
+  make: ['GNUmakefile', 'makefile', 'Makefile'],
+  just: ['justfile', 'Justfile'],
+  task: ['Taskfile.yml', 'Taskfile.yaml'],
+  foreman: ['Procfile'],
+  honcho: ['Procfile'],
+};
+const OTHER_SCRIPT = /\.(?:py|rb|pl|php)$/;
+/** How a script in such a language starts it: as a line for a shell, or as a list of words. */
+const STARTS_NODE = /["'/](?:node|npm|npx|yarn|pnpm)(?: +|["'], *["'])(?:--|start\b|run\b|[^\s"']+\.[cm]?js\b)/;
 const OUTPUT_PATH = /\/(?:dev\/std(?:out|err)|(?:dev|proc\/[^/\s]{1,16})\/fd\/[12])\b/;
 const NODE_OPTIONS = /NODE_OPTIONS|--(?:experimental-)?permission|--env-file/;
 const JAVASCRIPT = /\.[cm]?[jt]sx?$/;
@@ -45,7 +56,8 @@ class Survey {
     const commands = text.replace(/(?:^|\s)#.*/g, '');
     this.texts.push(commands);
     for (const [at, command] of commands.split(/[\n;&|]/, LIMITS.words).entries()) {
-      const words = command.match(/[\w./@+-]+/g) ?? [];
+      // The default of a variable counts, as in ${NODE:-node}.
+      const words = command.replaceAll(':-', ' ').match(/[\w./@+-]+/g) ?? [];
       if (/^(?:echo|printf)$/.test(words[0] ?? '')) continue;
       for (const [position, word] of words.entries()) {
         const before = words[position - 1];
@@ -66,13 +78,24 @@ class Survey {
     const name = basename(word);
     if (NODE.test(name)) {
       this.runsNode = true;
-      if (!name.startsWith('node')) for (const base of bases) this.#readPath(base);
+      if (!/^node/i.test(name)) for (const base of bases) this.#readPath(base);
       return;
     }
+    for (const file of ownValue(RUNNERS, name) ?? []) this.#readRunnerFile(join(bases[0]!, file), bases);
     // In "$(dirname "$0")/run.sh" the word begins with a slash.
     for (const base of bases) this.#readPath(join(base, word), bases);
-    const isRun = [TAKES_PROGRAM, SHELL, NODE].some((each) => each.test(before)) || word.endsWith('.sh') || JAVASCRIPT.test(word);
+    const isRun =
+      [TAKES_PROGRAM, SHELL, NODE].some((each) => each.test(before)) ||
+      word.endsWith('.sh') ||
+      JAVASCRIPT.test(word) ||
+      OTHER_SCRIPT.test(word);
     if (isRun && isAbsolute(word)) this.#readPath(word, bases);
+  }
+
+  #readRunnerFile(path: string, bases: readonly string[]): void {
+    if (this.#seen.has(`run ${path}`) || !isFile(path)) return;
+    this.#seen.add(`run ${path}`);
+    this.readCommands(headOf(path, LIMITS.bytes).replaceAll('\t@', '\t'), bases);
   }
 
   #readPath(path: string, bases: readonly string[] = []): void {
@@ -87,10 +110,10 @@ class Survey {
     const interpreter = /^#!.*/.exec(headOf(path, 256))?.[0].split(/[\s/]+/) ?? [];
     const isNode = interpreter.some((word) => NODE.test(word));
     const isShell = path.endsWith('.sh') || interpreter.some((word) => SHELL.test(word));
-    if (!isNode && !isShell && !JAVASCRIPT.test(path)) return;
+    if (!isNode && !isShell && !JAVASCRIPT.test(path) && !OTHER_SCRIPT.test(path)) return;
     this.#files++;
-    this.runsNode ||= isNode;
     const text = headOf(path, LIMITS.bytes);
+    this.runsNode ||= isNode || (OTHER_SCRIPT.test(path) && STARTS_NODE.test(text));
     if (isShell) this.readCommands(text, [...new Set([...bases, dirname(path)])]);
     else this.texts.push(text);
   }

@@ -1,6 +1,13 @@
 // Finds doubtful content in the files that a declaration names. Such files have always been accepted, so these warnings fail no check.
 import { statSync } from 'node:fs';
-import { instantiate, namesWithReferences, type ProcessComponent, readPassword, subjectsOf } from '@reknit/drivers';
+import {
+  instantiate,
+  namesWithReferences,
+  outputWarning,
+  type ProcessComponent,
+  readPassword,
+  subjectsOf,
+} from '@reknit/drivers';
 import { orElse } from '../../common/files.js';
 import { passwordWarnings } from '../../common/password-warnings.js';
 
@@ -22,7 +29,7 @@ function warningsOf(component: ProcessComponent): readonly string[] {
   const empty = config
     .filter(isEmptyFile)
     .map((path) => `${path}, a configuration file of ${name}, is empty; check that it was written completely`);
-  return [...literal, ...empty];
+  return [...literal, ...empty, ...instances.slice(0, 1).flatMap((first) => outputWarning(first) ?? [])];
 }
 
 const isEmptyFile = (path: string): boolean => orElse(() => statSync(path).isFile() && statSync(path).size === 0, false);
