@@ -56,7 +56,7 @@ describe.concurrent('up -d', () => {
     const { code, output, errors } = await site.command('up', '-d', '-f', 'reknit.yaml');
     expect([code, output], errors).toEqual([1, expect.stringMatching(says)]);
     expect(output).toMatch(
-      /✗ api +(down|unhealthy): .*next: {2}reknit why api-1\n.*– web +down × 2: it depends on api.*✔ worker +running\n/s,
+      /✗ api +down: .*next: {2}reknit why api-1\n.*– web +down × 2: it depends on api.*✔ worker +running\n/s,
     );
     expect(`${output}${errors}`.trimEnd().split('\n').length, output).toBeLessThanOrEqual(LINES_MAX);
     expect(output).not.toMatch(/halted|held|parked|Everything else/);
@@ -110,4 +110,59 @@ test('a stopped instance has one word in status, why and the table', async ({ si
     expect(output.replace('reknit down', '')).not.toMatch(/\b(down|parked|halted|held)\b/);
   }
   expect(site.status().instances).toMatchObject([{ state: 'parked' }]);
+});
+
+test('apply fails while a corrected probe is still wrong, and succeeds once it is right', async ({ site }) => {
+  const declare = (port: number) =>
+    site.declare({
+      app: {
+        command: [NODE, '-e', server(site.port)],
+        detect: probeOf(port),
+        start: { within: '4s' },
+        recover: { mode: 'passive' },
+      },
+    });
+  declare(site.port + 1);
+  expect(await site.command('up', '-d', '-f', 'reknit.yaml')).toMatchObject({ code: 1 });
+  declare(site.port + 2);
+  expect(await site.command('apply')).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/✗ Revision 2 .*\n +But app-1 is down/),
+  });
+  declare(site.port);
+  expect(await site.command('apply')).toMatchObject({ code: 0 });
+});
+
+test('a failed restart and a failed apply are short too', async ({ site }) => {
+  site.write('app.cjs', server(site.port));
+  const declare = (RELEASE: string) =>
+    site.declare({ app: { command: [NODE, 'app.cjs'], env: { RELEASE }, detect: probeOf(site.port) } });
+  declare('good');
+  await site.command('up', '-d', '-f', 'reknit.yaml');
+  site.write(
+    'app.cjs',
+    `if (process.env.RELEASE === 'bad' || require('fs').existsSync('bad')) require('express-absent'); ${server(site.port)}`,
+  );
+  declare('bad');
+  const applied = await site.command('apply');
+  site.write('bad');
+  for (const { code, output } of [applied, await site.command('restart', 'app'), await site.command('start', 'app')]) {
+    expect([code, output]).toEqual([1, expect.stringMatching(/express-absent.*[Ss]ee {2}reknit /s)]);
+    expect(output.trimEnd().split('\n').length, output).toBeLessThanOrEqual(LINES_MAX);
+  }
+});
+
+test('an instance that is scaled away and back has not crashed', async ({ site }) => {
+  site.declare({ app: { command: ['sh', '-c', 'sleep 600 & wait'], verify: [{ soak: '100ms' }], recover: { mode: 'passive' } } });
+  await site.command('up', '-d', '-f', 'reknit.yaml');
+  for (const count of [0, 1, 0, 1, 0, 1]) expect(await site.command('scale', 'app', `${count}`)).toMatchObject({ code: 0 });
+  expect(site.incidents()).toEqual([]);
+});
+
+test.runIf(process.geteuid?.() === 0)('a database that cannot run as root fails the start with its cure', async ({ site }) => {
+  const env = { POSTGRES_PASSWORD: 'first-secret', REPLICATION_PASSWORD: 'second-secret' };
+  site.declare({ db: { driver: 'postgres', data: 'db', ports: site.port, env }, worker: { command: 'sleep 600' } });
+  const { code, output } = await site.command('up', '-d', '-f', 'reknit.yaml');
+  expect([code, output]).toEqual([1, expect.stringMatching(/✗ db +down: .*add {2}user: postgres/)]);
+  expect(output).not.toContain('still waiting');
 });

@@ -151,7 +151,7 @@ describe.concurrent('a declaration', () => {
     site.declare({ added: site.web('added', { instances: 1, ports: site.port + 3 }), web: site.web('v2') });
     const { code, output } = await site.command(...APPLY);
     expect(code).toBe(1);
-    expect(output).toMatch(/web-2 +failed: it exited with code 7.*last log lines of web-2:\n +cannot log in.*is restored/s);
+    expect(output).toMatch(/web-2 +failed: it exited with code 7.*cannot log in.*is restored/s);
     expect(output).not.toContain(TOKEN);
     expect(await site.versions(4)).toEqual(['v1', 'v1', 'other', undefined]);
     const before = await site.served(3);

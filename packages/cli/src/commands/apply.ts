@@ -22,6 +22,7 @@ import { CALLERS_FILE, requireCallersFile } from './callers-file.js';
 interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait'> {
   readonly cancel?: boolean;
   readonly yes?: boolean;
+  readonly verbose?: boolean;
   /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
   readonly forAllFrom?: string;
 }
@@ -120,7 +121,7 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
       if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
       if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store ?? plan.addedStore) !== undefined) return;
       if (plan.changes.length === 0)
-        return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
+        return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} already declares this.`);
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
       showChanges(terminal, plan.changes, plan.releases);
       for (const warning of warnings) note(terminal, warning);
@@ -133,7 +134,7 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
 }
 
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
-  const { rollout, hosts: _hosts, behind: _behind, ...plan } = result;
+  const { rollout, hosts: _hosts, behind: _behind, failed: _failed, ...plan } = result;
   const { changes, keyspaces, store, addedStore } = plan;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
@@ -148,7 +149,7 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   const terminal = terminalFor(flags);
   const result = await changeOnHost(change, flags);
   const { dataDir, rollout, hosts, behind } = result;
-  if (rollout !== undefined) showOutcome(terminal, rollout);
+  if (rollout !== undefined) showOutcome(terminal, rollout, { failed: result.failed, isVerbose: flags.verbose });
   if (flags.forAllFrom === undefined) printDocument(flags, result);
   else for (const host of hosts) printDocument(flags, partOf(result, host), host.host);
   const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
@@ -159,7 +160,10 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
   await sleep(pauseMs);
-  return failureOfChange(change, result) === undefined ? EXIT.ok : EXIT.failed;
+  const failure = failureOfChange(change, result);
+  const isUntold = result.failed !== undefined && (rollout === undefined || flags.json === true);
+  if (isUntold) createTerminal(process.stderr).line(`reknit: ${failure}`);
+  return failure === undefined ? EXIT.ok : EXIT.failed;
 }
 
 /** A step that no host has finished is listed for all, so that no failure is missing from the documents. */

@@ -28,6 +28,7 @@ function addApply(program: ReknitCommand): void {
     .option('-f, --file <file>', 'the file to apply (default: reknit.yaml)')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
+    .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
       'apply --dry-run',
       'apply',
@@ -54,6 +55,7 @@ function addScale(program: ReknitCommand): void {
     )
     .argument('<component>', 'for example web')
     .argument('<instances>', `from 0 to ${INSTANCES_MAX}`, whole('the number of instances', 0, INSTANCES_MAX))
+    .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut(NEAREST_DATA, ['scale web 5', 'scale web 2 --json'])
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
@@ -78,6 +80,7 @@ function addHistory(program: ReknitCommand): void {
     )
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
+    .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut(NEAREST_DATA, ['rollback', 'rollback 7 --dry-run', 'rollback --fleet'])
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }

@@ -87,7 +87,7 @@ export async function showReady(cluster: SupervisedCluster, agent: Found, goal: 
     isBrief || !hasCluster(cluster.layout) ? [] : nodeTable(terminal.paint, nodes),
     isBrief || instances.length === 0
       ? []
-      : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components, status.subjects),
+      : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components, status),
     isDetached === true ? goalLines(terminal, cluster, goal, status) : [],
   ];
   for (const block of blocks.filter((lines) => lines.length > 0)) for (const line of [...block, '']) terminal.line(line);

@@ -174,7 +174,7 @@ function show(terminal: Terminal, report: Report): void {
   const components = declaredAt(siteOf(cluster))?.components;
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
-    instances.length === 0 ? [] : instanceTable(paint, instances, components, agent?.subjects),
+    instances.length === 0 ? [] : instanceTable(paint, instances, components, agent),
     roleTable(paint, conditions),
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {
@@ -207,7 +207,7 @@ const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
 /** Prints what the agent is doing, what restrains it, and which other agents it knows. */
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
-  for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
+  for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject, agent!)) terminal.line(line);
   for (const each of agent?.open ?? [])
     terminal.line(
       `  ${paint.yellow(isPlannedChange(each) ? 'change' : 'open')}  ${each.subject}  ${each.phase.kind}  ${each.id}`,

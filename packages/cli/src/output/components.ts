@@ -60,7 +60,7 @@ export function instanceTable(
   paint: Paint,
   rows: readonly InstanceRow[],
   components: readonly ProcessComponent[] = [],
-  subjects: readonly SubjectStatus[] = [],
+  agent?: AgentStatus,
 ): readonly string[] {
   const isMeasured = rows.some(({ restarts }) => restarts !== undefined);
   return titledTable(
@@ -69,16 +69,28 @@ export function instanceTable(
     rows.map((row) => [
       paint.bold(row.name),
       String(row.pid ?? '–'),
-      paintState(paint, standingOf(subjects.find(({ subject }) => subject === row.name) ?? row), row.slow),
+      paintState(
+        paint,
+        standingAt(agent, agent?.subjects.find(({ subject }) => subject === row.name) ?? { subject: row.name, state: row.state }),
+        row.slow,
+      ),
       addressOf(row, components) ?? '–',
       ...(isMeasured ? usageCells(row) : []),
     ]),
   );
 }
 
+function standingAt(
+  agent: AgentStatus | undefined,
+  own: Pick<SubjectStatus, 'subject' | 'state' | 'escalated' | 'isOverdue'>,
+): Standing {
+  const reports = agent?.evidence?.hosts.find(({ isLocal }) => isLocal)?.report?.subjects;
+  return standingOf(own, reports?.find(({ subject }) => subject === own.subject)?.activity);
+}
+
 function paintState(paint: Paint, standing: Standing, slow?: string): string {
   if (standing === 'running') return paint.green(standing) + (slow === undefined ? '' : paint.yellow(', slow'));
-  return standing === 'down' || standing === 'unhealthy' ? paint.red(standing) : paint.dim(standing);
+  return (standing === 'down' ? paint.red : standing === 'degraded' ? paint.yellow : paint.dim)(standing);
 }
 
 /** The agent gives every port as a URL, but only a probe of that port shows that the program speaks HTTP there. */
@@ -109,14 +121,14 @@ function formatUptime(ms: number | undefined): string {
 }
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
-export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {
+export function subjectLines(paint: Paint, status: SubjectStatus, agent: AgentStatus): readonly string[] {
   const { subject, state, reason, heldBy, escalated, summary = reason, next } = status;
-  const standing = standingOf(status);
+  const standing = standingAt(agent, status);
   if (standing === 'finished' && escalated === undefined) return [];
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
   const word = paintState(paint, standing);
   // An older agent begins with the state's own name.
-  const text = summary.replace(new RegExp(`^(?:${standing}|${state})(?:: |, )`), '');
+  const text = summary.replace(new RegExp(`^(?:${standingOf(status)}|${state})(?:: |, )`), '');
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
 }
 

@@ -1,6 +1,7 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 
 import { awaitsHost } from '@reknit/base/codes';
+import type { Part } from '@reknit/host/agent';
 import {
   type Change,
   currentStep,
@@ -15,6 +16,7 @@ import { notRestarted } from '@reknit/operations/cluster';
 import { causeLines } from './causes.js';
 import { tell } from './events.js';
 import { plannedReleaseLines } from './releases.js';
+import { failureLines } from './start-summary.js';
 import { pad } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
 
@@ -136,22 +138,49 @@ function warningOfKills(subjects: readonly string[]): readonly string[] {
   ];
 }
 
-const failureLines = (paint: Paint, { subject, rootCause, lastWords = [] }: Step): readonly string[] => [
-  ...(rootCause === undefined ? [] : [...causeLines(paint, `${subject} has failed`, rootCause), '']),
-  ...(lastWords.length === 0 ? [] : [`  The last log lines of ${subject}:`, ...lastWords.map((words) => `    ${words}`), '']),
-];
+/** The cause has the line that matters, and `reknit logs` has the rest. */
+const LOG_LINES_MAX = { withCause: 0, withoutCause: 5 };
 
-export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
+function stepFailureLines(paint: Paint, { subject, rootCause, lastWords = [] }: Step, isVerbose: boolean): readonly string[] {
+  const quotesLog = rootCause?.evidence.some(({ source }) => source === 'log') === true;
+  const linesMax = isVerbose ? lastWords.length : LOG_LINES_MAX[quotesLog ? 'withCause' : 'withoutCause'];
+  const shown = lastWords.slice(Math.max(0, lastWords.length - linesMax));
+  return [
+    ...(rootCause === undefined ? [] : [...causeLines(paint, `${subject} has failed`, rootCause), '']),
+    ...(shown.length === 0 ? [] : [`  The last log lines of ${subject}:`, ...shown.map((words) => `    ${words}`), '']),
+  ];
+}
+
+interface Afterwards {
+  /** What does not run although the rollout is applied. */
+  readonly failed?: readonly Part[] | undefined;
+  readonly isVerbose?: boolean | undefined;
+}
+
+export function showOutcome(
+  { line, paint }: Terminal,
+  rollout: Rollout,
+  { failed = [], isVerbose = false }: Afterwards = {},
+): void {
   const { revision, phase, steps = [], changes } = rollout;
   const failures = steps.filter(({ outcome }) => outcome === 'failed');
   if (steps.length > 0) line();
-  for (const text of failures.flatMap((step) => failureLines(paint, step))) line(text);
+  for (const text of failures.flatMap((step) => stepFailureLines(paint, step, isVerbose))) line(text);
   const skipped = notRestarted(rollout);
   const mark =
-    phase === 'applied' && skipped.length === 0 ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
+    phase === 'applied' && skipped.length + failed.length === 0
+      ? `${paint.green('✔')} `
+      : phase === 'applying'
+        ? ''
+        : `${paint.red('✗')} `;
   const isRestart = steps.some(({ replaces }) => replaces !== undefined);
   const end = skipped.length === 0 ? endOf(rollout, isRestart) : `has left out ${skipped.join(', ')}.`;
   line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${end}`);
+  for (const part of failed) {
+    const [cause, ...rest] = failureLines(paint, part);
+    for (const text of [`But ${part.subject} is ${part.standing === 'running' ? 'not well' : 'down'}: ${cause}`, ...rest])
+      line(`    ${text}`);
+  }
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
   for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject)))
     line(`    ${text}`);
@@ -169,7 +198,7 @@ function endOf({ phase, steps = [], cancelledBy }: Rollout, isRestart: boolean):
   const next = last === undefined ? '' : ` See  reknit why ${last.subject}${isRestart ? '' : ' , and apply a corrected file.'}`;
   return {
     applied: isRestart ? 'is complete.' : 'is applied.',
-    restored: `${ended}. The previous declaration is restored and verified.`,
+    restored: `${ended}. The previous declaration is restored and verified.${last === undefined ? '' : ` See  reknit logs ${last.subject}`}`,
     interrupted: 'was interrupted, because everything was stopped.',
     failed: `${ended}${alsoBack}. The other instances are left as they are.${next}`,
     applying: 'is under way: follow it with  reknit status',

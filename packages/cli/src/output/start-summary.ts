@@ -45,7 +45,7 @@ const rankOf = ({ state, standing }: Part): number =>
 
 /** A failed start may be tried again at this very moment. */
 const wordOf = ({ state, standing }: Part): string =>
-  state === 'failed' && standing !== 'unhealthy' && standing !== 'running' ? 'down' : standing;
+  state === 'failed' && standing !== 'degraded' && standing !== 'running' ? 'down' : standing;
 
 function markOf(paint: Paint, { state, standing }: Part): string {
   if (state === 'failed') return paint.red('✗');

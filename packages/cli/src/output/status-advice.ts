@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { means, type Said } from '@reknit/base/codes';
-import type { AgentStatus } from '@reknit/host/agent';
+import { type AgentStatus, isStopping } from '@reknit/host/agent';
 import {
   DATA_DEFAULT,
   type FoundCluster,
@@ -63,7 +63,7 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
   if (!hasCluster(layout) && hasRunningPrograms(dataDir))
     return `Programs of ${dataDir} still run, unsupervised: adopt them with the same  reknit run  or  reknit up -f  command, or stop them with  reknit down`;
   if (!hasCluster(layout))
-    return `Reknit has been stopped in ${dataDir}: start it again with the same  reknit run  or  reknit up -f  command.`;
+    return `Reknit ${isStopping(dataDir) ? 'has been stopped' : 'is not running'} in ${dataDir}: start it again with the same  reknit run  or  reknit up -f  command.`;
   const refusal = lastRefusal(dataDir);
   if (refusal !== undefined) return `No agent answers in ${dataDir}, and ${refusal}; then start Reknit again.`;
   return `No agent answers in ${dataDir}: start one with  reknit up --data ${shellWord(dataDir)}`;

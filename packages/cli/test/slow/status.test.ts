@@ -1,6 +1,6 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentStatus } from '@reknit/host/agent';
+import { type AgentStatus, markStopping } from '@reknit/host/agent';
 import type { HostEvidence, HostReport, SubjectReport } from '@reknit/recovery';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { capture } from '../../../../tests/support/output.js';
@@ -61,6 +61,9 @@ test('what ran without nodes and has been stopped is started again by the same c
   const dataDir = join(home, 'run');
   writeLayout(dataDir, { ...planLayout(LAYOUT_DEFAULTS, 'cluster'), nodes: [] });
   rememberUp({ dataDir, endpoints: [] });
+  expect([await status({}), output]).toEqual([3, expect.stringContaining('is not running in')]);
+  mkdirSync(join(dataDir, 'agent'), { recursive: true });
+  markStopping(dataDir);
   expect(await status({})).toBe(3);
   expect(output).toMatch(/has been stopped in .*: start it again with the same {2}reknit run {2}or {2}reknit up -f {2}command/);
   rmSync(dataDir, { recursive: true });

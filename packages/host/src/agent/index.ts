@@ -60,7 +60,7 @@ export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.j
 export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
 export { advanceGoal } from './goals/advance.js';
-export { type Goal, newGoal, type OrderAction, type Part } from './goals/goal.js';
+export { type Goal, newGoal, type OrderAction, type Part, type RunAim } from './goals/goal.js';
 export { orderGoal } from './goals/order-goal.js';
 export { describeWait } from './goals/run-goal.js';
 export { whyFencingFails } from './guards/fencing-proof.js';

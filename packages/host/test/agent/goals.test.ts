@@ -44,7 +44,8 @@ test('a start fails at its deadline even if the engine never gives it up', () =>
 test('only an escalation that is new, or a missed limit, fails a start', () => {
   const retried = (escalated, more) => [instance('web-1', 'starting', { escalated, ...more })];
   expect(statesOf(UP, [0, retried('old')], [50, retried('old')], [50, retried('new')])).toBe('pending pending failed');
-  expect(statesOf(UP, [0, retried('old', { isOverdue: true })])).toBe('failed');
+  const overdue = retried('old', { isOverdue: true });
+  expect(statesOf(UP, [0, overdue], [6000, overdue])).toBe('pending failed');
 });
 
 test('a job without a declared limit may run longer than a program may start', () => {

@@ -1,12 +1,13 @@
 // The words for the state of a subject that people read. A supervisor has more states, which only JSON shows.
 import type { StateName } from '../model/subject.js';
+import type { SubjectReport } from './health/evidence.js';
 import type { SubjectStatus } from './status.js';
 
 /** `stopped` was asked for, and `down` was not. The reason stands beside the word. */
 export type Standing =
   | 'starting'
   | 'running'
-  | 'unhealthy'
+  | 'degraded'
   | 'stopping'
   | 'stopped'
   | 'down'
@@ -36,8 +37,16 @@ const STANDINGS: Readonly<Record<StateName, Standing>> = {
 
 export const standingIn = (state: StateName): Standing => STANDINGS[state];
 
-export function standingOf({ state, escalated, isOverdue }: Pick<SubjectStatus, 'state' | 'escalated' | 'isOverdue'>): Standing {
-  return isOverdue === true || (state === 'living' && escalated !== undefined) ? 'unhealthy' : standingIn(state);
+/**
+ * What should serve and does not is `down`, as in its condition, even if it has a process.
+ * @param activity what its host reports of it, which also knows whether its probes pass
+ */
+export function standingOf(
+  { state, escalated, isOverdue }: Pick<SubjectStatus, 'state' | 'escalated' | 'isOverdue'>,
+  activity?: SubjectReport['activity'],
+): Standing {
+  if (activity === 'failing' || isOverdue === true) return 'down';
+  return state === 'living' && escalated !== undefined ? 'degraded' : standingIn(state);
 }
 
 /** It has a process that has been ready. */

@@ -22,6 +22,8 @@ export interface RunAim {
   readonly subjects?: readonly string[] | undefined;
   /** The programs were only just started, so one without a probe must show that it does not exit at once. */
   readonly isNew?: boolean | undefined;
+  /** What the command has found to keep a component from starting, by its name. */
+  readonly obstacles?: Readonly<Record<string, string>> | undefined;
   /** How long it waits while nothing is starting. */
   readonly patienceMs?: Millis | undefined;
 }

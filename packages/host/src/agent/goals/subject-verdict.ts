@@ -1,5 +1,5 @@
 // Judges whether one subject runs as it is meant to. This is the only place that reads a supervisor's state for a command's outcome.
-import type { Millis } from '@reknit/base';
+import { type Millis, ownValue } from '@reknit/base';
 import type { ProcessComponent } from '@reknit/drivers';
 import { componentOf, type Incident, isPlannedChange, type SubjectStatus } from '@reknit/recovery';
 import type { GoalFacts, RunAim, Verdict } from './goal.js';
@@ -67,17 +67,26 @@ function judgeState(judged: Judged): SubjectVerdict {
   return failureOfStart(judged, incident) ?? judgeUnready(judged, incident);
 }
 
-/** Returns undefined while the start may still succeed by itself. */
-function failureOfStart(
-  { own, facts, component, isNewlyEscalated }: Judged,
-  incident: Incident | undefined,
-): SubjectVerdict | undefined {
+/** Returns undefined while nothing speaks against the start. */
+function failureOfStart(judged: Judged, incident: Incident | undefined): SubjectVerdict | undefined {
+  const { own, facts, component, isNewlyEscalated } = judged;
   if (incident?.phase.kind === 'awaiting-approval') return awaitingApproval(incident);
   const refusal = component === undefined && own.restarts > 0 ? facts.refusalOf(own.subject) : undefined;
   if (refusal !== undefined) return failed(refusal, `reknit logs ${own.subject}`);
   const { oneShot, startWithinMs } = component?.policy ?? {};
   if (oneShot === true && startWithinMs === undefined && own.state === 'starting') return undefined;
-  if (own.isOverdue === true || isNewlyEscalated) return failed(reasonIn(incident) ?? own.reason);
+  if (isNewlyEscalated) return failed(reasonIn(incident) ?? own.reason);
+  // It was overdue before, but the order may have corrected its probe.
+  if (own.isOverdue === true) return idle(own.reason ?? reasonIn(incident));
+  return hopelessStart(judged, incident);
+}
+
+/** Returns undefined unless it is plain before its limit that the start cannot succeed. */
+function hopelessStart({ own, aim, component }: Judged, incident: Incident | undefined): SubjectVerdict | undefined {
+  // The role of a database would only go on waiting for data.
+  const obstacle =
+    own.state === 'held' && component?.replication !== undefined ? ownValue(aim.obstacles ?? {}, component.name) : undefined;
+  if (obstacle !== undefined) return failed(obstacle, 'reknit config check');
   // A program that takes long to exit would otherwise use up its whole limit.
   const { confidence, location } = own.rootCause ?? {};
   const isIncurable = confidence === 'confirmed' && (location === 'deployment' || location === 'host');

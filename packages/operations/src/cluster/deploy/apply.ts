@@ -2,15 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
-import { isFront, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { isFront, type ProcessComponent } from '@reknit/drivers';
 import type { Declaration } from '@reknit/host/agent';
-import { newGoal } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import * as v from 'valibot';
 import { plural } from '../../common/format.js';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { requestChange } from '../agent/agent-request.js';
-import { followGoal } from '../agent/follow-goal.js';
 import { isComponentAt } from '../agent/site.js';
 import { checkBackupFiles } from '../checks/check-backup.js';
 import { requireUsablePages } from '../checks/check-pages.js';
@@ -118,27 +116,7 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
       ...(keyspaces.length > 0 && { keyspaces }),
     };
   };
-  const result = await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
-  // The rollout checks the writes only of a database that took some before, and one that gets another port did not.
-  const isNew = ({ name }: ProcessComponent): boolean =>
-    addition !== undefined ||
-    result.changes.some(({ kind, component, causes }) => component === name && (kind === 'added' || causes.includes('ports')));
-  if (fleet === undefined && !dryRun && (result.rollout?.phase ?? 'applied') === 'applied')
-    await requireWrites(hosts.dataDir, read.components.filter(isNew));
-  return result;
-}
-
-/** @throws OperationError unless each database among them takes writes in time */
-async function requireWrites(dataDir: string, components: readonly ProcessComponent[]): Promise<void> {
-  const subjects = components.filter(({ replication }) => replication !== undefined).flatMap(subjectsOf);
-  if (subjects.length === 0) return;
-  const { parts } = await followGoal(dataDir, 'the first write', newGoal({ kind: 'up', subjects }));
-  const failed = parts.find(({ state }) => state === 'failed');
-  if (failed !== undefined)
-    throw new OperationError(
-      `the change is applied, but ${failed.subject} takes no writes: ${failed.reason}`,
-      `see  ${failed.next}`,
-    );
+  return await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
 }
 
 export async function checkBackupAndPages(

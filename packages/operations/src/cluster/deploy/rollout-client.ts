@@ -1,4 +1,4 @@
-import { type AgentConnection, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import { type AgentConnection, isUnderWay, type Part, type Rollout, type RolloutReport } from '@reknit/host/agent';
 import type { HealthCondition } from '@reknit/recovery';
 import type { FleetAnswer } from '@reknit/recovery/rollout';
 import { OperationError } from '../../common/operation-error.js';
@@ -14,7 +14,7 @@ export interface RolloutCallbacks {
   readonly onFailingCaller?: (warning: string) => void;
 }
 
-type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined };
+type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined; readonly failed?: readonly Part[] };
 
 export const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 
@@ -28,8 +28,12 @@ export const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
   phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
 
 /** Returns undefined if a change has succeeded on all its hosts, or is under way on all. */
-export function failureOfChange({ kind }: { readonly kind: string }, { rollout, behind: [away] }: Outcome): string | undefined {
+export function failureOfChange(
+  { kind }: { readonly kind: string },
+  { rollout, behind: [away], failed: [down] = [] }: Outcome,
+): string | undefined {
   if (rollout && !isUnderWay(rollout) && !(kind === 'cancel' ? isCancelled : isApplied)(rollout)) return describeEnd(rollout);
+  if (down !== undefined) return `the change is applied, but ${down.subject} has failed: ${down.reason}; see  ${down.next}`;
   if (away !== undefined) return `host ${away.host} is left out: ${away.reason}; see  reknit status`;
   const skipped = rollout && notRestarted(rollout)[0];
   return skipped && `${skipped} was not restarted; see  reknit why ${skipped}`;

@@ -46,6 +46,6 @@ export function checkRunningAgent(
     return tell('the running agent keeps its components; change them with  reknit apply -f FILE');
   throw invalidError(
     `${dataDir} is in use with different components`,
-    'choose another directory for them with --data, or change what runs there with  reknit apply -f FILE',
+    'change what runs there with  reknit apply -f FILE , or choose another directory for them with --data',
   );
 }

@@ -22,17 +22,17 @@ export interface Preparation {
   readonly tellObstacle?: ((text: string) => void) | undefined;
 }
 
-/** @throws OperationError */
-export async function prepareComponents(preparation: Preparation): Promise<void> {
+/** @returns what will keep a component from starting, by its name @throws OperationError */
+export async function prepareComponents(preparation: Preparation): Promise<Readonly<Record<string, string>>> {
   const { dataDir, runtime, components, hasNodes, tell, tellObstacle = tell } = preparation;
   const running = leftInstances(dataDir, runtime);
   if (components === undefined) {
     for (const { subject, pids } of running)
       tell(`${subject} (pid ${pids[0]}) still runs and is not watched; to watch it, start with  reknit up -f FILE`);
-    return;
+    return {};
   }
   const ours = new Set(running.flatMap(({ pids }) => pids));
-  const obstacles: OperationError[] = [];
+  const obstacles = new Map<string, OperationError>();
   for (const component of components) {
     try {
       requireExecutables([component], tell);
@@ -40,18 +40,19 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
       await requireFreeForComponents([component], (pid) => ours.has(pid));
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
-      obstacles.push(error);
+      obstacles.set(component.name, error);
     }
   }
-  if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
+  if (!hasNodes && obstacles.size > 0 && obstacles.size === components.length) throw [...obstacles.values()][0];
   await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, hasNodes, ours });
-  for (const { message } of obstacles) tellObstacle(`${message}. Everything else is started.`);
+  for (const { message } of obstacles.values()) tellObstacle(`${message}. Everything else is started.`);
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
   await stopSurplus(
     running.filter(({ subject }) => !declared.has(subject)),
     preparation,
   );
+  return Object.fromEntries([...obstacles].map(([name, { message }]) => [name, message]));
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   newGoal,
   originIn,
   type Part,
+  type RunAim,
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
@@ -109,11 +110,19 @@ export class SupervisedCluster {
   readonly #ownComponents: number;
   readonly #host: FleetHost | undefined;
   readonly #tls: OpenSettings['tls'];
+  readonly #obstacles: RunAim['obstacles'];
   #client: Client | undefined;
   #stopping = false;
 
   private constructor(
-    { dataDir, layout, host, tls, components = [] }: OpenSettings & Pick<Deployment, 'dataDir' | 'layout'>,
+    {
+      dataDir,
+      layout,
+      host,
+      tls,
+      components = [],
+      obstacles,
+    }: OpenSettings & Pick<Deployment, 'dataDir' | 'layout'> & Pick<RunAim, 'obstacles'>,
     runtime: Runtime,
     watcher: ClusterCallbacks,
   ) {
@@ -121,6 +130,7 @@ export class SupervisedCluster {
     this.layout = layout;
     this.#host = host;
     this.#tls = tls;
+    this.#obstacles = obstacles;
     this.runtime = runtime;
     const observed = components.filter(({ observe }) => observe !== undefined);
     this.#observed = new Set(observed.flatMap(subjectsOf));
@@ -151,6 +161,7 @@ export class SupervisedCluster {
     const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
     const movesToTls = !isNew && stored.nodes.length > 0 && isSecure(layout) && !isSecure(stored);
     if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
+    let obstacles = {};
     if (!hasAgent && given.asStored !== true) {
       checkCertificate(settings.tls, settings.host);
       requireEtcdFiles(layout);
@@ -163,7 +174,7 @@ export class SupervisedCluster {
         ours,
       );
       const hasNodes = hasCluster(layout);
-      await prepareComponents({
+      obstacles = await prepareComponents({
         dataDir,
         runtime,
         components: settings.components,
@@ -180,7 +191,7 @@ export class SupervisedCluster {
     hideDataFromGit(dataDir, layout);
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
-    const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
+    const cluster = new SupervisedCluster({ ...settings, dataDir, layout, obstacles }, runtime, watcher);
     const how = await cluster.#launcher.begin(settings.keptBy);
     if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints }, settings.file);
     return { cluster, agent: how, wasRunning };
@@ -279,7 +290,7 @@ export class SupervisedCluster {
   async settled(tell: (text: string) => void, { reportsOutcome = false, tellFailure = tell } = {}): Promise<Goal> {
     const remind = reminder(tell);
     const told = new Set<string>();
-    const goal = await this.#follow(newGoal({ kind: 'up', isNew: reportsOutcome }), (now) => {
+    const goal = await this.#follow(newGoal({ kind: 'up', isNew: reportsOutcome, obstacles: this.#obstacles }), (now) => {
       const { state, reason, parts } = now;
       const isHopeless = ({ subject, givenUp }: Part): boolean =>
         givenUp === 'for good' || (givenUp !== undefined && !this.#everReady.has(subject));
