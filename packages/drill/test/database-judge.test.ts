@@ -38,6 +38,12 @@ test('a late answer of the old primary is no second primary', () => {
   expect(judgeRound({ ...GOOD, ...among(write(4, 'db-1', 2, 350)) }).objections).toEqual([]);
 });
 
+test('a crash is recorded even if a rewind has ended its restart', () => {
+  const objectionsAt = (attempt: number) =>
+    judgeRound({ ...GOOD, incidents: [incident({ ...crash, attempt, phase: { kind: 'expired' } }), failover] }).objections;
+  expect([objectionsAt(1), objectionsAt(0)]).toEqual([[], [expect.stringContaining('recorded as failover, not as crash')]]);
+});
+
 test.each<[string, Partial<Witnessed>]>([
   ['must lose none', { ...lossy, isSynchronous: true }],
   ['must lose none', { ...lossy, fault: 'switchover', incidents: [switchover] }],

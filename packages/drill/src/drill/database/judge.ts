@@ -48,7 +48,8 @@ export function judgeRound(witnessed: Witnessed): DatabaseRound {
   const { fault, victim, isSynchronous, acknowledged, kept, incidents } = witnessed;
   const primary = acknowledged.at(-1)?.target ?? victim;
   const findings = judgeWrites({ writes: acknowledged, kept, primaries: [victim, primary] });
-  const real = incidents.filter(({ phase }) => phase.kind !== 'expired');
+  // The restart of a crashed primary ends unverified if its data must be rewound first.
+  const real = incidents.filter(({ phase, attempt, subject }) => phase.kind !== 'expired' || (subject === victim && attempt > 0));
   const promotions = real.filter(isFailover);
   const verdicts = real.filter(({ subject }) => subject === victim).flatMap((each) => verdictOf(each) ?? []);
   const recordedAs = [...verdicts, ...promotions.map((each) => verdictOf(each) ?? 'switchover')];
