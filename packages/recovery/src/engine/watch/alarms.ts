@@ -286,10 +286,14 @@ export class Alarms {
     return !reports.some(isWritable) || now - (this.#writableSince.get(subject) ?? now) < ALARMS_KNOWN_MS;
   }
 
-  /** An instance of a database may be back before any primary takes writes. */
+  /** An instance of a database may be back before any primary takes writes, and a promoted one may hang. */
   #isStillOut({ held, conditions = [] }: Page): boolean {
     const own = this.#conditions.find(({ id }) => id === conditions[0]);
-    return held !== true && own?.roles !== undefined && own.outage === true;
+    if (held === true || own?.roles === undefined) return false;
+    const primary = own.roles.find(({ role }) => role === 'primary')?.subject;
+    const isFailing = ({ subject, activity }: SubjectReport): boolean => subject === primary && activity === 'failing';
+    const { hosts } = this.#options.evidence();
+    return own.outage === true || hosts.some((host) => isReporting(host) && host.report?.subjects.some(isFailing));
   }
 
   /** A new agent may be asked before its first review. */
