@@ -255,6 +255,15 @@ describe('pages', () => {
     expect(kindsOf({ ...BROKEN, pages: [first!, late('one'), late('two'), ...end] })).toEqual(['duplicate-page']);
   });
 
+  test('a move that was announced may be taken back, but only once', () => {
+    const [first, ...end] = BROKEN.pages!;
+    const moving = { ...first!, text: 'orders-1 is moving to another host' };
+    const stuck = (key: string): ReceivedPage => ({ ...first!, key, receivedAt: 130_000, text: 'use  reknit resume orders-1' });
+    expect(kindsOf({ ...BROKEN, pages: [moving, stuck('one'), ...end] })).toEqual([]);
+    expect(kindsOf({ ...BROKEN, pages: [first!, stuck('one'), ...end] })).toEqual(['duplicate-page']);
+    expect(kindsOf({ ...BROKEN, pages: [moving, stuck('one'), stuck('two'), ...end] })).toEqual(['duplicate-page']);
+  });
+
   test('a program that is still broken when the store is back needs a page of its own', () => {
     const steps = { ...STORE_LOST.steps, 150: BROKEN.steps![100]!, 300: BROKEN.steps![200]! };
     const story = { steps, down: { store: [100, 201], 'orders-1': [110, 302] } } as const;

@@ -330,12 +330,21 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
     (text.includes(wordsFor('degraded')) && page.text.includes(wordsFor('down'))) ||
     (outage !== true && was('degraded', receivedAt) && was('down', at));
   const earlier = openPages(pages.slice(0, pages.indexOf(page)), at).filter((each) => !isMilder(each));
+  if (deserved.length > 0 && takesBackMove(page, earlier)) return [];
   const first = earlier.find((each) => deserved.length > 0 && deserved.every((id) => hasSameCause(timeline, id, each, at)));
   if (first !== undefined)
     return [
       { kind: 'duplicate-page', at, text: `${describe(page)} came ${seconds(at - first.receivedAt)} after ${describe(first)}` },
     ];
   return deserved.length > 0 ? [] : [{ kind: 'needless-page', at, text: `nothing called for ${describe(page)}` }];
+}
+
+/** Whoever was told that an instance is moving must learn, once, that the move needs their decision. */
+function takesBackMove({ text }: ReceivedPage, earlier: readonly ReceivedPage[]): boolean {
+  const [command, name] = /reknit resume (\S+)/.exec(text) ?? [];
+  if (command === undefined) return false;
+  const hasSaid = (words: string): boolean => earlier.some((each) => each.text.includes(words));
+  return hasSaid(say('loss.moving', { name: name! }).text) && !hasSaid(command);
 }
 
 /** Returns words such as " is down: ", also while the texts are nonsense. */
