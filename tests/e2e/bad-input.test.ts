@@ -31,9 +31,10 @@ test('malformed flags, wrong protocols, unknown settings', () => {
   bench.write('c.yaml', 'nodes: [\n');
   refused(bench.run('up', '-f', 'c.yaml'), 2, /is not YAML/);
   refused(bench.run('status', '--endpoints', 'nonsense'), 2, /--endpoints holds "nonsense"; write HOST:PORT/);
-  refused(bench.run('status'), 3, /no cluster is known here/);
+  refused(bench.run('status'), 3, /nothing was started in .* reknit up {2}has failed/);
   expect(bench.run('statsu')).toMatchObject({ code: 2, errors: 'reknit: unknown command "statsu"; did you mean "status"?\n' });
-  expect(readdirSync(bench.directory).sort()).toEqual(['a.yaml', 'b.yaml', 'c.yaml']);
+  expect(readdirSync(bench.directory).sort()).toEqual(['a.yaml', 'b.yaml', 'c.yaml', 'state']);
+  expect(readdirSync(bench.path('state/reknit'))).toEqual(['failed-starts.json']);
 });
 
 test('a used port is named with its holder', async () => {

@@ -147,7 +147,7 @@ test('nodes of the store and components stand under one agent', async () => {
     ['web-2', 'living'],
   ]);
   bench.write('other.yaml', file.replace('instances: 2', 'instances: 1'));
-  expectFailure(bench.run('up', '-f', 'other.yaml'), 2, /is in use with different components; choose another directory/);
+  expectFailure(bench.run('up', '-f', 'other.yaml'), 2, /is in use with different components; change what runs there/);
   process.kill(await pidAt(port + 1), 'SIGKILL');
   await running.said(/resolved +web-2/);
   // Its record is in the store, as that of any node.

@@ -72,7 +72,7 @@ const OF_ANY: Values = {
   check: COMMANDS,
   'start.within': ['20s'],
   stop: ['SIGINT', { signal: 'SIGTERM', grace: '2s', target: 'group' }],
-  log: [{ maxSize: '1MiB', keep: 1 }, { file: `logs/\${subject}.log` }],
+  log: [{ maxSize: '1MiB', keep: 1, output: 'file' }, { file: `logs/\${subject}.log` }],
   config: ['edited.env'],
   'recover.mode': ['active', 'passive'],
   'recover.ladder': [['restart', 'page']],
