@@ -255,6 +255,14 @@ describe('pages', () => {
     expect(kindsOf({ ...BROKEN, pages: [first!, late('one'), late('two'), ...end] })).toEqual(['duplicate-page']);
   });
 
+  test('an outage of unknown state may follow the page of something degraded, but only once', () => {
+    const [first, ...end] = BROKEN.pages!;
+    const degraded = { ...first!, text: 'orders is degraded: it is full' };
+    const out = (key: string): ReceivedPage => ({ ...first!, key, receivedAt: 130_000, outage: true });
+    expect(kindsOf({ ...BROKEN, pages: [degraded, out('one'), ...end] })).toEqual([]);
+    expect(kindsOf({ ...BROKEN, pages: [degraded, out('one'), out('two'), ...end] })).toEqual(['duplicate-page']);
+  });
+
   test('a move that was announced may be taken back, but only once', () => {
     const [first, ...end] = BROKEN.pages!;
     const moving = { ...first!, text: 'orders-1 is moving to another host' };

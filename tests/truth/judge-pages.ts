@@ -327,7 +327,8 @@ function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
         timeline.stateOf(id, timeline.moments.findLast(({ from }) => from <= time)!) === state,
     );
   const isMilder = ({ text, receivedAt, outage }: ReceivedPage): boolean =>
-    (text.includes(wordsFor('degraded')) && page.text.includes(wordsFor('down'))) ||
+    (text.includes(wordsFor('degraded')) &&
+      (page.text.includes(wordsFor('down')) || (page.outage === true && outage !== true))) ||
     (outage !== true && was('degraded', receivedAt) && was('down', at));
   const earlier = openPages(pages.slice(0, pages.indexOf(page)), at).filter((each) => !isMilder(each));
   if (deserved.length > 0 && takesBackMove(page, earlier)) return [];
