@@ -97,8 +97,10 @@ export async function readSettings(flags: Flags, warnings: FlagWarning[]): Promi
 }
 
 /** A member that a person starts on a copy inherits the container's variables, and must leave the record alone. */
-const readDirectoryRecord = (flags: Flags): MemberSettings['directoryRecord'] =>
-  (['write', 'follow'] as const).find((mode) => flags.boolean('self-heal') && mode === flags.text('directory-record'));
+function readDirectoryRecord(flags: Flags): MemberSettings['directoryRecord'] {
+  const given = flags.text('directory-record');
+  return flags.boolean('self-heal') ? (['write', 'follow'] as const).find((mode) => mode === given) : undefined;
+}
 
 async function readBackup(flags: Flags): Promise<MemberSettings['backup']> {
   const text = flags.text('continuous-backup').trim();
