@@ -1,13 +1,16 @@
 import { COMMANDS } from '@reknit/host/commands';
+import { OperationError } from '@reknit/operations/common';
 import { describe, expect, test } from 'vitest';
 import { describeCoverage } from '../truth/coverage.js';
 import { SENT_FOR_DATABASE_BACKUPS } from '../truth/database-backup.js';
 import { type Faults, faultsAfter, mendsOf, NO_FAULTS } from '../truth/faults.js';
 import { judge } from '../truth/judge.js';
+import { Operator } from '../truth/operator.js';
 import { drawPlan, planOf } from '../truth/plan.js';
 import { OPERATIONS } from '../truth/rounds.js';
 import { drawWalk } from '../truth/walk.js';
 import {
+  type Component,
   fleetOn,
   type History,
   type Host,
@@ -18,6 +21,7 @@ import {
   type Status,
   type Step,
   UNMIGRATED,
+  type World,
 } from '../truth/world.js';
 
 // The histories are written in seconds. The write with number N is acknowledged at second N.
@@ -39,6 +43,7 @@ interface Story {
   readonly unfinished?: readonly Host[];
   /** An instance that was down comes back as a new process, unless it was only slow. */
   readonly processes?: 'new' | 'same';
+  readonly versionsAt?: (second: number) => Readonly<Record<string, string>>;
 }
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
@@ -52,6 +57,7 @@ function kindsOf({
   pages = [],
   unfinished = [],
   processes,
+  versionsAt,
 }: Story): string[] {
   const timed = <Value>(values: Readonly<Record<number, Value>>) =>
     Object.entries(values).map(([at, value]) => ({ from: Number(at) * 1000, to: Number(at) * 1000 + 100, value }));
@@ -73,6 +79,7 @@ function kindsOf({
       write: at,
       stored: isUp('store', at),
       members: [],
+      versions: versionsAt?.(at),
       ...(processes && { processes: Object.fromEntries(pidsAt(at)) }),
       serving: Object.fromEntries(Object.entries(HOMES).filter(([instance]) => isUp(instance, at))),
     })),
@@ -334,6 +341,44 @@ test('a drain must empty its host, and a rebalance must leave none without an in
   expect(kindsOf({ steps: { 100: { kind: 'drain', host: 'b' } } })).toEqual(['false-outcome']);
   expect(kindsOf({ steps: { 100: { kind: 'rebalance' } } })).toEqual([]);
   expect(kindsOf({ steps: { 100: { kind: 'rebalance' } }, down: { 'web-2': [90, 120] } })).toEqual(['false-outcome']);
+});
+
+describe('after a rollback that has met a rollout', () => {
+  const kindsWith = (version: string, met: Component = 'web'): string[] =>
+    kindsOf({
+      steps: {
+        50: { kind: 'apply', component: 'web', version: 'v2' },
+        100: { kind: 'apply', component: met, version: 'v3' },
+        101: { kind: 'rollback', component: 'web', version: 'v1' },
+        200: { kind: 'start', component: 'web' },
+      },
+      versionsAt: (second) => (second > 200 ? { 'web-2': version } : {}),
+    });
+
+  test('the version before that rollout may serve, or the planned one, but not the one that was undone', () => {
+    expect(['v1', 'v2', 'v3'].map((version) => kindsWith(version))).toEqual([[], [], ['false-outcome']]);
+  });
+
+  test('the rollout of another component excuses nothing', () => {
+    expect(['v1', 'v2'].map((version) => kindsWith(version, 'orders'))).toEqual([[], ['false-outcome']]);
+  });
+});
+
+test("the operator overlooks the loss of a command's host, but no other error at that moment", async () => {
+  const failing = (error: Error, isLost: boolean) => {
+    let isReachable = true;
+    const world = { now: () => 0, wait: () => new Promise(() => undefined) } as unknown as World;
+    const operator = new Operator(world, { hosts: ALL, isReachable: () => isReachable, homeOf: () => 'a' });
+    return operator.unlessAway('a', () => {
+      isReachable = !isLost;
+      return Promise.reject(error);
+    });
+  };
+  const lost = new OperationError('host a is lost', 'start it again', 'unreachable');
+  expect(await failing(lost, true)).toBe('away');
+  await expect(failing(lost, false)).rejects.toBe(lost);
+  for (const error of [new TypeError('a bug'), new OperationError('the answer is damaged', 'try again')])
+    await expect(failing(error, true)).rejects.toBe(error);
 });
 
 test('a late page of a failed job is excused only by the loss of its host right after the failure', () => {

@@ -84,24 +84,32 @@ function judgeEffect(timeline: Timeline, made: Made, component: Component, isCer
     const running = instances.filter((instance) => lasting.some(({ serving }) => instance in serving));
     return running.length === 0 ? [] : [`${running.join(', ')} served afterwards`];
   }
-  const version = 'version' in step ? step.version : isCertain ? versionBefore(timeline, made) : undefined;
-  const hasOther = (instance: string): boolean => lasting.some(({ versions }) => (versions?.[instance] ?? version) !== version);
-  const others = version === undefined ? [] : instances.filter(hasOther);
+  const allowed = 'version' in step ? [step.version] : isCertain ? versionsBefore(timeline, made) : undefined;
+  const isOther = (version: string | undefined): boolean => version !== undefined && allowed?.includes(version) === false;
+  const others = instances.filter((instance) => lasting.some(({ versions }) => isOther(versions?.[instance])));
   return [
     ...judgeFirstSample(timeline, made, isCertain ? instances : []),
-    ...others.map((instance) => `${instance} served another version than ${version} afterwards`),
+    ...others.map((instance) => `${instance} served another version than ${allowed?.join(' or ')} afterwards`),
   ];
 }
 
-/** It is undefined if the last change has failed or missed a host. */
-function versionBefore(timeline: Timeline, made: Made): string | undefined {
-  const { history } = timeline;
-  const earlier = history.steps.slice(0, history.steps.indexOf(made));
-  const last = earlier.findLast(({ step }) => 'version' in step && step.component === made.step.component);
-  if (last === undefined) return FIRST_VERSIONS[made.step.component!];
-  // Such a rollback undoes the rollout that it has met, and not the one that the plan had in mind.
-  if (last.step.kind === 'rollback' && stepsBeside(timeline, last as Made).some((step) => 'version' in step)) return undefined;
-  return last.succeeded && (last.unfinished ?? []).length === 0 && 'version' in last.step ? last.step.version : undefined;
+/** The versions that may run when a step begins. It is undefined if the last change has failed or missed a host. */
+function versionsBefore(timeline: Timeline, made: Made): readonly string[] | undefined {
+  const { steps } = timeline.history;
+  const { component } = made.step;
+  const isChange = (each: MadeStep): each is Made => 'version' in each.step && each.step.component === component;
+  const last = steps.slice(0, steps.indexOf(made)).findLast(isChange);
+  if (last === undefined) return [FIRST_VERSIONS[component!]];
+  if (!last.succeeded || (last.unfinished ?? []).length > 0 || !('version' in last.step)) return undefined;
+  const beside = last.step.kind === 'rollback' ? stepsBeside(timeline, last) : [];
+  const met = steps
+    .slice(0, steps.indexOf(last))
+    .filter(isChange)
+    .find(({ step }) => beside.includes(step));
+  if (met === undefined) return [last.step.version];
+  // A rollback undoes the rollout that it meets. If that has not begun yet, it goes to the version that the plan had in mind.
+  const restored = versionsBefore(timeline, met);
+  return restored && [...restored, last.step.version];
 }
 
 /** `scale` on one host does not wait for the instances that others start, and a switchover not for the old primary. */

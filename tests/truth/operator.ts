@@ -1,4 +1,5 @@
 // Carries out the steps that are commands, as an operator would, and keeps reknit.yaml equal to what should run.
+import { OperationError } from '@reknit/operations/common';
 import {
   type Command,
   type CommandStep,
@@ -82,7 +83,7 @@ export class Operator {
     if (!isReachable(host)) return 'away';
     const ending = work().then(
       (result) => ({ result }),
-      (error: unknown) => (isReachable(host) ? Promise.reject(error) : undefined),
+      (error: unknown) => (isLoss(error) && !isReachable(host) ? undefined : Promise.reject(error)),
     );
     for (const deadline = this.#world.now() + PATIENCE_MS; this.#world.now() < deadline; ) {
       const ended = await Promise.race([ending, this.#world.wait(LOOK_EVERY_MS)]);
@@ -184,6 +185,9 @@ export class Operator {
     return isAccepted;
   }
 }
+
+/** Any other error is a fault of the command, also if its host is lost at that moment. */
+const isLoss = (error: unknown): boolean => error instanceof OperationError && error.code === 'unreachable';
 
 const ORDERS = {
   'restart-instance': 'restart',

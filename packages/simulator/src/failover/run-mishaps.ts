@@ -1,6 +1,7 @@
 // One run of a replicated database whose disks fail: the data, the agent's directory and the store, apart and together.
 import type { Millis } from '@reknit/base';
 import type { RoleMemory } from '@reknit/recovery';
+import { watchForLastCopy } from './beyond-repair.js';
 import { type Files, withoutTail } from './files.js';
 import type { Host } from './host.js';
 import { followAdvice } from './operator.js';
@@ -115,6 +116,7 @@ class MishapRun {
   readonly owed: OwedWrites;
   readonly advice: string[] = [];
   readonly #snapshots: { readonly hosts: readonly Snapshot[]; readonly restoreStore: () => void }[] = [];
+  #isBeyondRepair = (): boolean => false;
 
   constructor(seed: number) {
     this.site = new FailoverSite({ ...SETUPS[seed % SETUPS.length]!, seed, leaseMs: 3000 });
@@ -181,6 +183,7 @@ class MishapRun {
     const past = this.#pick(this.#snapshots);
     this.#takeSnapshots();
     const mishaps = this.#damage(victims, isSimple ? victims : off, past.hosts);
+    this.#isBeyondRepair = watchForLastCopy(hosts.map(({ database }) => database));
     const ofStore = isSimple || !isTotal ? 'stays' : this.#pick(['stays', 'stays', 'goes back', 'vanishes']);
     world.note(`MISHAP: the store ${ofStore}; off are ${off.map(({ name }) => name).join()}`);
     if (ofStore !== 'stays') (ofStore === 'goes back' ? past.restoreStore : store.backUp('nothing'))();
@@ -237,17 +240,11 @@ class MishapRun {
       world.violate('one bad disk beside two good copies does not heal without a person');
     for (let steps = 0; world.violations.length === 0; steps++) {
       if (site.primary.database.takesWrites) owed.checkKept();
-      if (site.isWhole || this.#isBeyondRepair) return;
+      if (site.isWhole || this.#isBeyondRepair()) return;
       if (steps === ADVICE_STEPS_MAX) world.violate('following the advice does not make the database whole');
       this.#act();
       await world.runUntil(() => site.isWhole, ADVICE_EVERY_MS);
     }
-  }
-
-  /** Only a backup helps a database whose every copy is damaged, or was left in the middle of a rewind. */
-  get #isBeyondRepair(): boolean {
-    const copies = this.site.hosts.filter(({ database }) => database.data === 'present' || database.data === 'broken');
-    return copies.length > 0 && copies.every(({ database }) => database.isDamaged || database.data === 'broken');
   }
 
   #act(): void {
