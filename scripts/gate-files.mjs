@@ -20,8 +20,8 @@ const count = (reason) => [...chosen.values()].filter((each) => each === reason)
 const weight = weightOfAll([...quick, ...chosen.keys()], weights);
 const limit = flag === '--all' ? '--all has no budget' : `the budget is ${BUDGET}`;
 const summary =
-  `${quick.length} quick, ${count('core')} core, ${count('changed')} recently changed and ${count('drawn')} drawn files weigh ` +
-  `${weight} (the quick ones ${weightOfAll(quick, weights)}; ${limit}); ${leftOut.length} files were not drawn`;
+  `${quick.length} quick, ${count('core')} core, ${count('proof')} proving, ${count('changed')} recently changed and ` +
+  `${count('drawn')} drawn files weigh ${weight} (the quick ones ${weightOfAll(quick, weights)}; ${limit}); ${leftOut.length} files were not drawn`;
 
 const unweighed = [...quick, ...chosen.keys()].filter((path) => !(path in weights));
 if (form === 'list' && unweighed.length > 0)

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { BUDGET, CORE, CORE_MAX, QUICK_FILE_MAX, QUICK_MAX } from '../scripts/testing/budget.mjs';
 import { draw, SECTIONS } from '../scripts/testing/draw.mjs';
 import { planGate } from '../scripts/testing/gate-plan.mjs';
+import { PROOFS } from '../scripts/testing/proofs.mjs';
 import { findTestFiles } from '../scripts/testing/test-files.mjs';
 import { tierOf } from '../scripts/testing/tiers.mjs';
 import { REFERENCE, REFERENCE_WEIGHT, readWeights, weigh, weightOfAll } from '../scripts/testing/weights.mjs';
@@ -45,10 +46,12 @@ describe('the weights', () => {
 
 describe('the draw', () => {
   const heaviestFirst = inTier('gate').toSorted((left, right) => weights[right] - weights[left]);
+  const everyFolder = [...PROOFS.keys()].map((folder) => `${folder}/file.ts`);
 
   test.each([
     ['no test', []],
     ['every test', heaviestFirst],
+    ['every folder and every test', [...heaviestFirst, ...everyFolder]],
   ])('any 20 commits in a row that change %s run every file of the gate, and each keeps to the budget', (_, changed) => {
     const plans = Array.from({ length: 20 }, (_, at) => planGate({ tests, weights, commitNumber: 1007 + at, changed }));
     for (const { quick, chosen, leftOut } of plans) {
@@ -59,15 +62,25 @@ describe('the draw', () => {
     expect([...new Set(plans.flatMap(({ chosen }) => [...chosen.keys()]))].sort()).toEqual(inTier('gate'));
   });
 
-  test('recently changed files come first, the newest before the others, and the rest fills the budget', () => {
+  test('the folder of the newest change gets its proofs in any commit, however much has changed before', () => {
+    const changed = ['packages/recovery/src/databases/replication/eligibility.ts', ...heaviestFirst, ...everyFolder];
+    for (let commitNumber = 0; commitNumber < SECTIONS; commitNumber++) {
+      const { chosen } = planGate({ tests, weights, commitNumber, changed });
+      expect(chosen.get('packages/simulator/test/slow/failover/failover.test.ts')).toBe('proof');
+    }
+  });
+
+  test('proofs come first, then recently changed files with the newest before the others, and the rest fills the budget', () => {
     const candidates = Array.from({ length: 10 * SECTIONS }, (_, at) => `${at}.test.ts`);
     const even = Object.fromEntries(candidates.map((path) => [path, 1]));
-    const drawn = (room: number, changed: string[]) => draw({ candidates, weights: even, room, commitNumber: 3, changed });
+    const drawn = (room: number, changed: string[], proofs: string[] = []) =>
+      draw({ candidates, weights: even, room, commitNumber: 3, proofs, changed });
     const due = drawn(0, []);
     const unchanged = drawn(50, []);
     const [newest, older] = candidates.filter((path) => !unchanged.has(path));
     const changed = [newest, 'README.md', older, newest];
     expect(drawn(due.size + 1, changed)).toEqual(new Map([...due, [newest, 'changed']]));
+    expect(drawn(due.size + 1, changed, [older])).toEqual(new Map([...due, [older, 'proof']]));
     expect(drawn(50, changed).get(older)).toBe('changed');
     expect(drawn(50, changed).size).toBe(50);
   });

@@ -1,6 +1,9 @@
 // Finds the test files that a change can affect. A file depends on every module or file that it names in a string, so the graph
 // includes the scripts, threads and commands that tests start.
 import { posix } from 'node:path';
+import { proofsOf } from './proofs.mjs';
+import { isTest } from './test-files.mjs';
+import { tierOf } from './tiers.mjs';
 
 const { basename, dirname, join } = posix;
 
@@ -76,4 +79,11 @@ export function affectedTests({ changed, files, read }) {
   if (changed.length === 0) return [];
   const dependent = new Set(dependentTests({ files, read })(changed));
   return files.filter((file) => dependent.has(file) || readsWholeTree(file));
+}
+
+/** Of the slower files, it keeps only those that have changed themselves, or prove a changed folder. */
+export function nearestTests({ changed, files, read }) {
+  const quick = affectedTests({ changed, files, read }).filter((test) => tierOf(test) === 'quick');
+  const nearest = new Set([...quick, ...proofsOf(changed), ...changed.filter(isTest)]);
+  return files.filter((file) => nearest.has(file));
 }

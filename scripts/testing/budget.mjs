@@ -3,11 +3,14 @@ import { REFERENCE } from './weights.mjs';
 
 /** All that the gate runs, the quick tier included. It is meant to take 40 minutes on a slow machine with two processors. */
 export const BUDGET = 44_000;
+export const WEIGHT_PER_MINUTE = BUDGET / 40;
 
 export const QUICK_MAX = 4400;
 /** This is about 4 s. A heavier file goes into a folder `slow`; only the smoke tests are exempt. */
 export const QUICK_FILE_MAX = 55;
 export const CORE_MAX = 4500;
+/** The cap of the files that prove one folder (proofs.mjs). With the whole quick tier they take about five minutes. */
+export const PROOF_MAX = 1700;
 
 /** One real proof of each promise, and the checks of the documents, which nearly any change can break. */
 export const CORE = [

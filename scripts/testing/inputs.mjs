@@ -10,7 +10,7 @@ const PRODUCT = [
 ];
 
 /** These decide when a test runs, and not what it finds. */
-const SCHEDULING = /^(tests\/weights\.json|tests\/support\/longest-first\.ts|scripts\/testing\/(budget|weights)\.mjs)$/;
+const SCHEDULING = /^(tests\/weights\.json|tests\/support\/longest-first\.ts|scripts\/testing\/(budget|proofs|weights)\.mjs)$/;
 
 const isProduct = (path) => PRODUCT.some((pattern) => pattern.test(path));
 
