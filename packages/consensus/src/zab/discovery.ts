@@ -3,10 +3,11 @@
 // (LEADERINFO).
 //
 // ACKEPOCH leaves once the promise and the log that it describes are durable. As in ZooKeeper, and unlike in the paper, nobody
-// leads with a history fetched from others: a candidate does not count an answer that is ahead of its own history.
+// leads with undecided entries fetched from others: a candidate does not count an answer that is ahead of its own history.
 import { assert } from '@reknit/base';
 import { clock } from '../common/core.js';
 import { backOffAfterSplit, stand } from '../common/pre-vote.js';
+import { beginInstall } from '../common/snapshots.js';
 import { drawTimeout, leaderSeemsAlive } from '../common/trust.js';
 import type { NodeId } from '../types.js';
 import { compare, maySupport, zabElections } from './elections.js';
@@ -62,10 +63,15 @@ export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): vo
   count(state, role);
 }
 
-/** A candidate with the later history wins every pre-vote, and then loses here. So it waits until the others have had their turn. */
-function onAckBeyondLog(state: ZabState, from: NodeId, { history }: AckEpoch): void {
+/**
+ * A candidate with the later history wins every pre-vote, and then loses here. So it fetches what the peer has decided, which any leader
+ * must have, and lets the others have their turn meanwhile. Its whole log lies below that index, so it gives up no decided entry.
+ */
+function onAckBeyondLog(state: ZabState, from: NodeId, { history, commit, ends }: AckEpoch): void {
   onRefuseEpoch(state, from);
-  if (state.role.kind === 'candidate' && history < state.history) state.electionAt = clock(state) + 3 * drawTimeout(state);
+  if (state.role.kind !== 'candidate' || history >= state.history) return;
+  state.electionAt = clock(state) + 3 * drawTimeout(state);
+  if (state.installing === undefined) beginInstall(state, { from, index: commit, round: ends.at(-1)!.round });
 }
 
 /** Handles a refusal of the current epoch. */
@@ -86,6 +92,8 @@ export function onHardStateStored(state: ZabState): void {
 }
 
 function count(state: ZabState, candidate: Candidate): void {
-  if (candidate.granted.has(state.self) && candidate.granted.size >= state.majority) return lead(state, candidate);
+  const isElected = candidate.granted.has(state.self) && candidate.granted.size >= state.majority;
+  // A snapshot that is on its way would replace the log of the leader.
+  if (isElected && state.installing === undefined) return lead(state, candidate);
   backOffAfterSplit(state, candidate);
 }

@@ -33,6 +33,39 @@ describe('promises', () => {
   });
 });
 
+describe('a candidate with the later history, whose disk has lost what a peer has decided', () => {
+  /** n1 has the history of epoch 1 and one entry. n2 has no history, and a snapshot at entry 3. */
+  function answeredByN2(): World {
+    const world = led();
+    tellRound(world, n1, 2);
+    campaign(world, n1);
+    world.storeAll(n1);
+    world.link(n1, n2).length = 0;
+    const ack = { kind: 'ack-epoch', round: 3, session: 1, history: 0, commit: 3, ends: [{ round: 1, index: 3 }] };
+    world.step(n1, { kind: 'message', from: n2, message: ack as unknown as ZabMessage });
+    return world;
+  }
+
+  it('fetches those entries, and then claims them', () => {
+    const world = answeredByN2();
+    expect(world.member(n1).install).toEqual({ from: n2, index: 3, round: 1 });
+    world.install(n1);
+    tellRound(world, n1, 4);
+    campaign(world, n1);
+    expect(world.link(n1, n2).at(-1)).toMatchObject({ kind: 'new-epoch', history: 1, lastIndex: 3, lastRound: 1 });
+  });
+
+  it('does not lead while they are on their way', () => {
+    const world = answeredByN2();
+    world.tick(n3, 1500);
+    while (world.link(n1, n3).length > 0) world.deliver(n1, n3);
+    world.storeAll(n3);
+    expect(under(world, n3, n1)).toContain('ack-epoch');
+    while (world.link(n3, n1).length > 0) world.deliver(n3, n1);
+    expect(statusOf(world, n1).role).toBe('candidate');
+  });
+});
+
 describe('a new leader', () => {
   it('broadcasts nothing before a majority, itself included, has acknowledged NEWLEADER durably', () => {
     const world = new Sandbox({ protocol: zab, voters: [n1, n2, n3] });
