@@ -108,7 +108,7 @@ export type Input<Message> =
   | { readonly kind: 'campaign' }
   /**
    * An installed snapshot shows that others have been in this round. A replica that did not know this would follow a leader of an
-   * earlier round, and confirm more of that leader's log than the leader has.
+   * earlier round, and confirm more of that leader's log than the leader has. A host may also leave a round in this way, which is always safe.
    */
   | { readonly kind: 'heard-of'; readonly round: Round }
   /** The configuration has ended. Waiting requests fail, and the replica is drained once more and then dropped. */

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from '@reknit/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { History, MARKS_MAX } from '../src/forks/history.js';
+import { LastLeadership } from '../src/forks/last-leadership.js';
 import { differenceOf, outlineFrom, outlineOf } from '../src/forks/outline.js';
 import { readReport, writeReport } from '../src/forks/report.js';
 import { standingOf } from '../src/forks/standing.js';
@@ -88,4 +89,15 @@ test('a current leader that lacks decided entries is ignored, and an outdated on
     return standingOf(outline(entries), status, readReport(new ByteReader(writer.view()))).kind;
   };
   expect([standing(4, 3), standing(2, 3), standing(4, 6)]).toEqual(['suspect', 'agrees', 'agrees']);
+});
+
+test('a round counts as led again only if another process leads it while the replica is still in it', () => {
+  const leadership = new LastLeadership();
+  const round = (number: number, epoch = 1) => ({ epoch, round: number });
+  expect(leadership.isRepeatedBy('first', round(3), round(2))).toBe(false);
+  expect(leadership.isRepeatedBy('first', round(3), round(3))).toBe(false);
+  expect(leadership.isRepeatedBy('outdated', round(2), round(3))).toBe(false);
+  expect(leadership.isRepeatedBy('restarted', round(3), round(3))).toBe(true);
+  expect(leadership.isRepeatedBy('restarted', round(3), round(4))).toBe(false);
+  expect(leadership.isRepeatedBy('restarted', round(3, 2), round(3, 2))).toBe(false);
 });

@@ -79,6 +79,7 @@ export class ReconfigurableReplica implements Schedulable {
         return passOn(state, input);
       case 'applied':
       case 'disk-answers':
+      case 'heard-of':
       case 'peer-suspected':
       case 'peer-trusted':
       case 'peer-distrusted':

@@ -79,10 +79,7 @@ export interface ReconfigurableReplicaOptions {
   readonly limits?: Partial<ReplicaLimits>;
 }
 
-type Shared = Exclude<
-  Input<EngineMessage>,
-  { readonly kind: 'message' | 'installed' | 'heard-of' | 'stop' | 'campaign' | 'mended' }
->;
+type Shared = Exclude<Input<EngineMessage>, { readonly kind: 'message' | 'installed' | 'stop' | 'campaign' | 'mended' }>;
 
 export type ReconfigurableInput =
   /** These inputs are the same as a replica's. */

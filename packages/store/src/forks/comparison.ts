@@ -5,7 +5,15 @@
 //  2. The replica hears a peer only while that peer's last report agrees with this history.
 //  3. While any peer is ignored, fork-guard.ts has all of them asked again, and judges the answers.
 import { type ByteReader, EMPTY_BYTES, speaks } from '@reknit/base';
-import type { Entry, Epoch, NodeId, ReconfigurableEffects, ReconfigurableReplica, ReconfigurableStatus } from '@reknit/consensus';
+import type {
+  Entry,
+  Epoch,
+  NodeId,
+  ReconfigurableEffects,
+  ReconfigurableReplica,
+  ReconfigurableStatus,
+  Round,
+} from '@reknit/consensus';
 import { levelOf } from '../cluster/level.js';
 import { groupRecordOf, writeGroupRecordLazily } from '../configuration/group-record.js';
 import { Operation } from '../group/envelope.js';
@@ -14,6 +22,7 @@ import type { GroupSender } from '../group/group-messages.js';
 import type { WriteWaiter } from '../group/writes.js';
 import { PartKind } from '../peers/frames.js';
 import { continues, History, MARKS_MAX, type Mark, markOf } from './history.js';
+import { LastLeadership } from './last-leadership.js';
 import { type Outline, outlineFrom, outlineOf } from './outline.js';
 import { type HistoryReport, readReport, writeReport } from './report.js';
 import { isIgnored, type Standing, standingOf } from './standing.js';
@@ -54,6 +63,7 @@ export class Comparison {
   readonly #sender: GroupSender;
   readonly #replica: ComparedReplica;
   readonly #history = new History();
+  readonly #leadership = new LastLeadership();
   readonly #peers = new Map<NodeId, Peer>();
   /** The peers that are owed a report. */
   readonly #owed = new Set<NodeId>();
@@ -173,8 +183,19 @@ export class Comparison {
     const { log, status } = this.#group;
     const standing = standingOf(outlineOf(this.#history, log), status, report);
     this.#settle(id, standing.kind === 'agrees' && this.#hasOtherPlan(id, report) ? { kind: 'suspect' } : standing, report);
+    if (report.leads && peer.standing.kind === 'agrees') this.#endRoundIfLedAgain(id, report);
     if (report.ignores && peer.standing.kind !== 'forked') this.#fillUpTo(report.last);
     if (report.last === 0 && status.progress.some((each) => each.id === id && each.match > 0)) this.#beginAnewWith(id);
+  }
+
+  /** The replica's answer from the next round deposes that leader, and an ordinary election follows. */
+  #endRoundIfLedAgain(peer: NodeId, { epoch, round }: HistoryReport): void {
+    const own = this.#replica.status();
+    if (!this.#leadership.isRepeatedBy(`${peer} ${this.#host.links.bootOf(peer)}`, { epoch, round }, own)) return;
+    const fields = { keyspace: this.#group.name, peer, epoch, round };
+    this.#host.runtime.log.log('warn', 'a round is led for the second time, as after disks went back, so it is ended', fields);
+    this.#host.wake();
+    this.#replica.step({ kind: 'heard-of', round: (round + 1) as Round });
   }
 
   /** The peer's disk has gone back to before this shard existed. It opened the replica after the link was up, so no quarantine saw that. */
@@ -242,7 +263,11 @@ export class Comparison {
   /** Writes the reports that must precede this turn's messages. */
   beforeSending(effects: ReconfigurableEffects): void {
     if (!this.#enabled()) return;
-    if (this.#leadsAnew(effects)) this.#oweAll();
+    if (this.#leadsAnew(effects)) {
+      const own = this.#replica.status();
+      if (own.role === 'leader') this.#leadership.note(this.#host.self, own);
+      this.#oweAll();
+    }
     if (this.#owed.size === 0) return;
     let whole: Outline | undefined;
     for (const id of this.#owed) {

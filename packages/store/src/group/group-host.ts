@@ -43,7 +43,7 @@ export interface GroupHost {
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly states: { open(options: OpenStateOptions): KeySpace };
-  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush' | 'openCopy' | 'isUp'>;
+  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush' | 'openCopy' | 'isUp' | 'bootOf'>;
   readonly forks: MemberForks;
   readonly copyPace: CopyLimit;
   readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes' | 'permit'>;

@@ -105,6 +105,11 @@ export class PeerLinks {
     return this.#peers.get(peer)?.up ?? false;
   }
 
+  /** Identifies the process whose messages arrive from that peer. */
+  bootOf(peer: NodeId): string | undefined {
+    return this.#peers.get(peer)?.incoming?.bootId;
+  }
+
   get upPeers(): Iterable<NodeId> {
     const ids: NodeId[] = [];
     for (const { up, outgoing } of this.#peers.values()) if (up) ids.push(outgoing.peer);
