@@ -14,7 +14,7 @@ import type { Group } from '../group/group.js';
 import { fits } from '../shards/refit.js';
 import type { Replica } from '../shards/replicas.js';
 import { continuedBy, nextRevision } from '../shards/succession.js';
-import { allReplicas, type ReplicaRecord, type ShardRecord, shardsOf, shardWithId, withShards } from '../shards/table.js';
+import { allReplicas, membersOf, type ShardRecord, shardsOf, shardWithId, withShards } from '../shards/table.js';
 import { tableOf } from '../shards/table-changes.js';
 import type { ForkGuard } from './fork-guard.js';
 
@@ -100,7 +100,8 @@ export class StrandedShards {
         };
     const replicas = allReplicas(asked);
     if (shard.opensAt !== undefined || replicas.some(({ damaged }) => damaged)) return;
-    this.#findAbsent(replicas, ({ forked, undone }) => {
+    // The shard may have gone on to voters that the table does not list.
+    this.#findAbsent([...membersOf(replicas), ...group.status.stage.voters], ({ forked, undone }) => {
       const differs = (id: string): boolean => group.comparison.peers.get(id as NodeId)?.standing.kind === 'forked';
       if (forked.length === 0 && fits(shard, group.status.stage) && !replicas.some(({ member: id }) => differs(id))) return;
       // Without a fork, a removed member may have taken the newest writes with it. A person decides then.
@@ -122,9 +123,9 @@ export class StrandedShards {
   }
 
   /** A self-healing member still answers at its address after it has stopped. */
-  #findAbsent(replicas: readonly ReplicaRecord[], done: (absent: AbsentHolders) => void): void {
+  #findAbsent(ids: readonly NodeId[], done: (absent: AbsentHolders) => void): void {
     const { runtime, options, self, shards, directory } = this.#member;
-    const holders = directory.configuration!.members.filter(({ id }) => replicas.some(({ member }) => member === id));
+    const holders = directory.configuration!.members.filter(({ id }) => ids.includes(id));
     const forked = holders.map(({ id }) => id).filter((id) => this.#forks.leavingPeers.has(id));
     const undone: NodeId[] = [];
     const silent = options.selfHeals === true ? holders.filter(({ id }) => !shards.answers(id)) : [];
