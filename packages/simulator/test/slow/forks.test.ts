@@ -44,6 +44,9 @@ test.each([
   ['a forked member leaves a shard whose other voters the majority lacks', 400_175, 'zab', 'stays while'],
   ['a leaving member passes on no plan of another history', 300_035, 'zab', 'no longer serves'],
   ['a replica that fetches a later epoch decides nothing in its own', 200_230, 'zab', 'fetching a snapshot'],
+  ['a follower that has kept running ends a round that is led again', 400_134, 'raft', 'led for the second time'],
+  ['a shard continues without a forked voter that the table does not list', 500_044, 'paxos', 'no majority on this history'],
+  ['members that have forked in `_system` and in `default` lose their votes together', 400_456, 'paxos', 'their votes end'],
 ] as const)('%s, and the cluster heals', (_, seed, protocol, text) => {
   let isReached = false;
   const log = (_level: string, message: string): void => {

@@ -7,6 +7,7 @@ import { metMembers } from '../configuration/epoch-at-start.js';
 import { voterIds } from '../configuration/plans.js';
 import { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
+import { CrossedForks } from '../forks/crossed-forks.js';
 import { ForkGuard } from '../forks/fork-guard.js';
 import { StrandedShards } from '../forks/stranded-shards.js';
 import type { GroupSet } from '../group/group-set.js';
@@ -69,6 +70,7 @@ export class ClusterCoordinator {
   readonly #genesis: GenesisRound;
   readonly #removal: RemovalCheck;
   readonly #stranded: StrandedShards;
+  readonly #crossed: CrossedForks;
   readonly #selfChecks: SelfChecks | undefined;
   #checkNewsAt: Millis = 0;
   #foundersDueAt: Millis | undefined;
@@ -112,6 +114,7 @@ export class ClusterCoordinator {
     const fail = (error: StartError): void => host.member.fail(error);
     this.forks = new ForkGuard({ runtime, self: self.nodeId, directory, groups, levelOf: host.levelOf, fail });
     this.#stranded = new StrandedShards(host.member, this.forks);
+    this.#crossed = new CrossedForks(host.member, this.forks);
     this.#connect();
   }
 
@@ -127,6 +130,7 @@ export class ClusterCoordinator {
     this.forks.tick(own);
     this.#host.membership.isOutvoted = !this.forks.followsTable;
     this.#stranded.tick(own);
+    this.#crossed.tick(own);
     this.#checkNews(own);
     this.#removal.tick(own);
     this.#nameMissingFounders(own);

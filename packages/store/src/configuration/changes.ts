@@ -115,8 +115,11 @@ export const stopping = (now: Configuration, plan: Plan): Configuration => ({
 /** Closes a plan once every group runs as planned. */
 export function closed(now: Configuration, plan: Plan): Configuration {
   const votes = new Set(plan.voters);
-  const leave = (member: MemberRecord): boolean => member.role === 'voter' && !votes.has(member.id);
-  const members = now.members.filter((member) => !leave(member));
+  const suspended = plan.change.kind === 'suspend' ? plan.change.members : [];
+  const leave = ({ id, role }: MemberRecord): boolean => role === 'voter' && !votes.has(id) && !suspended.includes(id);
+  const members = now.members
+    .filter((member) => !leave(member))
+    .map((member): MemberRecord => (suspended.includes(member.id) ? { ...member, role: 'pending', isSuspended: true } : member));
   return {
     ...requested(now, plan.id),
     epoch: now.epoch + 1,
@@ -265,7 +268,8 @@ function deferred(now: Configuration, plan: Plan): Configuration | undefined {
 /** Plans the vote of a pending member whose plan gave way. Returns undefined if there is none that has joined and is reachable. */
 export function resumed(now: Configuration, view: Pick<ClusterView, 'reaches'>): Configuration | undefined {
   const member = now.members.find(
-    ({ id, role, incarnation }) => role === 'pending' && incarnation !== undefined && view.reaches(id),
+    ({ id, role, incarnation, isSuspended }) =>
+      role === 'pending' && incarnation !== undefined && !isSuspended && view.reaches(id),
   );
   if (member === undefined) return undefined;
   const free = now.plan === undefined ? now : deferred(now, now.plan);
@@ -273,6 +277,14 @@ export function resumed(now: Configuration, view: Pick<ClusterView, 'reaches'>):
   const { id } = member;
   const decision = planned(free, `add ${id} at ${now.version}`, { kind: 'add', member: id }, [...voterIds(now.members), id]);
   return decision.kind === 'next' ? decision.next : undefined;
+}
+
+/** Plans an epoch in which these voters have no vote. Returns undefined while another change is under way. */
+export function suspending(now: Configuration, members: readonly NodeId[]): Configuration | undefined {
+  const free = now.plan === undefined ? now : deferred(now, now.plan);
+  const rest = voterIds(now.members).filter((id) => !members.includes(id));
+  const decision = free && planned(free, `suspend at ${now.version}`, { kind: 'suspend', members }, rest);
+  return decision?.kind === 'next' ? decision.next : undefined;
 }
 
 function cancel(now: Configuration, request: string, wanted: string | undefined): Decision {

@@ -13,6 +13,7 @@ export function newcomer({ change }: Plan): NodeId | undefined {
       return change.by;
     case 'remove':
     case 'switch':
+    case 'suspend':
       return undefined;
     default:
       return unreachable(change);
@@ -53,6 +54,8 @@ function describeChange(change: PlannedChange, nameOf: (id: NodeId) => string): 
       return `replacing member ${nameOf(change.member)} by ${nameOf(change.by)}`;
     case 'switch':
       return `switching to ${change.protocol}`;
+    case 'suspend':
+      return `ending the votes of the forked members ${change.members.map(nameOf).join(', ')}`;
     default:
       return unreachable(change);
   }

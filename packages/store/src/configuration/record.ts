@@ -19,6 +19,8 @@ export interface MemberRecord {
   readonly role: MemberRole;
   /** Identifies the member's data directory. It is pinned at first contact. */
   readonly incarnation?: string | undefined;
+  /** This pending member has a forked history, so only its successor gets its vote back. */
+  readonly isSuspended?: true;
 }
 
 /** A requested change that needs a stop-sign. */
@@ -27,7 +29,9 @@ export type PlannedChange =
   | { readonly kind: 'promote'; readonly member: NodeId }
   | { readonly kind: 'remove'; readonly member: NodeId }
   | { readonly kind: 'replace'; readonly member: NodeId; readonly by: NodeId }
-  | { readonly kind: 'switch'; readonly protocol: ProtocolName };
+  | { readonly kind: 'switch'; readonly protocol: ProtocolName }
+  /** These voters stay members without a vote. See forks/crossed-forks.ts. */
+  | { readonly kind: 'suspend'; readonly members: readonly NodeId[] };
 
 export interface Plan {
   /** The request's id. */
@@ -110,10 +114,17 @@ const cancelledOf = ({ cancelled }: Readonly<Record<string, unknown>>): Pick<Con
   cancelled === undefined ? {} : { cancelled: list(cancelled, text) };
 
 function memberOf(value: unknown): MemberRecord {
-  const { id, name, peerUrls, role, incarnation } = fields(value);
+  const { id, name, peerUrls, role, incarnation, isSuspended } = fields(value);
   if (role !== 'voter' && role !== 'learner' && role !== 'pending') return malformed(`a member of role ${String(role)}`);
   const known = incarnation === undefined ? {} : { incarnation: text(incarnation) };
-  return { id: nodeOf(id), name: text(name), peerUrls: list(peerUrls, text), role, ...known };
+  return {
+    id: nodeOf(id),
+    name: text(name),
+    peerUrls: list(peerUrls, text),
+    role,
+    ...known,
+    ...(isSuspended === true && { isSuspended }),
+  };
 }
 
 function planOf(value: unknown): Plan {
@@ -130,7 +141,7 @@ function planOf(value: unknown): Plan {
 }
 
 function changeOf(value: unknown): PlannedChange {
-  const { kind, member, by, protocol } = fields(value);
+  const { kind, member, members, by, protocol } = fields(value);
   switch (kind) {
     case 'add':
     case 'promote':
@@ -140,6 +151,8 @@ function changeOf(value: unknown): PlannedChange {
       return { kind, member: nodeOf(member), by: nodeOf(by) };
     case 'switch':
       return { kind, protocol: protocolOf(protocol) };
+    case 'suspend':
+      return { kind, members: list(members, nodeOf) };
     default:
       return malformed(`a change of kind ${String(kind)}`);
   }

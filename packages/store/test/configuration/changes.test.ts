@@ -10,7 +10,9 @@ import {
   type Decision,
   decide,
   pinned,
+  resumed,
   stopping,
+  suspending,
 } from '../../src/configuration/changes.js';
 import {
   type Configuration,
@@ -70,6 +72,17 @@ const votersOf = (now: Configuration): readonly NodeId[] =>
   now.members.filter(({ role }) => role === 'voter').map((member) => member.id);
 
 describe('a change of the configuration', () => {
+  it('that suspends voters keeps them as members, and gives a vote only to their successors', () => {
+    const planned = suspending(THREE, [id(2), id(3)])!;
+    expect(suspending(planned, [id(2), id(3)])).toBeUndefined();
+    const now = carriedOut(planned);
+    for (const each of [planned, now]) expect(decodeConfiguration(encodeConfiguration(each))).toEqual(each);
+    expect(now.members.map(({ role }) => role)).toEqual(['voter', 'pending', 'pending']);
+    expect(resumed(now, ALL_UP)).toBeUndefined();
+    const renewed = taken(ask(now, { kind: 'remove', member: id(2), successor: { id: id(4), peerUrls: [url(2)] } }));
+    expect(votersOf(carriedOut(resumed(pinned(renewed, id(4), 'n2', 'disk 4')!, ALL_UP)!))).toEqual([id(1), id(4)]);
+  });
+
   it('that adds a voter counts it in no quorum before it is up and its plan is done (stop-signs, rule 14)', () => {
     const announced = taken(ask(THREE, addition(4)));
     expect(votersOf(announced)).toEqual([id(1), id(2), id(3)]);
