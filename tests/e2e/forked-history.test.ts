@@ -29,6 +29,11 @@ async function keysAt(endpoint: string): Promise<readonly string[]> {
   return keys.filter((_, at) => values[at] === 'paid');
 }
 
+async function gaugesAt(endpoint: string, ...names: readonly string[]): Promise<readonly number[]> {
+  const text = await (await fetch(`http://${endpoint}/metrics`)).text();
+  return names.map((name) => Number(new RegExp(`^reknit_${name} (.*)$`, 'm').exec(text)?.[1]));
+}
+
 /** It follows the manual. */
 async function keysOfKept(directory: string): Promise<readonly string[]> {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
@@ -52,7 +57,16 @@ test('a forked member exits, and with --self-heal rejoins and keeps its data', {
   await Promise.all([first.start(), second.start()]);
   await write(first.endpoint, 'after');
 
-  await late.spawn().logged('parts from that of the majority at entry');
+  // Without the second member neither side wins, so the fork lasts. Two linked voters would otherwise be a majority.
+  await second.kill();
+  const forked = late.spawn();
+  for (const { endpoint } of [first, late]) {
+    const gauges = () => gaugesAt(endpoint, 'history_forked', 'peers_up', 'voters', 'failure_tolerance');
+    await expect.poll(gauges, PATIENTLY).toEqual([1, 1, 3, -2]);
+  }
+  await second.start();
+  await forked.logged('parts from that of the majority at entry');
+  await expect.poll(() => gaugesAt(first.endpoint, 'history_forked', 'failure_tolerance'), PATIENTLY).toEqual([0, 0]);
   await late.kill();
   await late.start({ 'self-heal': true });
   expect(await keysAt(late.endpoint)).toEqual(['before', 'after']);
